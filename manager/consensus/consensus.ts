@@ -277,6 +277,7 @@ export class Consensus implements ConsensusApi, Startable {
         checkLeader: () => this.#checkLeader(),
         status: () => loop.status(),
         isReachable: (id) => view.isReachable(id),
+        isSilent: (id) => view.isSilent(id),
         heardSince: (id, at) => view.heardSince(id, at),
         propose: (change) => {
           const index = loop.proposeConfChange(change);
@@ -326,7 +327,9 @@ export class Consensus implements ConsensusApi, Startable {
   }
 
   #onRole(state: SoftState, term: number, lastIndex: number): void {
-    if (state.raftState === StateType.Leader) this.#leadership.elected(term, lastIndex);
+    const leads = state.raftState === StateType.Leader;
+    this.#replica.view.setLeading(leads);
+    if (leads) this.#leadership.elected(term, lastIndex);
     else this.#leadership.lost();
     this.#leaderWatch.set(state.lead);
     this.#transfer.check();

@@ -21,6 +21,8 @@ export interface MemberChangesInit {
   readonly checkLeader: () => void;
   readonly status: () => Status;
   readonly isReachable: (raftId: number) => boolean;
+  /** Whether it had the time to answer this leader, and did not. */
+  readonly isSilent: (raftId: number) => boolean;
   /** Whether a Raft message of it came in after `at`, in milliseconds of the monotonic clock. */
   readonly heardSince: (raftId: number, at: number) => boolean;
   /** Resolves when the entry is applied; rejects when leadership is lost. */
@@ -85,13 +87,13 @@ export class MemberChanges {
    * a manager whose disk has failed still answers calls. Takes about as long as a heartbeat.
    */
   async confirmRemoval(raftId: number): Promise<void> {
-    const { checkLeader, isReachable, heardSince } = this.#init;
+    const { checkLeader, isSilent, heardSince } = this.#init;
     const { clock } = this.#components;
     const askedAt = clock.monotonic();
     const calls = new Map<number, CallState>();
-    const mayAnswer = (id: number) => isReachable(id) && calls.get(id) !== 'failed';
+    const mayAnswer = (id: number) => !isSilent(id) && calls.get(id) !== 'failed';
     const hasAnswered = (id: number) => calls.get(id) === 'answered' && heardSince(id, askedAt);
-    // Ends: each call is answered or fails, and a member that stays silent becomes unreachable.
+    // Ends: each call is answered or fails, and a member is heard or found silent.
     for (;;) {
       checkLeader();
       if (!this.#isQuorumWithout(raftId, mayAnswer)) {

@@ -15,7 +15,6 @@ export interface MembersViewInit {
   /** A leader hears from every follower each heartbeat; after this long it takes it for gone. */
   readonly silenceMs: number;
   readonly leaderId: () => number;
-  readonly isRaftLeader: () => boolean;
   /** Whether a stream to the member stands. */
   readonly isUp: (raftId: number) => boolean;
 }
@@ -32,11 +31,17 @@ export class MembersView {
   readonly #init: MembersViewInit;
   readonly #listeners = new Set<() => void>();
   readonly #heardAt = new Map<number, number>();
+  #leadsSince = Number.POSITIVE_INFINITY;
   #told: readonly Told[] = [];
 
   constructor(components: MembersViewComponents, init: MembersViewInit) {
     this.#components = components;
     this.#init = init;
+  }
+
+  /** This manager has another role, or another term. */
+  setLeading(leads: boolean): void {
+    this.#leadsSince = leads ? this.#components.clock.monotonic() : Number.POSITIVE_INFINITY;
   }
 
   /** A message of this member came in. */
@@ -50,11 +55,18 @@ export class MembersView {
   }
 
   isReachable(raftId: number): boolean {
-    const { selfId, silenceMs, isRaftLeader, isUp } = this.#init;
-    if (raftId === selfId) return true;
-    const heardAt = this.#heardAt.get(raftId) ?? Number.NEGATIVE_INFINITY;
-    if (this.#components.clock.monotonic() - heardAt < silenceMs) return true;
-    return !isRaftLeader() && isUp(raftId);
+    const { selfId, isUp } = this.#init;
+    if (raftId === selfId || this.heardSince(raftId, this.#lately())) return true;
+    return isUp(raftId) && !this.isSilent(raftId);
+  }
+
+  /**
+   * Whether another member had the time to answer this leader, and did not. Followers do not talk to each
+   * other, so silence from before the election says nothing.
+   */
+  isSilent(raftId: number): boolean {
+    const lately = this.#lately();
+    return this.#leadsSince <= lately && !this.heardSince(raftId, lately);
   }
 
   all(): readonly MemberStatus[] {
@@ -81,6 +93,10 @@ export class MembersView {
         this.#components.logger.error({ err }, 'a listener for members failed');
       }
     }
+  }
+
+  #lately(): number {
+    return this.#components.clock.monotonic() - this.#init.silenceMs;
   }
 
   /** Once each tick, so it looks at no more than it must: records of members are replaced, not changed. */

@@ -91,7 +91,6 @@ export class Replica {
         selfId: this.raftId,
         silenceMs: 1.5 * defaults.electionMs(init),
         leaderId: () => this.loop.lead,
-        isRaftLeader: () => this.loop.isRaftLeader,
         isUp: (id) => this.#transport.isUp(id),
       },
     );

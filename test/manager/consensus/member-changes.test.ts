@@ -120,6 +120,7 @@ function leaderOfThree() {
       },
       status: () => ({ confState: { ...EMPTY_CONF_STATE, voters } }) as unknown as Status,
       isReachable: (id) => !unreachable.has(id),
+      isSilent: (id) => unreachable.has(id),
       heardSince: (id, at) => (heardAt.get(id) ?? 0) > at,
       propose: () => assert.fail('nothing is proposed'),
       checkHealth: ({ nodeId }) => {

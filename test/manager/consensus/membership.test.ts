@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { afterEach, describe, it } from 'node:test';
-import { TestCluster, until, write } from './harness.ts';
+import { TestCluster, type TestManager, until, write } from './harness.ts';
 
 const FAST = { tickMs: 50 };
 
@@ -90,6 +90,22 @@ describe('membership', () => {
     const next = await cluster.leader();
     assert.equal(next.api.members().length, 2);
     await write(next, 'goes on');
+  });
+
+  it('does not miss those that a new leader had no time to hear', async () => {
+    cluster = await TestCluster.create(5, FAST);
+    const old = await cluster.leader();
+    const followers = await cluster.followers();
+    const missed = ({ api }: TestManager) => api.members().filter(({ reachable }) => !reachable);
+    await until(() => followers.flatMap(missed).length === 0, 'all are connected');
+    // Followers do not talk to each other, and two votes are enough to lead.
+    const missedAtFirst = new Promise((resolve) => {
+      for (const one of followers) {
+        one.api.onMembers(() => one.api.leader()?.self && resolve(missed(one)));
+      }
+    });
+    await old.api.transferLeadership();
+    assert.deepEqual(await missedAtFirst, []);
   });
 
   it('follows a member to its new address', async () => {
