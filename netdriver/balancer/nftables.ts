@@ -3,6 +3,7 @@ import {
   FAMILIES,
   type Family,
   joined,
+  PORT_IN_RANGES,
   port,
   portRange,
   protocol,
@@ -104,7 +105,7 @@ export function balancerRuleset(
           rule`meta l4proto { tcp, udp, sctp } ${ip} daddr vmap @services`,
           rule`iifname != ${NETWORK_DEVICE} meta l4proto . th dport vmap @ports`,
           ...(ranges.length > 0
-            ? [rule`iifname != ${NETWORK_DEVICE} meta l4proto . th dport vmap @port_ranges`]
+            ? [rule`iifname != ${NETWORK_DEVICE} ${PORT_IN_RANGES} vmap @port_ranges`]
             : []),
         ],
       },
@@ -122,7 +123,7 @@ export function balancerRuleset(
             ? [rule`oifname ${NETWORK_DEVICE} meta mark != 0 snat to ${own}`]
             : []),
           ...(plan.ports.length > 0
-            ? [rule`oifname ${NETWORK_DEVICE} meta l4proto . th dport @hidden snat to ${own}`]
+            ? [rule`oifname ${NETWORK_DEVICE} ${PORT_IN_RANGES} @hidden snat to ${own}`]
             : []),
         ],
       },
@@ -163,7 +164,7 @@ function somewhereRules(
             prerouting_on: {
               hook: rule`type nat hook prerouting priority dstnat - 1; policy accept;`,
               rules: [
-                rule`iifname != ${NETWORK_DEVICE} ${ip} daddr . meta l4proto . th dport vmap @ports_on`,
+                rule`iifname != ${NETWORK_DEVICE} ${ip} daddr . ${PORT_IN_RANGES} vmap @ports_on`,
               ],
             },
           }

@@ -2,6 +2,7 @@ import { runsOf } from '../../common/runs.ts';
 import {
   FAMILIES,
   type Family,
+  PORT_IN_RANGES,
   port,
   portRange,
   protocol,
@@ -41,7 +42,8 @@ export function portRules(
     });
     const key = rule`inet_proto . inet_service`;
     const value = isRange ? rule`${type}; flags interval` : rule`${type} . inet_service`;
-    const asked = rule`meta l4proto . th dport map @${word(name)}`;
+    const selector = isRange ? PORT_IN_RANGES : rule`meta l4proto . th dport`;
+    const asked = rule`${selector} map @${word(name)}`;
     return {
       name,
       map: {

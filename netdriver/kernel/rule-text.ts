@@ -119,3 +119,9 @@ export const FAMILIES = {
 } as const;
 
 export type Family = keyof typeof FAMILIES;
+
+/**
+ * Protocol and port of a connection, as the key of a set with ranges. There nft 1.0.6 has the one byte of
+ * `meta l4proto` swapped, which Linux 7.3 refuses (`findings/nft-swaps-a-single-byte.sh`).
+ */
+export const PORT_IN_RANGES = rule`ct protocol . th dport`;
