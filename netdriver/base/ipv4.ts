@@ -5,18 +5,20 @@ export interface Cidr {
   readonly prefix: number;
 }
 
+/** A leading zero would be octal to some programs. */
+const BYTE = '(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
+const DOTTED_QUAD = new RegExp(`^${BYTE}[.]${BYTE}[.]${BYTE}[.]${BYTE}$`);
+
 export function parseIp(text: string): number {
-  const parts = text.split('.');
-  const bytes = parts.map(Number);
-  if (parts.length !== 4 || !bytes.every((byte, i) => isByte(byte, parts[i] ?? ''))) {
-    throw new RangeError(`${text} is not an IPv4 address`);
-  }
-  return bytes.reduce((value, byte) => value * 256 + byte, 0);
+  const bytes = DOTTED_QUAD.exec(text);
+  if (!bytes) throw new RangeError(`${text} is not an IPv4 address`);
+  let value = 0;
+  for (let i = 1; i <= 4; i++) value = value * 256 + Number(bytes[i]);
+  return value;
 }
 
 export function isIp(text: string): boolean {
-  const parts = text.split('.');
-  return parts.length === 4 && parts.every((part) => isByte(Number(part), part));
+  return DOTTED_QUAD.test(text);
 }
 
 export function formatIp(ip: number): string {
@@ -68,9 +70,4 @@ export function prefixOf(text: string): number {
 export function macOf(ip: string): string {
   const bytes = ip.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'));
   return ['02', '42', ...bytes].join(':');
-}
-
-function isByte(value: number, text: string): boolean {
-  // A leading zero would be octal to some programs.
-  return /^(0|[1-9]\d{0,2})$/.test(text) && value <= 255;
 }

@@ -21,7 +21,7 @@ import { portOwner } from './port-owner.ts';
 import { ProgramRunner } from './programs.ts';
 import type { RuleText } from './rule-text.ts';
 import { openSocket, reservePort } from './sockets.ts';
-import { interfaceIndex } from './syscalls.ts';
+import { interfaceIndex, interfaceName } from './syscalls.ts';
 import { readSysctl, writeSysctl } from './sysctls.ts';
 import type { TableState } from './table-state.ts';
 import {
@@ -142,6 +142,10 @@ export class LinuxKernel implements Kernel {
 
   hasLink(netns: Netns, name: string): boolean {
     return this.#namespaces.inside(netns, () => existingLink(name).length > 0);
+  }
+
+  linkName(netns: Netns, index: number): string | undefined {
+    return this.#namespaces.inside(netns, () => interfaceName(index));
   }
 
   links(netns: Netns): readonly Link[] {

@@ -6,7 +6,7 @@ import {
   VERDICT,
   type Verdict,
 } from './netlink/expressions.ts';
-import { decodeText } from './netlink/message.ts';
+import { type Attributes, decodeText } from './netlink/message.ts';
 import { metaOf, type Packet, payloadOf, trackedOf } from './packet.ts';
 import { Registers } from './registers.ts';
 
@@ -149,11 +149,7 @@ function compare(
   return isRight(Buffer.compare(value, wanted)) ? 'matches' : 'differs';
 }
 
-function lookUp(
-  table: WalkedTable,
-  data: ReadonlyMap<number, Buffer>,
-  registers: Registers,
-): Outcome {
+function lookUp(table: WalkedTable, data: Attributes, registers: Registers): Outcome {
   const set = table.set(decodeText(data.get(1)));
   const key = set && registers.read(data.get(2)?.readUInt32BE() ?? 0, set.keySize);
   const destination = data.get(3)?.readUInt32BE();

@@ -35,6 +35,8 @@ const calls = {
 };
 
 const ifNameToIndex = libc.func('uint32_t if_nametoindex(str name)');
+const ifIndexToName = libc.func('str if_indextoname(uint32_t index, _Out_ void *name)');
+const IFNAMSIZ = 16;
 
 export type Syscall = keyof typeof calls;
 
@@ -68,6 +70,11 @@ export function interfaceIndex(name: string): number {
   const index = ifNameToIndex(name) as number;
   if (index === 0) throw new KernelError('ENODEV', `there is no device ${name}`);
   return index;
+}
+
+/** Undefined when no device has that index. */
+export function interfaceName(index: number): string | undefined {
+  return (ifIndexToName(index, Buffer.alloc(IFNAMSIZ)) as string | null) ?? undefined;
 }
 
 const namesByErrno = new Map(

@@ -279,6 +279,7 @@ export interface Kernel {
   deleteLinks(netns: Netns, names: readonly string[]): Promise<void>;
 
   hasLink(netns: Netns, name: string): boolean;
+  linkName(netns: Netns, index: number): string | undefined;
   links(netns: Netns): readonly Link[];
   state(netns: Netns): NamespaceState;
   /** Permanent entries of a VXLAN device. */

@@ -114,6 +114,6 @@ export class PortSecurity {
   /** Undefined when the container has renamed its device, or lost it. */
   #portOf({ ifname, netns }: LocalEndpoint): string | undefined {
     const device = this.#kernel.links(netns).find(({ name }) => name === ifname);
-    return this.#kernel.links(this.#init.netns).find(({ index }) => index === device?.peer)?.name;
+    return device?.peer ? this.#kernel.linkName(this.#init.netns, device.peer) : undefined;
   }
 }

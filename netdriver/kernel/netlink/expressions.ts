@@ -1,9 +1,9 @@
-import { decodeAttributes, decodeList, decodeText } from './message.ts';
+import { type Attributes, decodeAttributes, decodeList, decodeText } from './message.ts';
 
 /** A part of a rule of nf_tables, with its attributes by number (linux/netfilter/nf_tables.h). */
 export interface Expression {
   readonly name: string;
-  readonly data: ReadonlyMap<number, Buffer>;
+  readonly data: Attributes;
 }
 
 /** What is to be done with a packet. */

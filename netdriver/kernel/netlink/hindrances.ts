@@ -1,7 +1,5 @@
 import { ARPHRD_ETHER, BRIDGE, BRPORT, IFF_NOARP, IFF_RUNNING, IFLA, INFO } from './constants.ts';
-import { attribute, nested, text, u8, u32 } from './message.ts';
-
-type Attributes = ReadonlyMap<number, Buffer>;
+import { type Attributes, attribute, nested, text, u8, u32 } from './message.ts';
 
 interface Usual {
   readonly type: number;

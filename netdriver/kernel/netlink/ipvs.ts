@@ -2,6 +2,7 @@ import type { IpvsOp, IpvsService } from '../types.ts';
 import { AF_INET, AF_INET6 } from './constants.ts';
 import { header } from './generic.ts';
 import {
+  type Attributes,
   attribute,
   decodeAttributes,
   ipBytes,
@@ -120,7 +121,7 @@ function destinationParts(
   ];
 }
 
-function partOf(body: Buffer, part: number): Map<number, Buffer> {
+function partOf(body: Buffer, part: number): Attributes {
   return decodeAttributes(decodeAttributes(body.subarray(4)).get(part) ?? Buffer.alloc(0));
 }
 

@@ -69,22 +69,40 @@ export function nested(type: number, ...attributes: Buffer[]): Buffer {
   return attribute(type | NLA_F_NESTED, Buffer.concat(attributes));
 }
 
-export function decodeAttributes(data: Buffer): Map<number, Buffer> {
-  return new Map(attributesIn(data));
+/** Payloads by the type of their attribute. */
+export type Attributes = Pick<ReadonlyMap<number, Buffer>, 'get' | 'has'>;
+
+/** A payload is cut out when it is asked for: a device has a hundred, of which a dozen matter. */
+export function decodeAttributes(data: Buffer): Attributes {
+  const offsets = new Map<number, number>();
+  for (const at of offsetsIn(data)) offsets.set(data.readUInt16LE(at + 2) & NLA_TYPE_MASK, at);
+  return {
+    has: (type) => offsets.has(type),
+    get(type) {
+      const at = offsets.get(type);
+      return at === undefined ? undefined : payloadAt(data, at);
+    },
+  };
 }
 
 /** The payloads of attributes that all have one type. */
 export function decodeList(data: Buffer | undefined): Buffer[] {
-  return Array.from(attributesIn(data ?? Buffer.alloc(0)), ([, payload]) => payload);
+  return data ? offsetsIn(data).map((at) => payloadAt(data, at)) : [];
 }
 
-function* attributesIn(data: Buffer): Generator<[number, Buffer]> {
+function offsetsIn(data: Buffer): number[] {
+  const offsets: number[] = [];
   for (let at = 0; at + 4 <= data.length; ) {
     const size = data.readUInt16LE(at);
-    if (size < 4) return;
-    yield [data.readUInt16LE(at + 2) & NLA_TYPE_MASK, data.subarray(at + 4, at + size)];
+    if (size < 4) break;
+    offsets.push(at);
     at += align(size);
   }
+  return offsets;
+}
+
+function payloadAt(data: Buffer, at: number): Buffer {
+  return data.subarray(at + 4, at + data.readUInt16LE(at));
 }
 
 export function u8(value: number): Buffer {

@@ -1,4 +1,5 @@
 import {
+  type Attributes,
   attribute,
   decodeAttributes,
   decodeList,
@@ -148,7 +149,7 @@ export function decodeElements(body: Buffer): Buffer[] {
   return decodeList(contents(body).get(ELEMENTS.LIST));
 }
 
-function contents(body: Buffer): Map<number, Buffer> {
+function contents(body: Buffer): Attributes {
   return decodeAttributes(body.subarray(HEADER_SIZE));
 }
 

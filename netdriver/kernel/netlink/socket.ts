@@ -30,7 +30,8 @@ const EXT_ACK_TEXT = 1;
 
 /** The kernel answers while `send` runs; a second without an answer means that it never comes. */
 const ANSWER_SECONDS = 1;
-const RECEIVE_BYTES = 64 * 1024;
+/** One for all sockets: replies are read, and copied where they are kept, without a pause. */
+const received = Buffer.alloc(64 * 1024);
 /** So many requests and their answers fit into the buffers of a socket. */
 const BATCH = 64;
 const DUMP_ATTEMPTS = 10;
@@ -43,7 +44,6 @@ export function openNetlink(protocol: number): number {
 /** One netlink socket of the namespace that the thread is in while it is made. */
 export class NetlinkSocket {
   readonly #fd: number;
-  readonly #received = Buffer.alloc(RECEIVE_BYTES);
   #seq = 0;
 
   constructor(protocol: number = NETLINK.ROUTE) {
@@ -175,8 +175,8 @@ export class NetlinkSocket {
 
   *#replies(seq: number): Generator<NetlinkReply> {
     for (;;) {
-      const size = syscall('recv', this.#fd, this.#received, this.#received.length, 0);
-      for (const reply of decodeMessages(this.#received.subarray(0, size))) {
+      const size = syscall('recv', this.#fd, received, received.length, 0);
+      for (const reply of decodeMessages(received.subarray(0, size))) {
         if (reply.seq === seq) yield reply;
       }
     }

@@ -44,16 +44,16 @@ export function dumpDevice(family: number, device: string): NetlinkRequest {
 export function decodeDevice(bodies: readonly Buffer[]): WireguardState {
   const parts = bodies.map((body) => decodeAttributes(body.subarray(4)));
   const own = parts[0] ?? new Map<number, Buffer>();
-  const peers = new Map<string, Map<number, Buffer>>();
+  const peers = new Map<string, Buffer[]>();
   for (const data of parts.flatMap((part) => decodeList(part.get(DEVICE.PEERS)))) {
-    const peer = decodeAttributes(data);
-    const key = keyText(peer.get(PEER.PUBLIC_KEY));
-    peers.set(key, new Map([...(peers.get(key) ?? []), ...peer]));
+    const key = keyText(decodeAttributes(data).get(PEER.PUBLIC_KEY));
+    peers.set(key, [...(peers.get(key) ?? []), data]);
   }
   return {
     key: keyText(own.get(DEVICE.PUBLIC_KEY)),
     port: own.get(DEVICE.LISTEN_PORT)?.readUInt16LE(0) ?? 0,
-    peers: Array.from(peers, ([key, peer]) => {
+    peers: Array.from(peers, ([key, pieces]) => {
+      const peer = decodeAttributes(Buffer.concat(pieces));
       const [allowed] = decodeList(peer.get(PEER.ALLOWEDIPS));
       const ip = allowed && decodeAttributes(allowed).get(ALLOWED.IPADDR);
       const agreedAt = millisecondsOf(peer.get(PEER.HANDSHAKE));

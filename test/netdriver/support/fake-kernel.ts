@@ -88,6 +88,10 @@ export class FakeKernel implements Kernel {
     return this.#devices.get(netns).links.has(name);
   }
 
+  linkName(netns: Netns, index: number): string | undefined {
+    return this.links(netns).find((link) => link.index === index)?.name;
+  }
+
   links(netns: Netns): readonly Link[] {
     return this.#devices.links(netns);
   }
