@@ -4,6 +4,17 @@ import { type Pacing, Slices } from '../../../common/slices.ts';
 
 /** Characters; the list goes out in pieces of at least so many. */
 const PIECE = 64 * 1024;
+/** Characters; a few thousand tasks. */
+const MEMOIZED_MAX = 4 * 1024 * 1024;
+
+/** An item of a list that is written already. */
+class Json {
+  readonly text: string;
+
+  constructor(value: unknown) {
+    this.text = JSON.stringify(value);
+  }
+}
 
 /**
  * Answers with a list of any length: it is converted a slice at a time and sent at the pace of the client,
@@ -24,6 +35,24 @@ export async function sendList<T>(
   return reply.send(Readable.from(following([first.value, second.value], pieces)));
 }
 
+/**
+ * `convert` for `sendList`, done once for each immutable object: clients that wait for a service ask for its
+ * tasks several times a second, and few have changed. All is forgotten when it gets too much.
+ */
+export function memoized<T extends object>(convert: (item: T) => unknown): (item: T) => Json {
+  let known = new WeakMap<T, Json>();
+  let size = 0;
+  return (item) => {
+    const found = known.get(item);
+    if (found) return found;
+    if (size > MEMOIZED_MAX) [known, size] = [new WeakMap(), 0];
+    const json = new Json(convert(item));
+    known.set(item, json);
+    size += json.text.length;
+    return json;
+  };
+}
+
 async function* jsonPieces<T>(
   pacing: Pacing,
   items: Iterable<T>,
@@ -35,7 +64,7 @@ async function* jsonPieces<T>(
   for (const item of items) {
     const converted = convert(item);
     if (converted !== undefined) {
-      text += `${separator}${JSON.stringify(converted)}`;
+      text += `${separator}${converted instanceof Json ? converted.text : JSON.stringify(converted)}`;
       separator = ',';
     }
     if (text.length >= PIECE) {

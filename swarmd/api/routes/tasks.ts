@@ -11,7 +11,7 @@ import { rejectionToApi, taskStates, taskToApi } from '../convert/task.ts';
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
 import { requireManager } from '../guards.ts';
 import { Filters } from '../http/filters.ts';
-import { sendList } from '../http/json-list.ts';
+import { memoized, sendList } from '../http/json-list.ts';
 import { lookUp } from '../lookup.ts';
 
 const FILTERS = [
@@ -29,13 +29,14 @@ const WORDS = { 'desired-state': taskStates.all };
 
 export const taskRoutes: RouteGroup = (app, components) => {
   const { node } = components;
+  const listed = memoized(taskToApi);
 
   app.get('/tasks', async (request, reply) => {
     const filters = new Filters(request, FILTERS, WORDS);
     const manager = requireManager(node);
     const tasks = await manager.read((tx) => candidates(tx, filters));
     return sendList(reply, components, tasks, (task) =>
-      matches(manager, filters, task) ? taskToApi(task) : undefined,
+      matches(manager, filters, task) ? listed(task) : undefined,
     );
   });
 

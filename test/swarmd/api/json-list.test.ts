@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fastify from 'fastify';
 import { systemClock } from '../../../common/clock.ts';
-import { sendList } from '../../../swarmd/api/http/json-list.ts';
+import { memoized, sendList } from '../../../swarmd/api/http/json-list.ts';
 
 /** Answers with `count` numbers, each of which takes a millisecond of the clock to convert. */
 async function list(count: number, convert: (n: number) => unknown = (n) => ({ n })) {
@@ -52,6 +52,19 @@ test('what is not to be in the list leaves no trace', async () => {
   const { response } = await list(7, (n) => (n % 3 === 1 ? n : undefined));
   assert.equal(response.body, '[1,4]');
   assert.equal((await list(7, () => undefined)).response.body, '[]');
+});
+
+test('an object is converted once, until too many others were', async () => {
+  const converted: string[] = [];
+  const convert = memoized(({ name, size }: { name: string; size: number }) => {
+    converted.push(name);
+    return { text: name.repeat(size) };
+  });
+  const first = { name: 'a', size: 1 };
+  assert.equal((await list(2, () => convert(first))).response.body, '[{"text":"a"},{"text":"a"}]');
+  for (const name of ['b', 'c']) convert({ name, size: 5_000_000 });
+  convert(first);
+  assert.deepEqual(converted, ['a', 'b', 'c', 'a']);
 });
 
 test('an item that fails is an ordinary error while nothing is sent yet', async () => {
