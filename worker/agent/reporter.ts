@@ -1,9 +1,9 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep, type Timer } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { Trigger } from '../../common/trigger.ts';
 import type { TaskStatusUpdate } from '../../proto/gen/swarm/dispatcher.ts';
-import type { TaskStatus } from '../../proto/gen/swarm/types.ts';
+import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 
 export interface ReporterComponents {
   readonly clock: Clock;
@@ -14,6 +14,8 @@ export interface ReporterComponents {
 const BATCH_MAX = 1_000;
 /** Waits this long after the first change for others that come along. */
 const COALESCE_MS = 5;
+/** Each report is a write for the managers, and states before RUNNING are mostly over by then. */
+const PASSING_MS = 500;
 const RETRY_MS = 500;
 
 /**
@@ -23,7 +25,8 @@ const RETRY_MS = 500;
 export class Reporter {
   readonly #components: ReporterComponents;
   readonly #pending = new Map<string, TaskStatus>();
-  readonly #changed = new Trigger();
+  readonly #due = new Trigger();
+  #passing: Timer | undefined;
 
   constructor(components: ReporterComponents) {
     this.#components = components;
@@ -33,7 +36,8 @@ export class Reporter {
     const pending = this.#pending.get(taskId);
     if (pending && pending.state > status.state) return;
     this.#pending.set(taskId, status);
-    this.#changed.fire();
+    if (status.state >= TaskState.RUNNING) this.#due.fire();
+    else this.#passing ??= this.#components.clock.setTimer(PASSING_MS, () => this.#due.fire());
   }
 
   /** The task is gone. */
@@ -48,10 +52,15 @@ export class Reporter {
   ): Promise<never> {
     const { clock, logger } = this.#components;
     let failed = false;
+    // For what an earlier session left.
+    this.#due.fire();
     for (;;) {
-      if (this.#pending.size === 0) await this.#changed.wait(signal);
+      if (!failed || this.#pending.size === 0) await this.#due.wait(signal);
       await sleep(clock, failed ? RETRY_MS : COALESCE_MS, signal);
+      this.#passing?.cancel();
+      this.#passing = undefined;
       const batch = [...this.#pending].slice(0, BATCH_MAX);
+      if (batch.length < this.#pending.size) this.#due.fire();
       if (batch.length === 0) continue;
       try {
         await send(
