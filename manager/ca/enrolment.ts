@@ -3,6 +3,7 @@ import { onAbort } from '../../common/abort.ts';
 import { type Clock, sleep, type Timer } from '../../common/clock.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { neverConnected } from '../../common/grpc-errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import { shuffled } from '../../common/random.ts';
 import { CAService, type GetRootCACertificateResponse } from '../../proto/gen/swarm/ca.ts';
 import type { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
@@ -91,7 +92,7 @@ async function enrolAt(
   const rootCaPem = namedRoot(answer, token, remote);
   const clocks = { ours: clock.now(), theirs: answer.unixTimeMs, remote };
   await checkClocks(components, rootCaPem, clocks);
-  const client = new Client(remote, anonymousCredentials(rootCaPem));
+  const client = new Client(remote, anonymousCredentials(rootCaPem), GRPC_OPTIONS);
   try {
     const { key, availability, signal } = request;
     const options = { clock, token: request.token, request: key, availability };
@@ -199,7 +200,8 @@ async function fetchRootCa(
   signal: AbortSignal | undefined,
 ): Promise<GetRootCACertificateResponse> {
   const unverified = grpcCredentials.createSsl(null, null, null, { rejectUnauthorized: false });
-  const client = new Client(remote, withServerName(unverified, roleToOu(NodeRole.MANAGER)));
+  const credentials = withServerName(unverified, roleToOu(NodeRole.MANAGER));
+  const client = new Client(remote, credentials, GRPC_OPTIONS);
   try {
     const options = { clock, timeoutMs: RPC_TIMEOUT_MS, signal };
     return (await callUnary(client, CAService.getRootCaCertificate, {}, options)).response;

@@ -1,6 +1,7 @@
 import { type ChannelCredentials, Client, type ServerCredentials } from '@grpc/grpc-js';
 import type { Timer } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import { newId } from '../../common/ids.ts';
 import { shuffled } from '../../common/random.ts';
 import type { Startable } from '../../common/startable.ts';
@@ -250,7 +251,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   async #renewOnce(): Promise<void> {
     const { clock, random, remotes, logger } = this.#components;
     const files = await tryEach(shuffled(random, remotes()), async (remote) => {
-      const client = new Client(remote, this.clientCredentials(NodeRole.MANAGER));
+      const client = new Client(remote, this.clientCredentials(NodeRole.MANAGER), GRPC_OPTIONS);
       try {
         const { signal } = this.#abort;
         return await obtainCertificate(client, this.#files.rootCaPem, { clock, signal });

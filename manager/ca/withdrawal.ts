@@ -2,6 +2,7 @@ import { Client } from '@grpc/grpc-js';
 import type { Clock } from '../../common/clock.ts';
 import { deadline } from '../../common/deadline.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Random, shuffled } from '../../common/random.ts';
 import { saysRemovedFromSwarm } from '../../common/removed-node.ts';
@@ -44,7 +45,7 @@ export async function withdraw(
   const limit = deadline(clock, LIMIT_MS);
   try {
     await tryEach(shuffled(random, remotes), async (remote) => {
-      const client = new Client(remote, credentials);
+      const client = new Client(remote, credentials, GRPC_OPTIONS);
       try {
         const options = { clock, timeoutMs: LIMIT_MS, signal: limit.signal };
         await callUnary(client, NodeCAService.withdraw, {}, options).catch(unlessRemoved);

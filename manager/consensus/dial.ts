@@ -1,4 +1,5 @@
 import type { ChannelCredentials, ClientOptions } from '@grpc/grpc-js';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import { RaftClient, RaftMembershipServiceClient } from '../../proto/gen/swarm/raft.ts';
 
 /** How to connect to a manager. */
@@ -29,11 +30,11 @@ export interface Place {
  * gRPC's shared pool may be waiting out the backoff of somebody else's failure.
  */
 export const MANAGER_CONNECTION: ClientOptions = {
+  ...GRPC_OPTIONS,
   'grpc.use_local_subchannel_pool': 1,
   'grpc.keepalive_time_ms': 5_000,
   'grpc.keepalive_timeout_ms': 10_000,
   'grpc.keepalive_permit_without_calls': 1,
-  'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,
   'grpc.max_receive_message_length': 8 * 1024 * 1024,
   'grpc-node.flow_control_window': 1024 * 1024,

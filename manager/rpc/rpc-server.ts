@@ -7,6 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import type { Clock } from '../../common/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import { cannotListen } from '../../common/listen-error.ts';
 import type { SecurityConfigApi } from '../types.ts';
 import { StrangerConnections } from './stranger-connections.ts';
@@ -42,6 +43,7 @@ export class RpcServer implements RpcListener {
   constructor(components: RpcServerComponents) {
     this.#components = components;
     this.#server = new Server({
+      ...GRPC_OPTIONS,
       interceptors: [...components.interceptors],
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
       'grpc.max_send_message_length': MAX_MESSAGE_BYTES,

@@ -1,6 +1,7 @@
 import { Client, type ClientOptions, type ServiceError } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../common/clock.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Random, shuffled } from '../../common/random.ts';
 import { CAService } from '../../proto/gen/swarm/ca.ts';
@@ -120,7 +121,10 @@ async function joinAt(
 
 function clientOf(components: RaftJoinComponents, target: string): Client {
   const { securityConfig, clientOptions } = components;
-  return new Client(target, securityConfig.clientCredentials(NodeRole.MANAGER), clientOptions);
+  return new Client(target, securityConfig.clientCredentials(NodeRole.MANAGER), {
+    ...GRPC_OPTIONS,
+    ...clientOptions,
+  });
 }
 
 function leaderNamedBy(error: unknown): string | undefined {

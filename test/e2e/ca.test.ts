@@ -24,6 +24,8 @@ let traffic: Traffic;
 
 before(async () => {
   if (skip) return;
+  // Daemons inherit it, and grpc-js takes it as it takes `https_proxy`. Nobody listens there.
+  process.env['grpc_proxy'] = 'http://127.0.0.1:9';
   lab = await Lab.up({ managers: 3, workers: 1 });
   // Not on the worker, which is frozen at times with all that runs there.
   const constraint = ['--constraint', 'node.role==manager'];

@@ -6,12 +6,14 @@ import type {
   ServiceError,
 } from '@grpc/grpc-js';
 import { fromServiceError } from '../../common/grpc-errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import { readStream } from '../../common/grpc-stream.ts';
 import { DispatcherClient, ResourceAllocatorClient } from '../../proto/gen/swarm/dispatcher.ts';
 import { LogBrokerClient, type PublishLogsMessage } from '../../proto/gen/swarm/logs.ts';
 import type { Dial, ManagerConnection } from './connection.ts';
 
 const CHANNEL_OPTIONS = {
+  ...GRPC_OPTIONS,
   // A manager that vanished without a word is noticed by the connection, not only by the heartbeat.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,

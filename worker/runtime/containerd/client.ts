@@ -10,6 +10,7 @@ import {
 } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../common/clock.ts';
 import { fromServiceError, neverConnected } from '../../../common/grpc-errors.ts';
+import { GRPC_OPTIONS } from '../../../common/grpc-options.ts';
 import { ContainersClient } from '../../../proto/gen/containerd/containers.ts';
 import { ContentClient } from '../../../proto/gen/containerd/content.ts';
 import { DiffClient } from '../../../proto/gen/containerd/diff.ts';
@@ -67,11 +68,11 @@ export class ContainerdClient {
     const target = `unix://${init.address}`;
     const insecure = credentials.createInsecure();
     const options = {
+      ...GRPC_OPTIONS,
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
       'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 1000,
-      'grpc.enable_http_proxy': 0,
     };
     this.#clock = components.clock;
     this.#namespace = init.namespace;
