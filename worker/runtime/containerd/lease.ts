@@ -13,13 +13,27 @@ export async function withLease<T>(
   now: number,
   action: (lease: string) => Promise<T>,
 ): Promise<T> {
-  const { leases } = client;
-  const expire = new Date(now + EXPIRY_MS).toISOString();
-  const labels = { 'containerd.io/gc.expire': expire };
-  await client.call(leases, leases.create, CreateRequest.fromPartial({ id: name, labels }));
+  await createLease(client, name, now);
   try {
     return await action(name);
   } finally {
-    await client.call(leases, leases.delete, { id: name, sync: false }).catch(() => {});
+    await deleteLease(client, name);
   }
+}
+
+/** It expires a day after `now`, in milliseconds since 1970. */
+export async function createLease(
+  client: ContainerdClient,
+  name: string,
+  now: number,
+): Promise<void> {
+  const { leases } = client;
+  const labels = { 'containerd.io/gc.expire': new Date(now + EXPIRY_MS).toISOString() };
+  await client.call(leases, leases.create, CreateRequest.fromPartial({ id: name, labels }));
+}
+
+/** Never rejects: one that stays will expire. */
+export async function deleteLease(client: ContainerdClient, name: string): Promise<void> {
+  const { leases } = client;
+  await client.call(leases, leases.delete, { id: name, sync: false }).catch(() => {});
 }

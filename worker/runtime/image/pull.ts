@@ -4,7 +4,6 @@ import { SwarmError } from '../../../common/errors.ts';
 import { Limit } from '../../../common/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
-import { withLease } from '../containerd/lease.ts';
 import type { Exchange } from '../exchange/exchange.ts';
 import { HOMEMADE_LABEL, PRIVATE_LABEL } from '../exchange/shelf.ts';
 import { Arrivals } from './arrivals.ts';
@@ -17,6 +16,7 @@ import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { noRoomFor } from './no-room.ts';
 import { platformText, selectManifest } from './platform.ts';
+import { PullLeases } from './pull-leases.ts';
 import {
   canonicalName,
   familiarName,
@@ -80,6 +80,7 @@ export class Puller {
   readonly #parts: PullerComponents;
   readonly #hosts: RegistryHostInit;
   readonly #fetcher: BlobFetcher;
+  readonly #leases: PullLeases;
   readonly #shared = new SharedWork<News, StoredImage>({
     replayed: (news) => !('arrival' in news) && news.progress === undefined,
   });
@@ -88,6 +89,7 @@ export class Puller {
     this.#parts = components;
     this.#hosts = init;
     this.#fetcher = new BlobFetcher(components);
+    this.#leases = new PullLeases(components);
   }
 
   pull(reference: Reference, options: PullOptions): Promise<StoredImage> {
@@ -145,7 +147,7 @@ export class Puller {
     reference: Reference,
     options: PullOptions & Pick<FetchContext, 'onArrival' | 'progress' | 'signal'>,
   ): Promise<StoredImage> {
-    const { clock, client, images, newLeaseId } = this.#parts;
+    const { images } = this.#parts;
     const { auth, onArrival, platform, progress, signal } = options;
     const repository = isIdAsName(reference)
       ? undefined
@@ -157,7 +159,7 @@ export class Puller {
     // Not before: some clients see a failure only when it is the first that they hear.
     const wanted = reference.digest ?? reference.tag ?? 'latest';
     progress({ status: `Pulling from ${reference.path}`, id: wanted });
-    const image = await withLease(client, newLeaseId(), clock.now(), async (lease) => {
+    const pulled = this.#leases.run(top.descriptor.digest, async (lease) => {
       const manifest = await this.#selectManifest(source, top, platform);
       const labels = originLabels(source, auth);
       const context = { source, labels, lease, onArrival, progress, signal };
@@ -165,7 +167,8 @@ export class Puller {
       if (top !== manifest) await this.#keepIndex(top, manifest, { labels, lease });
       await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
       return stored;
-    }).catch((error: unknown) => {
+    });
+    const image = await pulled.catch((error: unknown) => {
       throw noRoomFor(familiarName(reference), error);
     });
     const same = before?.target.digest === image.manifestDescriptor.digest;

@@ -6,13 +6,17 @@ import { isNoRoom } from './no-room.ts';
 
 const ATTEMPTS = 5;
 export const RETRY_STEP_MS = 1000;
-/** What another attempt would not change. */
 const FINAL = [
   'SWM_NOT_FOUND',
   'SWM_UNAUTHENTICATED',
   'SWM_PERMISSION_DENIED',
   'SWM_INVALID_ARGUMENT',
 ] as const;
+
+/** Whether another attempt would fail as well. */
+export function isFinal(error: unknown): boolean {
+  return isSwarmError(error, ...FINAL) || isNoRoom(error);
+}
 
 /** Sends or fetches a blob again when that breaks off, and says so on its line. */
 export async function withRetries<T>(
@@ -25,8 +29,7 @@ export async function withRetries<T>(
     try {
       return await transfer();
     } catch (error) {
-      const final = isSwarmError(error, ...FINAL) || isNoRoom(error);
-      if (final || signal?.aborted || attempt === ATTEMPTS) throw error;
+      if (isFinal(error) || signal?.aborted || attempt === ATTEMPTS) throw error;
       const delay = attempt * RETRY_STEP_MS;
       logger.info({ err: error, digest, delay }, 'the transfer of a blob broke off');
       line?.status(`Retrying in ${delay / 1000} seconds`);

@@ -85,6 +85,33 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     assert.ok(registry.sent < 1.5 * SIZE, `${registry.sent} bytes`);
   });
 
+  it('and a pull that was cut off goes on, then leaves nothing but its image', async (t) => {
+    const [a] = runtimes as [Runtime];
+    const registry = await registryOf(t);
+    const other = await pull(a, (await registryOf(t)).reference);
+    const collectGarbage = async () => {
+      await a.images.setName('garbage', other.manifestDescriptor);
+      await a.images.removeName('garbage', { collect: true });
+    };
+    registry.silentFrom = SIZE / 2;
+    const cut = new AbortController();
+    const first = a.puller.pull(parseReference(registry.reference), {
+      platform: a.platform,
+      signal: cut.signal,
+      onArrival: ({ current }) => current >= SIZE / 2 && cut.abort(),
+    });
+    await assert.rejects(first);
+    await eventually(() => assert.equal(registry.readers, 0));
+    await collectGarbage();
+    registry.silentFrom = Infinity;
+    const { id } = await pull(a, registry.reference);
+    assert.equal(registry.sent, registry.layer.length);
+    for (const name of [id, `${registry.reference}:latest`]) {
+      await a.images.removeName(name, { collect: true });
+    }
+    assert.equal(await a.content.has(id), false);
+  });
+
   it('that no registry has', async () => {
     const [a, b] = runtimes as [Runtime, Runtime];
     const { assembler, client, content, platform } = a;

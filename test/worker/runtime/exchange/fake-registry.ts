@@ -21,6 +21,8 @@ export class FakeRegistry {
   readers = 0;
   /** Milliseconds between two pieces of the layer, of 64 KiB. */
   pause = 0;
+  /** The byte of the layer before which it stops sending. */
+  silentFrom = Infinity;
   /** `Authorization` that it wants. */
   authorization: string | undefined;
 
@@ -87,6 +89,7 @@ export class FakeRegistry {
     this.readers++;
     response.once('close', () => this.readers--);
     for (let at = start; at < this.layer.length && !response.destroyed; ) {
+      if (at >= this.silentFrom) return;
       const piece = this.layer.subarray(at, at + PIECE);
       at += piece.length;
       this.sent += piece.length;
