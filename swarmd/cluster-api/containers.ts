@@ -19,6 +19,7 @@ import {
   inspectedInCluster,
   lostContainer,
   newest,
+  sampleInCluster,
   summaryInCluster,
 } from './merge-containers.ts';
 import { namesToFilter, nodesCalled } from './names.ts';
@@ -57,6 +58,10 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
     const call = new ClusterCall(components, request);
     const { id, node } = await locator.container(call, ref);
     const path = withQuery(request, `/containers/${id}/${action}`);
+    if (action === 'stats') {
+      const rewrite = (sample: object) => sampleInCluster(sample, node);
+      return passOn(call, request, reply, { node, path, rewrite });
+    }
     if (action !== 'json') return passOn(call, request, reply, { node, path });
     return inspectedInCluster(contentOf(await call.ask(node, { path })), node);
   });

@@ -18,6 +18,11 @@ export function summaryInCluster(container: ContainerSummary, { name, ip }: Clus
   };
 }
 
+/** A sample of GET /containers/{id}/stats, named as in the list. */
+export function sampleInCluster(sample: { readonly name?: string }, node: ClusterNode) {
+  return sample.name ? { ...sample, name: `/${node.name}${sample.name}` } : sample;
+}
+
 /** Newest first, as one engine lists them; `limit` 0 is no limit. */
 export function newest<T extends ContainerSummary>(containers: readonly T[], limit: number): T[] {
   const sorted = containers.toSorted((a, b) => b.Created - a.Created);

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -14,6 +15,8 @@ export interface Destination {
   readonly path: string;
   /** JSON that takes the place of the request's body. */
   readonly body?: unknown;
+  /** Changes each object of an answer that has one on every line. */
+  readonly rewrite?: (object: object) => object;
 }
 
 /** Of one connection, and not of what travels over it. */
@@ -39,10 +42,19 @@ export async function passOn(
   }
   reply.hijack();
   const { headers, statusCode = 500, statusMessage } = answer.head;
+  const rewrite = statusCode === 200 ? destination.rewrite : undefined;
+  if (rewrite) delete headers['content-length'];
   reply.raw.writeHead(statusCode, statusMessage, without(headers));
   reply.raw.flushHeaders();
+  const content = rewrite ? rewritten(answer.head, rewrite) : answer.head;
   // One of the two went away: the other one sees its connection end.
-  await pipeline(answer.head, reply.raw).catch(() => reply.raw.destroy());
+  await pipeline(content, reply.raw).catch(() => reply.raw.destroy());
+}
+
+async function* rewritten(input: IncomingMessage, rewrite: (object: object) => object) {
+  for await (const line of createInterface({ input })) {
+    yield `${JSON.stringify(rewrite(JSON.parse(line)))}\n`;
+  }
 }
 
 function send(

@@ -33,29 +33,45 @@ export function systemRoutes(app: FastifyInstance, components: ClusterRouteCompo
       async handler(request, reply) {
         const call = new ClusterCall(components, request);
         const question = { method, path: withQuery(request, path), isSlow: true };
+        const ofSwarm = swarmNetworkNames(call);
         const { answers, away } = await call.askAll(question);
         markAway(reply, away);
-        return joined(answers.map((answer) => named(contentOf<Usage>(answer), answer.node)));
+        return joined(
+          answers.map((answer) => named(contentOf<Usage>(answer), answer.node, ofSwarm)),
+        );
       },
     });
   }
+}
+
+function swarmNetworkNames({ manager }: ClusterCall): ReadonlySet<string> {
+  const networks = manager.readLocal((tx) => [...tx.all('network')]);
+  return new Set(networks.map(({ spec }) => spec?.annotations?.name ?? ''));
 }
 
 /** Of the answers to these, what has names. */
 interface Usage {
   readonly Containers?: readonly ContainerSummary[] | null;
   readonly Volumes?: readonly { readonly Name: string }[] | null;
+  readonly NetworksDeleted?: readonly string[] | null;
   readonly VolumesDeleted?: readonly string[] | null;
 }
 
 /** With names as the lists of the cluster have them. */
-function named(usage: Usage, node: ClusterNode): Record<string, unknown> {
-  const { Containers, Volumes, VolumesDeleted } = usage;
+function named(
+  usage: Usage,
+  node: ClusterNode,
+  ofSwarm: ReadonlySet<string>,
+): Record<string, unknown> {
+  const { Containers, NetworksDeleted, Volumes, VolumesDeleted } = usage;
   const inCluster = (name: string) => `${node.name}/${name}`;
   return {
     ...usage,
     ...(Containers && { Containers: Containers.map((one) => summaryInCluster(one, node)) }),
     ...(Volumes && { Volumes: Volumes.map((one) => ({ ...one, Name: inCluster(one.Name) })) }),
+    ...(NetworksDeleted && {
+      NetworksDeleted: NetworksDeleted.map((name) => (ofSwarm.has(name) ? name : inCluster(name))),
+    }),
     ...(VolumesDeleted && { VolumesDeleted: VolumesDeleted.map(inCluster) }),
   };
 }
