@@ -50,6 +50,10 @@
 # TLS
 #cluster-api: true
 
+# whether this node takes images from the other nodes and gives them its own; without it, all come
+# from registries
+#image-exchange: true
+
 # serve /metrics, and nothing else, on a tcp port too
 #metrics-addr: 127.0.0.1:9323
 

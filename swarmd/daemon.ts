@@ -120,8 +120,9 @@ export class Daemon implements Startable {
       },
       { stateDir: join(stateDir, 'network'), saved: isKnown(stateDir), balancer },
     );
+    const members = this.#options.imageExchange === 'true' && imageMembers(gossip, links);
     const engine = new Engine(
-      { ...base, logger: log('engine'), netdriver, members: imageMembers(gossip, links) },
+      { ...base, logger: log('engine'), netdriver, ...(members ? { members } : {}) },
       {
         stateDir,
         runDir,

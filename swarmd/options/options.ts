@@ -25,6 +25,8 @@ export interface DaemonOptions {
   readonly logLevel: string;
   /** `false`: managers do not use the engine of this node, and it serves no API of the cluster. */
   readonly clusterApi: string;
+  /** `false`: this node neither takes images from other nodes nor gives them any. */
+  readonly imageExchange: string;
   /** host:port; without it, metrics are at /metrics of the API alone. */
   readonly metricsAddr?: string;
   readonly tlscacert?: string;
@@ -110,6 +112,12 @@ export const daemonOptions: readonly DaemonOption[] = [
     '--cluster-api <true|false>',
     'whether managers may use the engine of this node, and, on a manager, whether the engines of all ' +
       'nodes are served as one: on cluster.sock in --run-dir, and 1000 ports above each tcp host with TLS',
+    { value: 'true', check: checkTruth },
+  ),
+  new DaemonOption(
+    '--image-exchange <true|false>',
+    'whether this node takes images from the other nodes and gives them its own; without it, all come ' +
+      'from registries',
     { value: 'true', check: checkTruth },
   ),
   new DaemonOption(

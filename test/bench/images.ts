@@ -1,19 +1,19 @@
 /**
- * One large image for many nodes at once, pulled by the same command on each: first by nodes that are in no
- * swarm, then by members of one, which give it to each other where the uplink of the registry is the bottleneck.
- * In each round the nodes join and leave.
+ * One large image for many nodes at once, pulled by the same command on each, with `image-exchange` and
+ * without. Both times they are a swarm: what that does at rest takes a part of the processors that they share.
  * `npm run bench -- images -- [MEGABYTES] [MBIT/S, 0 for no limit] [NODES] [ROUNDS]`
  */
 import { image, Lab } from './support/lab.ts';
 import { daemonPid } from './support/ours.ts';
 import { processorMs } from './support/processes.ts';
 import { type Figure, print } from './support/report.ts';
+import { timeUntil } from './support/swarm.ts';
 
 const MB = 1024 * 1024;
 const [megabytes = 300, mbit = 100, nodes = 8, rounds = 1] = process.argv.slice(2).map(Number);
 const NAME = 'large';
 
-const lab = await Lab.up({ workers: nodes - 1, swarm: false });
+const lab = await Lab.up({ workers: nodes - 1 });
 try {
   const push = new URL('../lab/push-large-image.ts', import.meta.url).pathname;
   const registry = `http://${image('')}`.slice(0, -1);
@@ -25,14 +25,14 @@ try {
   const alone: Pull[] = [];
   const together: Pull[] = [];
   for (let i = 0; i < rounds; i++) {
-    alone.push(await pull());
-    await lab.makeSwarm();
-    together.push(await pull());
-    await onEach((host) => lab.swarmctl(host, 'leave', '--force'));
+    for (const exchanges of i % 2 === 0 ? [true, false] : [false, true]) {
+      await restartWith(`--image-exchange ${exchanges}`);
+      (exchanges ? together : alone).push(await pull());
+    }
   }
   const uplink = mbit > 0 ? `${mbit} Mbit/s` : 'no limit';
   print(`${megabytes} MB for ${nodes} nodes at once, uplink of the registry: ${uplink}`, [
-    { name: 'members of a swarm', figures: figures(together) },
+    { name: 'with the exchange', figures: figures(together) },
     { name: 'each node alone', figures: figures(alone) },
   ]);
 } finally {
@@ -47,6 +47,13 @@ async function client(...command: string[]): Promise<string> {
 
 function onEach(action: (host: string) => Promise<unknown>): Promise<unknown> {
   return Promise.all(lab.hosts.map(action));
+}
+
+async function restartWith(flags: string): Promise<void> {
+  process.env['SWARMD_FLAGS'] = flags;
+  for (const host of lab.hosts) await lab.verb('restart', host);
+  const isWell = async () => (await lab.trySwarmctl(lab.manager, 'network', 'doctor')).code === 0;
+  await timeUntil('all nodes hear each other', isWell);
 }
 
 interface Pull {

@@ -47,6 +47,21 @@ test('containers on two nodes that were asked for find each other by name', { sk
   );
 });
 
+test('stats and prune name things as the lists do', { skip }, async () => {
+  const socket = ['--unix-socket', '/run/swarm/cluster.sock'];
+  const sample = await lab.exec(
+    'manager',
+    'curl',
+    '-sS',
+    ...socket,
+    'http://d/containers/db/stats?stream=0',
+  );
+  assert.equal(JSON.parse(sample).name, '/worker-1/db');
+  for (const name of ['unused', 'worker-2/spare']) await cluster('network', 'create', name);
+  const pruned = lines(await cluster('network', 'prune', '--force'));
+  assert.deepEqual(pruned.slice(1).sort(), ['unused', 'worker-2/spare']);
+});
+
 test('where no node fits, each says why, and nothing is left', { skip }, async () => {
   const create = ['create', '--name', 'nowhere', '-e', 'constraint:storage==ssd', ALPINE];
   const { code, stderr } = await tryCluster(...create);
@@ -135,5 +150,18 @@ test('the image outlives its node, and so does the service', { skip }, async () 
   await converges(async () => {
     const tasks = await cluster('service', 'ps', '--format', '{{.Node}} {{.CurrentState}}', 'own');
     assert.match(tasks, /^worker-1 Running/);
+  });
+});
+
+test('a node that is to exchange no images takes none, and says so', { skip }, async () => {
+  const unpushed = image('unpushed');
+  await lab.exec('manager', 'sh', '-c', `tar -C /etc -c passwd | swarmctl import - ${unpushed}`);
+  process.env['SWARMD_FLAGS'] = '--image-exchange false';
+  await lab.verb('restart', 'worker-1');
+  const there = ['--constraint', 'node.hostname==worker-1'];
+  await cluster('service', 'create', '--detach', '--name', 'far', ...there, unpushed, 'true');
+  await converges(async () => {
+    const tasks = await cluster('service', 'ps', '--no-trunc', 'far');
+    assert.match(tasks, /takes no images from others, since image-exchange is false there/);
   });
 });

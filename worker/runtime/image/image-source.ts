@@ -54,7 +54,7 @@ export class ImageSource {
     if (await answered.catch(() => false)) return asked;
     const held = await this.#held(digest);
     if (held) this.#repository = undefined;
-    return held ?? asked.catch(alsoNotHeld);
+    return held ?? asked.catch((error) => alsoNotHeld(error, this.#whyNotHeld));
   }
 
   /** One that the index names. */
@@ -62,7 +62,13 @@ export class ImageSource {
     if (this.#repository) return this.#repository.manifest(digest);
     const held = await this.#held(digest);
     if (held) return held;
-    throw new SwarmError('SWM_NOT_FOUND', `no node that can be reached has manifest ${digest}`);
+    throw new SwarmError('SWM_NOT_FOUND', `manifest ${digest} is missing, and ${this.#whyNotHeld}`);
+  }
+
+  get #whyNotHeld(): string {
+    return this.#parts.exchange
+      ? 'no other node could give the image'
+      : 'this node takes no images from others, since image-exchange is false there';
   }
 
   async #held(digest: string): Promise<FetchedManifest | undefined> {
@@ -78,8 +84,8 @@ export class ImageSource {
 }
 
 /** The image may have been made on a node that is away: the registry alone is not to blame. */
-function alsoNotHeld(error: unknown): never {
+function alsoNotHeld(error: unknown, why: string): never {
   const { code, hint = '' } = isSwarmError(error) ? error : { code: 'SWM_UNAVAILABLE' as const };
-  const message = `${errorMessage(error)}, and no other node could give the image`;
+  const message = `${errorMessage(error)}, and ${why}`;
   throw new SwarmError(code, message, { cause: error, ...(hint ? { hint } : {}) });
 }
