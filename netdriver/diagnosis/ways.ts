@@ -143,7 +143,8 @@ async function measure(
     const init = { netns, address, bytes: SMALL, timeoutMs: 2 * TIMEOUT_MS };
     return (await ping(components, { ...init, ...(source && { source }) })) !== undefined;
   });
-  const losesTcp = await isTcpLost(components, line.netns, line.ip);
+  // That takes seconds, in which the whole way may have broken.
+  const losesTcp = (await isTcpLost(components, line.netns, line.ip)) && (await passes(SMALL));
   return { replyMs, largest, ...(lost && { lost }), ...(losesTcp ? { losesTcp } : {}) };
 }
 

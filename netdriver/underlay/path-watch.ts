@@ -99,7 +99,8 @@ export class PathWatch implements Startable {
   #isDue(nodeId: string, address: string, { outerMtu }: Shared): boolean {
     const last = this.#measured.get(nodeId);
     if (last?.address !== address || last.outerMtu < outerMtu) return true;
-    return this.#components.clock.monotonic() - last.at > AGAIN_MS;
+    // A warning is to end soon after its cause.
+    return last.losesTcp || this.#components.clock.monotonic() - last.at > AGAIN_MS;
   }
 
   async #measure(network: Shared, due: ReadonlyMap<string, string>): Promise<void> {

@@ -82,9 +82,12 @@ test('a limit stays while nobody can tell', async () => {
   assert.deepEqual([...state.limits], [['192.0.2.2', 1400]]);
 });
 
-test('a card that spoils checksums is named', async () => {
+test('a card that spoils checksums is named, until it does not', async () => {
   const { state, watch } = paths(1450);
   state.losesTcp = true;
   await watch.look();
   assert.match(watch.warnings().join(), /the node at 192.0.2.2, and pings do: a network card/);
+  state.losesTcp = false;
+  await watch.look();
+  assert.deepEqual(watch.warnings(), []);
 });
