@@ -20,6 +20,7 @@ export {
 export type { MemberStatus } from './consensus/types.ts';
 export { validateCluster } from './control/validate-cluster.ts';
 export { PREDEFINED_LABEL } from './control/validate-network.ts';
+export { isConntrackFull } from './dispatcher/node-condition.ts';
 export { Manager } from './manager.ts';
 export type { ManagerComponents, ManagerInit, ManagerMode } from './manager-init.ts';
 export { isDirty } from './orchestrator/dirty.ts';

@@ -304,6 +304,10 @@ export class NetDriver implements NetDriverApi {
     return [...firewallWatch.warnings, ...pathWatch.warnings(), ...full.map(shortageWarning)];
   }
 
+  isConntrackFull(): boolean {
+    return shortagesIn(this.#components.kernel, [HOST]).length > 0;
+  }
+
   checkWays(networkId?: string): Promise<NetworkWays | undefined> {
     return checkWays({ ...this.#components, ...this.#parts }, networkId);
   }

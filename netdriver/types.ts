@@ -348,6 +348,8 @@ export interface NetDriverApi {
   inspect(networkId: string): NetworkView | undefined;
   /** What is wrong with this host's network that only its administrator can put right. */
   warnings(): readonly string[];
+  /** Whether the host's own connection tracker has no room for new connections. */
+  isConntrackFull(): boolean;
   /** Undefined where the network, or without an id the ingress network, is not on this node. */
   checkWays(networkId?: string): Promise<NetworkWays | undefined>;
   /** Follows packets. */

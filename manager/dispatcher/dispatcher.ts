@@ -18,7 +18,7 @@ import {
   type SessionRequest,
   type TaskStatusUpdate,
 } from '../../proto/gen/swarm/dispatcher.ts';
-import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
+import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
@@ -33,10 +33,11 @@ import {
 } from './constants.ts';
 import { Grants } from './grants.ts';
 import { type GossipOpinion, Liveness } from './liveness.ts';
+import { noteCondition } from './node-condition.ts';
 import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-records.ts';
 import { OrphanTimers } from './orphan-timers.ts';
 import { RegistrationLimit } from './rate-limit.ts';
-import { reportedStatus } from './reported-status.ts';
+import { refuseForeign, reportedStatus } from './reported-status.ts';
 import { Session } from './session.ts';
 import {
   concernsAll,
@@ -166,8 +167,9 @@ export class Dispatcher implements Startable {
   }
 
   /** Returns when the next beat is due. Throws SWM_NOT_FOUND `node not registered`. */
-  heartbeat(caller: Caller, sessionId: string): HeartbeatResponse {
+  heartbeat(caller: Caller, sessionId: string, news = { conntrackFull: false }): HeartbeatResponse {
     const session = this.#require(caller, sessionId);
+    noteCondition(this.#components, session, news);
     return { period: msToDuration(this.#liveness.beat(session.nodeId)) };
   }
 
@@ -186,7 +188,7 @@ export class Dispatcher implements Startable {
       updates.flatMap((update): Report[] => {
         const { taskId } = update;
         const task = tx.get('task', taskId);
-        refuseForeign(task, caller);
+        refuseForeign(task, nodeId);
         const status = task && reportedStatus(update);
         return status ? [{ taskId, nodeId, status }] : [];
       }),
@@ -388,12 +390,4 @@ const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change 
 
 function stoppedError(): SwarmError {
   return new SwarmError('SWM_UNAVAILABLE', 'dispatcher is stopped');
-}
-
-function refuseForeign(task: Task | undefined, caller: Caller): void {
-  if (!task || task.nodeId === caller.nodeId) return;
-  throw new SwarmError(
-    'SWM_PERMISSION_DENIED',
-    `node ${caller.nodeId} reported on task ${task.id}, which belongs to node ${task.nodeId}`,
-  );
 }

@@ -1,5 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { TaskStatusUpdate } from '../../proto/gen/swarm/dispatcher.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
 
 /** What an agent may see of a task; the other states are for managers to give. */
@@ -50,4 +51,13 @@ function cut(text: string): string {
 function unusable(taskId: string, reason: string): SwarmError {
   const message = `the status of task ${taskId.slice(0, 64)} cannot be taken: ${reason}`;
   return new SwarmError('SWM_INVALID_ARGUMENT', message);
+}
+
+/** Throws SWM_PERMISSION_DENIED for a task of another node. */
+export function refuseForeign(task: Task | undefined, nodeId: string): void {
+  if (!task || task.nodeId === nodeId) return;
+  throw new SwarmError(
+    'SWM_PERMISSION_DENIED',
+    `node ${nodeId} reported on task ${task.id}, which belongs to node ${task.nodeId}`,
+  );
 }

@@ -20,7 +20,7 @@ export function dispatcherService(components: {
       dispatcher().session(callerOf(call), call.request, signal),
     ),
     heartbeat: unaryHandler(async (call) =>
-      dispatcher().heartbeat(callerOf(call), call.request.sessionId),
+      dispatcher().heartbeat(callerOf(call), call.request.sessionId, call.request),
     ),
     updateTaskStatus: unaryHandler(async (call) => {
       const { sessionId, updates } = call.request;

@@ -9,6 +9,8 @@ export class Session {
   readonly assignmentsChanged = new Trigger();
   /** Tasks of the node that changed since the assignments were last computed. */
   readonly dirtyTasks = new Set<string>();
+  /** When a heartbeat last led to a write, in milliseconds of the monotonic clock. */
+  notedAt = Number.NEGATIVE_INFINITY;
   readonly #end = new AbortController();
   #assignments: AbortController | undefined;
 

@@ -5,10 +5,11 @@ import type { Trouble } from './network-troubles.ts';
 import type { ClusterNode } from './nodes.ts';
 import { detourTrouble } from './trace/detours.ts';
 import { askTracer } from './trace/remote-tracer.ts';
+import { shortageTrouble } from './trace/repairs.ts';
 
 const PATIENCE_MS = 1_500;
 const AWAY =
-  'See whether it is on, its cable, and there ip address: DOWN, NOARP or another address explain it.';
+  'See whether it is on, its cable, its firewall, and there ip address: DOWN, NOARP or another address explain it.';
 /** Nodes that are asked whether they reach it. */
 const WITNESSES = 3;
 
@@ -30,6 +31,8 @@ export async function absenceOf(
   node: ClusterNode,
 ): Promise<Trouble> {
   const { nodes, own } = components.call;
+  const full = [node, own].find(({ isConntrackFull }) => isConntrackFull);
+  if (full) return shortageTrouble(full.name);
   const to = { address: node.ip, port: node.gossipPort, protocol: 'tcp' } as const;
   const reach = async (from: ClusterNode) => {
     const [outcome] = await askTracer(components, from, 'attempt', '', [

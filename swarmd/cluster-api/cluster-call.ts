@@ -3,14 +3,14 @@ import { TLSSocket } from 'node:tls';
 import type { FastifyRequest } from 'fastify';
 import type { Clock } from '../../common/clock.ts';
 import { within } from '../../common/deadline.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage } from '../../common/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { requireManager } from '../api/guards.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { ASKED_BY } from './engine-door.ts';
 import type { Engines } from './engines.ts';
 import { nodesCalled } from './names.ts';
-import { type ClusterNode, clusterNodes } from './nodes.ts';
+import { type ClusterNode, clusterNodes, SilentNode } from './nodes.ts';
 
 /** Whoever has not answered by then is left out, and named. */
 const ANSWER_MS = 2_000;
@@ -84,13 +84,10 @@ export class ClusterCall {
     });
   }
 
-  /** Throws SWM_UNAVAILABLE when the node does not answer in time. */
+  /** Throws `SilentNode` when the node is not reached, or does not answer in time. */
   async ask(node: ClusterNode, question: Question): Promise<Answer> {
     if (!question.isForDown) requireUp(node);
-    const late = () => {
-      const message = `node ${node.name} does not answer`;
-      return new SwarmError('SWM_UNAVAILABLE', message);
-    };
+    const late = () => new SilentNode(node);
     const ms = question.isSlow ? Number.POSITIVE_INFINITY : ANSWER_MS;
     return within(this.#components.clock, { ms, late }, (signal) =>
       this.#ask(node, question, signal),
@@ -103,7 +100,7 @@ export class ClusterCall {
     const answers = await Promise.all(
       nodes.map((node) =>
         this.#askSound(node, question).catch((error: unknown) => {
-          away.push({ node, reason: errorMessage(error).replaceAll(node.id, node.name) });
+          away.push({ node, reason: errorMessage(error) });
           return undefined;
         }),
       ),
@@ -136,7 +133,7 @@ export class ClusterCall {
     return new Promise((resolve, reject) => {
       const request = this.request(node, method, path, headers);
       signal.addEventListener('abort', () => request.destroy(), { once: true });
-      request.once('error', reject);
+      request.once('error', (error) => reject(new SilentNode(node, errorMessage(error))));
       request.once('response', (response) => {
         const read = readAll(response).then((bytes) => {
           const status = response.statusCode ?? 500;
@@ -149,9 +146,9 @@ export class ClusterCall {
   }
 }
 
-/** Throws SWM_UNAVAILABLE for a node that the managers have given up. */
-export function requireUp({ isUp, name }: ClusterNode): void {
-  if (!isUp) throw new SwarmError('SWM_UNAVAILABLE', `node ${name} is down`);
+/** Throws `SilentNode` for a node that the managers have given up. */
+export function requireUp(node: ClusterNode): void {
+  if (!node.isUp) throw new SilentNode(node, `node ${node.name} is down`);
 }
 
 async function readAll(stream: AsyncIterable<Buffer>): Promise<Buffer> {

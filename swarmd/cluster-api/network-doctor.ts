@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { within } from '../../common/deadline.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage } from '../../common/errors.ts';
 import { badRequest } from '../api/http/errors.ts';
 import { Query } from '../api/http/query.ts';
 import { absenceOf } from './absence.ts';
@@ -8,7 +8,7 @@ import { type ClusterRouteComponents, contentOf } from './call-route.ts';
 import { ClusterCall } from './cluster-call.ts';
 import { NETWORK_PATH } from './engine-door.ts';
 import { findingsOf, type NodeReport, type Trouble } from './network-troubles.ts';
-import type { ClusterNode } from './nodes.ts';
+import { type ClusterNode, SilentNode } from './nodes.ts';
 import { Tracing } from './trace/tracing.ts';
 import { ipv6Troubles, withCauses } from './trace/why.ts';
 
@@ -35,7 +35,7 @@ export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRou
     const { clock } = components;
     const tracing = new Tracing({ call, clock });
     const ask = async (node: ClusterNode): Promise<NodeReport> => {
-      const late = () => new SwarmError('SWM_UNAVAILABLE', `node ${node.name} does not answer`);
+      const late = () => new SilentNode(node);
       const question = { path, isSlow: true, isForDown: true };
       const limit = { ms: PATIENCE_MS, late };
       try {
@@ -56,9 +56,8 @@ export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRou
           aheadMs: time - clock.now(),
         };
       } catch (error) {
-        const reason = errorMessage(error).replaceAll(node.id, node.name);
         const absence = await absenceOf({ call, clock }, node);
-        return { id: node.id, name: node.name, error: reason, absence };
+        return { id: node.id, name: node.name, error: errorMessage(error), absence };
       }
     };
     const nodes = await Promise.all(call.nodes.map(ask));
@@ -76,7 +75,11 @@ async function closedTo(
   node: ClusterNode,
   nodes: readonly ClusterNode[],
 ): Promise<NonNullable<NodeReport['closed']>> {
-  const others = nodes.filter(({ id, isUp }) => isUp && id !== node.id).slice(0, DOORS_MAX);
+  // That is told as what it is, and not as a firewall at each port.
+  if (node.isConntrackFull) return [];
+  const others = nodes
+    .filter(({ id, isConntrackFull, isUp }) => isUp && !isConntrackFull && id !== node.id)
+    .slice(0, DOORS_MAX);
   const doors = others.flatMap(({ gossipPort, id: nodeId, ip: address, managerPort = 0 }) =>
     [gossipPort, managerPort].filter(Boolean).map((port) => ({ nodeId, address, port })),
   );

@@ -1,5 +1,6 @@
+import { SwarmError } from '../../common/errors.ts';
 import { parseIpPort } from '../../common/ip-port.ts';
-import type { ReadTx } from '../../manager/index.ts';
+import { isConntrackFull, type ReadTx } from '../../manager/index.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
@@ -20,8 +21,20 @@ export interface ClusterNode {
   readonly labels: Readonly<Record<string, string>>;
   /** What the managers think of it. */
   readonly isUp: boolean;
+  /** It takes no new connections, and makes none. */
+  readonly isConntrackFull?: true;
   readonly availability: 'active' | 'pause' | 'drain';
   readonly system: { readonly os: string; readonly engineVersion: string };
+}
+
+/** A node gave no answer. The message calls it by its name. */
+export class SilentNode extends SwarmError {
+  readonly node: ClusterNode;
+
+  constructor(node: ClusterNode, message = `node ${node.name} does not answer`) {
+    super('SWM_UNAVAILABLE', message.replaceAll(node.id, node.name));
+    this.node = node;
+  }
 }
 
 const AVAILABILITIES = {
@@ -49,6 +62,7 @@ function clusterNode({ id, spec, description, managerStatus, status }: Node): Cl
     memory: resources?.memoryBytes ?? 0,
     labels: { ...engine?.labels, ...spec?.annotations?.labels },
     isUp: status?.state === NodeState.READY,
+    ...(isConntrackFull({ status }) ? { isConntrackFull: true } : {}),
     availability: AVAILABILITIES[spec?.availability ?? Availability.ACTIVE],
     system: { os: platform?.os ?? '', engineVersion: engine?.engineVersion ?? '' },
   };

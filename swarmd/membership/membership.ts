@@ -223,6 +223,7 @@ export class Membership {
         description: this.#describe(),
         peers: this.#record.managers.map((addr) => ({ nodeId: '', addr })),
         localManager: () => (this.manager ? dialable(this.#record.listenAddr) : undefined),
+        isConntrackFull: () => netdriver.isConntrackFull(),
         onRefused: (reason) => this.#onRefused(reason),
         onPeers: (peers) => this.#queue.add(() => this.#remember(peers.map((peer) => peer.addr))),
       },

@@ -58,7 +58,12 @@ test('a demoted manager loses its open streams and its rights, and stays a node'
   await assert.rejects(callUnary(client, CAService.getUnlockKey, {}, OPTIONS), {
     code: 'SWM_PERMISSION_DENIED',
   });
-  const beat = callUnary(client, DispatcherService.heartbeat, { sessionId: '' }, OPTIONS);
+  const beat = callUnary(
+    client,
+    DispatcherService.heartbeat,
+    { sessionId: '', conntrackFull: false },
+    OPTIONS,
+  );
   await assert.rejects(beat, { code: 'SWM_NOT_FOUND', message: `node ${nodeId} not registered` });
   await other.securityConfig.renew();
   assert.equal(other.securityConfig.identity.role, NodeRole.WORKER);

@@ -24,6 +24,7 @@ export function startable(
     members: () => [],
     onMembers: () => () => undefined,
     hostRoutes: [],
+    isConntrackFull: () => false,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {
     get: (target, name) => Reflect.get(target, name) ?? (async () => undefined),

@@ -46,6 +46,8 @@ export interface AgentInit {
   readonly peers: readonly Peer[];
   /** The manager of this node, while it has one: it is asked first. */
   readonly localManager?: () => string | undefined;
+  /** Whether the host takes no new connections: the managers hear it with each heartbeat. */
+  readonly isConntrackFull?: () => boolean;
   /** Why the managers will not hear of this node; undefined once they do again. */
   readonly onRefused?: (reason: string | undefined) => void;
   /** The managers changed: to be kept for the next start. */
@@ -199,6 +201,7 @@ export class Agent implements AgentApi {
         if (grantKey && this.#worker.liveTasks().some(lacksGrant)) throw new Redescribed();
       },
       reportStatuses: (send, ending) => this.#reporter.run(send, ending),
+      isConntrackFull: this.#init.isConntrackFull,
       beside: [(line, ending) => this.#logs.run(line, ending)],
     };
     const init = { description: this.#description, previousSessionId: this.#sessionId, grantKey };

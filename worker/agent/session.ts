@@ -5,6 +5,7 @@ import { SwarmError } from '../../common/errors.ts';
 import type {
   AssignmentsMessage,
   AssignmentsRequest,
+  HeartbeatRequest,
   SessionMessage,
   TaskStatusUpdate,
 } from '../../proto/gen/swarm/dispatcher.ts';
@@ -21,6 +22,8 @@ export interface SessionHandlers {
     send: (updates: readonly TaskStatusUpdate[], signal: AbortSignal) => Promise<void>,
     signal: AbortSignal,
   ) => Promise<never>;
+  /** Asked for each heartbeat. */
+  readonly isConntrackFull?: (() => boolean) | undefined;
   /** Whatever else goes on for as long as the session lasts. */
   readonly beside: readonly ((
     connection: ManagerConnection,
@@ -63,9 +66,10 @@ export async function runSession(
       timed({ clock }, 'a status report', sending, (limit) =>
         connection.updateTaskStatus({ sessionId, updates }, limit),
       );
+    const beat = () => ({ sessionId, conntrackFull: handlers.isConntrackFull?.() ?? false });
     parts = [
       follow(messages, handlers.onMessage),
-      heartbeats(connection, clock, sessionId, ended),
+      heartbeats(connection, clock, beat, ended),
       assignments(connection, { sessionId, grantKey: init.grantKey }, handlers, ended),
       handlers.reportStatuses(send, ended),
       ...handlers.beside.map((part) => part(connection, ended)),
@@ -93,12 +97,12 @@ async function follow(
 async function heartbeats(
   connection: ManagerConnection,
   clock: Clock,
-  sessionId: string,
+  beat: () => HeartbeatRequest,
   signal: AbortSignal,
 ): Promise<never> {
   for (;;) {
     const { period } = await timed({ clock }, 'a heartbeat', signal, (limit) =>
-      connection.heartbeat({ sessionId }, limit),
+      connection.heartbeat(beat(), limit),
     );
     await sleep(clock, durationMs(period, DEFAULT_PERIOD_MS), signal);
   }

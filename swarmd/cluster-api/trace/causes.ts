@@ -70,7 +70,7 @@ export function firstCauses(facts: TraceFacts, { isExplained }: CausesInit): Tro
   }
   if (entry?.silence) {
     const node = nodeName(facts, entry.nodeId);
-    return [awayTrouble(`${node} lets nobody in, and ${entry.silence}.`)];
+    return [awayTrouble(`${node} lets nobody in, and ${entry.silence}.`, entry.absence)];
   }
   if (entry?.candidates.length === 0 && !entry.program) {
     const port = portText(facts.target);

@@ -61,6 +61,7 @@ export interface TraceFacts {
         readonly nodeId: string;
         /** Why it does not say. */
         readonly silence?: string;
+        readonly absence?: Trouble;
       })
     | undefined;
   /** What it is if nobody answers at the address. */

@@ -1,11 +1,10 @@
 import type { Clock } from '../../../common/clock.ts';
 import { within } from '../../../common/deadline.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { TracerApi } from '../../../netdriver/index.ts';
 import { badRequest } from '../../api/http/errors.ts';
 import { contentOf } from '../call-route.ts';
 import type { ClusterCall } from '../cluster-call.ts';
-import type { ClusterNode } from '../nodes.ts';
+import { type ClusterNode, SilentNode } from '../nodes.ts';
 
 /** With `?method=` and its arguments as JSON in `?args=`. */
 export const TRACER_PATH = '/cluster/tracer';
@@ -28,15 +27,11 @@ export async function askTracer<M extends Method>(
   ...args: Parameters<TracerApi[M]>
 ): Promise<Answer<M>> {
   const query = new URLSearchParams({ method, args: JSON.stringify(args) });
-  const late = () => new SwarmError('SWM_UNAVAILABLE', `node ${node.name} does not answer`);
+  const late = () => new SilentNode(node);
   const question = { path: `${TRACER_PATH}?${query}`, isSlow: true, isForDown: true };
   // Whether a node that is down hears anybody is known soon.
   if (!node.isUp) await call.ask(node, { path: '/version', isForDown: true });
-  const answer = await within(clock, { ms: PATIENCE_MS, late }, () =>
-    call.ask(node, question).catch((error) => {
-      throw new SwarmError('SWM_UNAVAILABLE', errorMessage(error).replaceAll(node.id, node.name));
-    }),
-  );
+  const answer = await within(clock, { ms: PATIENCE_MS, late }, () => call.ask(node, question));
   return contentOf<{ result: Answer<M> }>(answer).result;
 }
 

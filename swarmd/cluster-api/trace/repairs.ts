@@ -33,10 +33,14 @@ export function isRepairedAt({ past }: TraceFacts, spot: Spot): boolean {
 
 /** New connections are thrown away where the kernel can remember no more of them. */
 export function shortageCauses(facts: TraceFacts): Trouble[] {
-  return facts.shortages.map(({ used, ...spot }) => ({
-    what: `The table of connections of ${labelOf(facts, spot)} is full (${used}).`,
+  return facts.shortages.map(({ used, ...spot }) => shortageTrouble(labelOf(facts, spot), used));
+}
+
+export function shortageTrouble(place: string, used?: string): Trouble {
+  return {
+    what: `The table of connections of ${place} is full${used ? ` (${used})` : ''}.`,
     advice: 'See who has so many (conntrack -L), or raise net.netfilter.nf_conntrack_max.',
-  }));
+  };
 }
 
 /** Routes and rules of others that lead packets, or their answers, elsewhere. */

@@ -1,15 +1,20 @@
 import type { FastifyInstance } from 'fastify';
+import { SwarmError } from '../../../common/errors.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import { badRequest } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
+import { absenceOf } from '../absence.ts';
 import type { ClusterRouteComponents } from '../call-route.ts';
 import { ClusterCall } from '../cluster-call.ts';
-import type { ClusterNode } from '../nodes.ts';
+import { type ClusterNode, SilentNode } from '../nodes.ts';
 import type { Source, TraceFacts, TraceVerdict } from './facts.ts';
 import { type Found, Goals, OUTSIDE, sourceOn } from './goals.ts';
 import { parseTarget, type Target } from './target.ts';
 import { type Goal, Tracing } from './tracing.ts';
 import { verdictOf } from './verdict.ts';
+
+/** Of so many nodes, those that answer play the machine outside. */
+const ASKERS_MAX = 5;
 
 /** Follows packets from one end to the other, and says where they end and why. */
 export function networkTraceRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
@@ -25,11 +30,19 @@ export function networkTraceRoutes(app: FastifyInstance, components: ClusterRout
     const tracing = new Tracing({ ...components, call });
     const goals = new Goals({ ...components, call, tracing });
     const text = query.string('from');
-    return verdictOf(
-      text === OUTSIDE
-        ? await fromOutside(goals, tracing, target, call.nodes)
-        : await fromInside(goals, tracing, target, text),
-    );
+    try {
+      return verdictOf(
+        text === OUTSIDE
+          ? await fromOutside(goals, tracing, target, call)
+          : await fromInside(goals, tracing, target, text),
+      );
+    } catch (error) {
+      if (!(error instanceof SilentNode)) throw error;
+      // No verdict: packets may pass a node whose daemon is away.
+      const { advice, what } = await absenceOf({ ...components, call }, error.node);
+      const message = `packets cannot be followed: ${error.message}. ${what}`;
+      throw new SwarmError('SWM_UNAVAILABLE', message, { cause: error, hint: advice });
+    }
   });
 }
 
@@ -54,14 +67,15 @@ async function fromOutside(
   goals: Goals,
   tracing: Tracing,
   target: Target,
-  nodes: readonly ClusterNode[],
+  call: ClusterCall,
 ): Promise<TraceFacts> {
   const goal = await goals.fromHost(undefined, target);
   if ('trouble' in goal) return untried(tracing, target, goal);
-  const up = nodes.filter(({ isUp }) => isUp);
+  // One that is ready may be the very node that lets nobody in.
+  const up = call.nodes.filter(({ isUp }) => isUp).slice(0, ASKERS_MAX);
+  const { answers } = await call.askAll({ path: '/version' }, up);
   const besides = (node: ClusterNode | undefined): Source => {
-    const asker = up.find(({ id }) => id !== node?.id) ?? nodes[0];
-    if (!asker) throw badRequest('there is no node to ask from');
+    const asker = answers.find((one) => one.node.id !== node?.id)?.node ?? call.own;
     return sourceOn(asker, `outside (asked from ${asker.name})`);
   };
   const entry = await tracing.worstEntry(goal, besides);

@@ -172,7 +172,8 @@ export class Tracing {
     try {
       return { ...(await this.ask(node, 'entry', protocol, at)), nodeId: node.id };
     } catch (error) {
-      return { nodeId: node.id, candidates: [], silence: errorMessage(error) };
+      const absence = await this.#absenceOf(node);
+      return { nodeId: node.id, candidates: [], silence: errorMessage(error), absence };
     }
   }
 
@@ -270,9 +271,12 @@ export class Tracing {
       ]);
       return { station, isPaused: State.Paused };
     } catch (error) {
-      const absence = await absenceOf({ call: this.#call, clock: this.#clock }, node);
-      return { failure: errorMessage(error), absence };
+      return { failure: errorMessage(error), absence: await this.#absenceOf(node) };
     }
+  }
+
+  #absenceOf(node: ClusterNode) {
+    return absenceOf({ call: this.#call, clock: this.#clock }, node);
   }
 
   /** Throws SWM_NOT_FOUND. */

@@ -126,6 +126,20 @@ test('the period comes from the cluster', async () => {
   assert.equal(world.node('n1').status?.state, NodeState.READY);
 });
 
+test('what heartbeats say of a node is in its status, which does not change with each', async () => {
+  const world = await harness([node('n1')]);
+  await world.dispatcher.start();
+  const session = await register(world);
+  const messages: (string | undefined)[] = [];
+  for (const conntrackFull of [true, false, false]) {
+    world.dispatcher.heartbeat(caller, session.last.sessionId, { conntrackFull });
+    await world.clock.advance(2_500);
+    messages.push(world.node('n1').status?.message);
+  }
+  const full = 'its table of connections is full';
+  assert.deepEqual(messages, [full, full, '']);
+});
+
 test('gossip shortens the grace of a silent node, and of that alone', async () => {
   const world = await harness([node('n1')]);
   await world.dispatcher.start();

@@ -96,7 +96,7 @@ export class TestAgent {
   }
 
   async #beat(): Promise<boolean> {
-    const request = { sessionId: this.#sessionId };
+    const request = { sessionId: this.#sessionId, conntrackFull: false };
     await callUnary(this.#client, DispatcherService.heartbeat, request, OPTIONS);
     return true;
   }

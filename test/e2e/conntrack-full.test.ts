@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { converges, image, Lab, noLab } from './lab.ts';
+
+/** In a lab of its own: a manager that asked the node before would still have connections to it. */
+const skip = noLab;
+const HOST = 'worker-1';
+/** Of the addresses for benchmarks (RFC 2544). No packet is sent there. */
+const NOWHERE = '198.19.0.1';
+let lab: Lab;
+let fillings = 0;
+
+before(async () => {
+  if (skip) return;
+  lab = await Lab.up({ workers: 1 });
+  const web = ['--name', 'web', '-p', '8080:80', '--mode', 'global', image('whoami')];
+  await lab.swarmctl('manager', 'service', 'create', '-q', ...web);
+});
+after(async () => {
+  await lab?.down();
+});
+
+/** Adds flows until the kernel takes no more. The limit is for each namespace: others do not notice. */
+async function fill(): Promise<void> {
+  const most = await lab.exec(HOST, 'sysctl', '-n', 'net.netfilter.nf_conntrack_max');
+  const ends = `-s 198.18.%d.1 --sport %d -d ${NOWHERE} --dport ${++fillings}`;
+  const flow = `printf "-I -p udp ${ends} -t 600 -u SEEN_REPLY,ASSURED\\n", i / 6e4, 1 + i % 6e4`;
+  const flows = `BEGIN { for (i = 0; i < ${Number(most)}; i++) ${flow} }`;
+  await lab.tryExec(HOST, 'sh', '-c', 'awk "$1" | conntrack --load-file -', 'sh', flows);
+}
+
+const status = () => lab.swarmctl('manager', 'node', 'inspect', '-f', '{{json .Status}}', HOST);
+
+test('a host that takes no new connections says why over the one it has', { skip }, async () => {
+  await fill();
+  await converges(async () => assert.match(await status(), /its table of connections is full/));
+  for (const question of [['doctor'], ['trace', HOST, ':8080']]) {
+    await converges(async () => {
+      // Some of the host's own flows have ended meanwhile.
+      await fill();
+      const { code, stderr, stdout } = await lab.trySwarmctl('manager', 'network', ...question);
+      const said = `${stdout}${stderr}`.replace(/\s+/g, ' ');
+      assert.match(said, /table of connections (of worker-1 )?is full.*nf_conntrack_max/);
+      assert.equal(code, 1);
+    });
+  }
+});
+
+test('and takes it back when there is room', { skip }, async () => {
+  await lab.exec(HOST, 'sh', '-c', 'conntrack -D -d "$1" >/dev/null', 'sh', NOWHERE);
+  await converges(async () => assert.doesNotMatch(await status(), /is full/));
+});
