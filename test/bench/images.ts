@@ -1,8 +1,9 @@
 /**
- * One large image for many nodes at once, pulled by the same command on each, with `image-exchange` and
+ * One large image for many nodes at once, pulled by the same request on each, with `image-exchange` and
  * without. Both times they are a swarm: what that does at rest takes a part of the processors that they share.
  * `npm run bench -- images -- [MEGABYTES] [MBIT/S, 0 for no limit] [NODES] [ROUNDS]`
  */
+import { Api } from './support/api.ts';
 import { image, Lab } from './support/lab.ts';
 import { daemonPid } from './support/ours.ts';
 import { processorMs } from './support/processes.ts';
@@ -70,12 +71,20 @@ async function pull(): Promise<Pull> {
     lab.hosts.reduce((sum, host) => sum + processorMs(daemonPid(host)), 0) / 1000;
   const [startedAt, usedBefore] = [performance.now(), usedSeconds()];
   const sentBefore = await sentByRegistry();
-  await onEach((host) => lab.swarmctl(host, 'pull', '--quiet', image(NAME)));
+  await onEach(pullAt);
   const seconds = (performance.now() - startedAt) / 1000;
   const processorSeconds = (usedSeconds() - usedBefore) / nodes;
   const images = ((await sentByRegistry()) - sentBefore) / MB / megabytes;
   await onEach((host) => lab.swarmctl(host, 'rmi', image(NAME)));
   return { seconds, images, processorSeconds };
+}
+
+/** By the API: commands of a lab are ended after five minutes. */
+async function pullAt(host: string): Promise<void> {
+  const api = new Api(lab.socket(host).replace('unix://', ''));
+  await api.call('POST', `/images/create?fromImage=${image(NAME)}&tag=latest`);
+  await api.call('GET', `/images/${image(NAME)}/json`);
+  api.close();
 }
 
 function figures(pulls: readonly Pull[]): Figure[] {

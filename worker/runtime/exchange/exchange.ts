@@ -1,5 +1,5 @@
 import { onAbort } from '../../../common/abort.ts';
-import { type Clock, sleep } from '../../../common/clock.ts';
+import type { Clock, Timer } from '../../../common/clock.ts';
 import { within } from '../../../common/deadline.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -148,22 +148,32 @@ export class Exchange {
     const { clock } = this.#parts;
     let at = start;
     let next = source.next();
-    // One timer for all pieces of a second: they are many.
-    let turn = sleep(clock, TURN_MS);
+    // One timer for all pieces of a second. A promise that they raced would keep them all in memory.
+    let turn: Timer | undefined;
+    let wake = () => {};
+    const onTurn = () => {
+      turn = undefined;
+      wake();
+    };
     try {
       while (!route.isBetterElsewhere) {
         const askedAt = clock.monotonic();
-        const result = await Promise.race([next, turn]);
+        turn ??= clock.setTimer(TURN_MS, onTurn);
+        const result = await new Promise<Awaited<typeof next> | undefined>((resolve, reject) => {
+          wake = () => resolve(undefined);
+          next.then(resolve, reject);
+        });
         const waitedMs = clock.monotonic() - askedAt;
         if (result?.done) return;
         if (result) {
           at += result.value.length;
           yield result.value;
           next = source.next();
-        } else turn = sleep(clock, TURN_MS);
+        }
         route.tell(at, waitedMs);
       }
     } finally {
+      turn?.cancel();
       // Not waited for: that would be until the next piece comes. Both fail when the connection is ended.
       next.catch(() => undefined);
       source.return(undefined).catch(() => undefined);
