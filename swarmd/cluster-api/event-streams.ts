@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { createInterface } from 'node:readline';
 import { sleep } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Filters } from '../api/http/filters.ts';
 import type { ClusterCall, ClusterComponents } from './cluster-call.ts';
+import { jsonLines } from './json-lines.ts';
 import { type EventLine, EventOrder, eventFilters, eventInCluster } from './merge-events.ts';
 import type { ClusterNode } from './nodes.ts';
 
@@ -77,8 +77,7 @@ export class EventStreams {
     request.end();
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     request.on('error', () => undefined);
-    for await (const line of createInterface({ input: response })) {
-      const event = JSON.parse(line) as EventLine;
+    for await (const event of jsonLines<EventLine>(response)) {
       this.#last.set(node.id, event.timeNano);
       // Every manager tells what happens in the swarm.
       if (isOwn || event.scope !== 'swarm') this.#order.add(eventInCluster(event, node));

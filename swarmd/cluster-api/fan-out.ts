@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { createInterface } from 'node:readline';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { clientSignal, progressReply } from '../api/http/stream-reply.ts';
 import type { ClusterCall } from './cluster-call.ts';
+import { jsonLines } from './json-lines.ts';
 import type { ClusterNode } from './nodes.ts';
 import { withQuery } from './paths.ts';
 import { reasonsByNode } from './reasons.ts';
@@ -71,11 +71,9 @@ export function fanOut(
 async function follow(request: ClientRequest, tell: (line: ProgressLine) => void): Promise<void> {
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   request.on('error', () => undefined);
-  for await (const text of createInterface({ input: response })) {
-    if (text === '') continue;
-    const line = JSON.parse(text) as ProgressLine & { readonly message?: string };
+  for await (const line of jsonLines<ProgressLine & { readonly message?: string }>(response)) {
     if (line.error) throw new Error(line.error);
-    if ((response.statusCode ?? 500) >= 400) throw new Error(line.message ?? text);
+    if ((response.statusCode ?? 500) >= 400) throw new Error(line.message ?? JSON.stringify(line));
     tell(line);
   }
 }

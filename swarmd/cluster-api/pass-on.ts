@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { RAW_STREAM } from '../api/http/stream-reply.ts';
 import { hijack, splice, upgradeBody } from '../api/http/upgrade.ts';
 import { type ClusterCall, requireUp } from './cluster-call.ts';
+import { jsonLines } from './json-lines.ts';
 import type { ClusterNode } from './nodes.ts';
 
 export interface Destination {
@@ -52,8 +52,8 @@ export async function passOn(
 }
 
 async function* rewritten(input: IncomingMessage, rewrite: (object: object) => object) {
-  for await (const line of createInterface({ input })) {
-    yield `${JSON.stringify(rewrite(JSON.parse(line)))}\n`;
+  for await (const object of jsonLines<object>(input)) {
+    yield `${JSON.stringify(rewrite(object))}\n`;
   }
 }
 
