@@ -7,7 +7,7 @@ import { meshNetwork, numberOf } from './base/twins.ts';
 import { compose, type NetDriverComponents, type NetDriverInit, type Parts } from './compose.ts';
 import { localView, overlayView } from './description/inspect.ts';
 import { ipv4Only, networkConfigOf } from './description/network-config.ts';
-import { shortagesIn, shortageWarning } from './diagnosis/shortages.ts';
+import { isHostFull, shortagesIn, shortageWarning } from './diagnosis/shortages.ts';
 import type { TracerApi } from './diagnosis/types.ts';
 import { checkWays } from './diagnosis/ways.ts';
 import { HOST, type Listener } from './kernel/types.ts';
@@ -305,7 +305,7 @@ export class NetDriver implements NetDriverApi {
   }
 
   isConntrackFull(): boolean {
-    return shortagesIn(this.#components.kernel, [HOST]).length > 0;
+    return isHostFull(this.#components.kernel);
   }
 
   checkWays(networkId?: string): Promise<NetworkWays | undefined> {

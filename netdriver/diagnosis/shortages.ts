@@ -27,6 +27,15 @@ export function shortagesIn(
   });
 }
 
+/** False too when it cannot be read, as without a free descriptor: heartbeats ask, and must go on. */
+export function isHostFull(kernel: Pick<Kernel, 'sysctl'>): boolean {
+  try {
+    return shortagesIn(kernel, [HOST]).length > 0;
+  } catch {
+    return false;
+  }
+}
+
 export function shortageWarning({ netns, used }: Shortage): string {
   const where = netns === HOST ? '' : ` in the namespace ${netns}`;
   return `The table of connections is full${where} (${used}), and new ones get lost. ${MORE_ROOM}`;

@@ -100,7 +100,7 @@ export class PathWatch implements Startable {
     const last = this.#measured.get(nodeId);
     if (last?.address !== address || last.outerMtu < outerMtu) return true;
     // A warning is to end soon after its cause.
-    return last.losesTcp || this.#components.clock.monotonic() - last.at > AGAIN_MS;
+    return this.#components.clock.monotonic() - last.at >= (last.losesTcp ? LOOK_MS : AGAIN_MS);
   }
 
   async #measure(network: Shared, due: ReadonlyMap<string, string>): Promise<void> {

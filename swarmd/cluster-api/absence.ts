@@ -31,7 +31,7 @@ export async function absenceOf(
   node: ClusterNode,
 ): Promise<Trouble> {
   const { nodes, own } = components.call;
-  const full = [node, own].find(({ isConntrackFull }) => isConntrackFull);
+  const full = node.isUp && [node, own].find(({ isConntrackFull }) => isConntrackFull);
   if (full) return shortageTrouble(full.name);
   const to = { address: node.ip, port: node.gossipPort, protocol: 'tcp' } as const;
   const reach = async (from: ClusterNode) => {

@@ -88,6 +88,7 @@ test('a card that spoils checksums is named, until it does not', async () => {
   await watch.look();
   assert.match(watch.warnings().join(), /the node at 192.0.2.2, and pings do: a network card/);
   state.losesTcp = false;
+  await state.clock.advance(60_000);
   await watch.look();
   assert.deepEqual(watch.warnings(), []);
 });
