@@ -178,7 +178,7 @@ export class Daemon implements Startable {
           ? keepImage(image, signal)
           : this.#askForCopy(nodeId, image, signal),
     });
-    await this.#imageCopies.start();
+    if (members) await this.#imageCopies.start();
     if (metrics) await this.#serveMetrics(metrics);
     this.#logger.info({ stateDir, runDir }, 'swarmd is ready');
   }

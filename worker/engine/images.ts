@@ -216,7 +216,8 @@ export class Images implements ImagesApi {
   async prune(
     options: Parameters<ImagesApi['prune']>[0],
   ): Promise<{ deleted: Removed[]; reclaimed: number }> {
-    const { images } = this.#parts.runtime;
+    const { images, puller } = this.#parts.runtime;
+    await puller.dropUnfinished();
     const deleted: Removed[] = [];
     const gone = new Set<string>();
     for (const image of await images.list()) {

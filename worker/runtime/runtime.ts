@@ -158,6 +158,7 @@ export class Runtime implements Startable {
   /** containerd goes on running. */
   async stop(): Promise<void> {
     this.#stopping.abort();
+    await this.puller.dropUnfinished();
     await this.exchange?.close();
     this.client.close();
   }

@@ -125,9 +125,9 @@ export class Route {
     const holders = this.#holders.filter((holder) => !this.#failed.has(holder));
     const progress = { at, left: this.#init.size - at, whole, idleMs, waits: this.#waits(now) };
     const turn = { key: this.#key, ...progress, registry: this.#hasRegistry, holders, failed };
-    const trackers = trackersOf(this.#key, [self, ...members.others()]).slice(0, TRACKERS_ASKED);
+    const trackers = trackersOf(this.#key, [self, ...members.others()]);
     const late = () => new Error('no answer');
-    for (const nodeId of trackers.filter((one) => !this.#deaf.has(one))) {
+    for (const nodeId of trackers.filter((one) => !this.#deaf.has(one)).slice(0, TRACKERS_ASKED)) {
       if (nodeId === self) return tracker.turn(self, turn);
       try {
         const limit = { ms: TRACKER_PATIENCE_MS, late };

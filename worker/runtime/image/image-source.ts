@@ -4,8 +4,10 @@ import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.t
 import type { Exchange } from '../exchange/exchange.ts';
 import { PRIVATE_LABEL } from '../exchange/shelf.ts';
 import type { ContentStore } from './content.ts';
+import { parseManifest } from './documents.ts';
 import type { Reference } from './reference.ts';
 import { documentType, type FetchedManifest, type Repository } from './registry.ts';
+import { isIndexType } from './types.ts';
 
 /** After this, members are asked too. */
 const REGISTRY_PATIENCE_MS = 1_000;
@@ -72,14 +74,24 @@ export class ImageSource {
   }
 
   async #held(digest: string): Promise<FetchedManifest | undefined> {
-    const { content, exchange } = this.#parts;
-    const info = await content.info(digest);
-    const own = info && !info.labels[PRIVATE_LABEL] && (await content.read(digest));
+    const { exchange } = this.#parts;
+    const own = await this.#own(digest);
     const found = own ? { data: own, nodeId: undefined } : await exchange?.document(digest);
     if (!found) return undefined;
     const { data, nodeId } = found;
     this.#origin = nodeId ?? this.#origin;
     return { descriptor: { mediaType: documentType(data), digest, size: data.length }, data };
+  }
+
+  /** Not the manifest of a pull that was cut off: it says nothing of who has the layers. */
+  async #own(digest: string): Promise<Buffer | undefined> {
+    const { content } = this.#parts;
+    const info = await content.info(digest);
+    if (!info || info.labels[PRIVATE_LABEL]) return undefined;
+    const data = await content.read(digest);
+    const layers = isIndexType(documentType(data)) ? [] : parseManifest(data).layers;
+    const present = await Promise.all(layers.map((layer) => content.has(layer.digest)));
+    return present.every(Boolean) ? data : undefined;
   }
 }
 

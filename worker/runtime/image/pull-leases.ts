@@ -1,6 +1,7 @@
 import type { Clock } from '../../../common/clock.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { createLease, deleteLease } from '../containerd/lease.ts';
+import { isNoRoom } from './no-room.ts';
 import { isFinal } from './retries.ts';
 
 /** A rejected task is replaced within seconds, and a person tries again within minutes. */
@@ -32,15 +33,21 @@ export class PullLeases {
       return await pull(lease);
     } catch (error) {
       isOver = isFinal(error);
+      if (isNoRoom(error)) await this.releaseAll();
       throw error;
     } finally {
       this.#kept.set(lease, digest);
-      if (isOver) await this.#releaseAll(digest);
+      if (isOver) await this.#releaseOf(digest);
       else clock.setTimer(KEPT_MS, () => void this.#release(lease));
     }
   }
 
-  async #releaseAll(digest: string): Promise<void> {
+  /** When room is wanted, and before this process ends: the next one would not know of them. */
+  async releaseAll(): Promise<void> {
+    await Promise.all([...this.#kept.keys()].map((lease) => this.#release(lease)));
+  }
+
+  async #releaseOf(digest: string): Promise<void> {
     for (const [lease, of] of this.#kept) if (of === digest) await this.#release(lease);
   }
 

@@ -110,6 +110,11 @@ export class Puller {
     );
   }
 
+  /** Gives up what pulls that were cut off have brought. */
+  dropUnfinished(): Promise<void> {
+    return this.#leases.releaseAll();
+  }
+
   /** What a registry has under a name, without pulling it. Throws SWM_TIMEOUT after 15 s. */
   distribution(reference: Reference, auth?: RegistryAuth): Promise<Distribution> {
     const ms = DISTRIBUTION_TIMEOUT_MS;

@@ -12,6 +12,7 @@ import { systemRandom } from '../../../../common/random.ts';
 import { keyOf, proofOf } from '../../../../worker/runtime/exchange/proof.ts';
 import { HOMEMADE_LABEL } from '../../../../worker/runtime/exchange/shelf.ts';
 import { sha256 } from '../../../../worker/runtime/image/content.ts';
+import { ImageSource } from '../../../../worker/runtime/image/image-source.ts';
 import { importRootfs } from '../../../../worker/runtime/image/import.ts';
 import { parseReference } from '../../../../worker/runtime/image/reference.ts';
 import type { RegistryAuth } from '../../../../worker/runtime/image/types.ts';
@@ -103,6 +104,11 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     await assert.rejects(first);
     await eventually(() => assert.equal(registry.readers, 0));
     await collectGarbage();
+    const source = new ImageSource(
+      { clock: systemClock, content: a.content },
+      { repository: undefined },
+    );
+    await assert.rejects(source.manifest(registry.digest), /is missing/, 'half an image is none');
     registry.silentFrom = Infinity;
     const { id } = await pull(a, registry.reference);
     assert.equal(registry.sent, registry.layer.length);

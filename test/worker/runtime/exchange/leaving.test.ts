@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { type Clock, systemClock } from '../../../../common/clock.ts';
 import { silentLogger } from '../../../../common/logger.ts';
 import { systemRandom } from '../../../../common/random.ts';
+import { nextTurn } from '../../../../common/turns.ts';
 import { Exchange } from '../../../../worker/runtime/exchange/exchange.ts';
 import type { Survey } from '../../../../worker/runtime/exchange/survey.ts';
+import type { Repository } from '../../../../worker/runtime/image/registry.ts';
+import { collectGarbage } from '../../../support/memory.ts';
+import { VirtualClock } from '../../../support/virtual-clock.ts';
 import { FakeSwarm } from './fake-swarm.ts';
 
 const FASTER = 10;
@@ -17,6 +21,20 @@ const hastyClock: Clock = {
 };
 const CONTENT = Buffer.alloc(1024 * 1024, 7);
 const HALF = CONTENT.length / 2;
+const blob = { mediaType: '', digest: `sha256:${'1'.repeat(64)}`, size: CONTENT.length };
+
+async function exchangeIn(t: TestContext, swarm: FakeSwarm, clock: Clock): Promise<Exchange> {
+  const exchange = new Exchange({
+    members: await swarm.join('self'),
+    clock,
+    random: systemRandom,
+    logger: silentLogger,
+    // For what this node has itself, which is nothing.
+    ...({} as Pick<ConstructorParameters<typeof Exchange>[0], 'client' | 'content' | 'images'>),
+  });
+  t.after(() => exchange.close());
+  return exchange;
+}
 
 test('a member that falls silent is left for another one at once', async (t) => {
   const swarm = new FakeSwarm();
@@ -38,17 +56,8 @@ test('a member that falls silent is left for another one at once', async (t) => 
     assert.equal(headers.range, `bytes=${HALF}-`);
     response.end(CONTENT.subarray(HALF));
   });
-  const exchange = new Exchange({
-    members: await swarm.join('self'),
-    clock: hastyClock,
-    random: systemRandom,
-    logger: silentLogger,
-    // For what this node has itself, which is nothing.
-    ...({} as Pick<ConstructorParameters<typeof Exchange>[0], 'client' | 'content' | 'images'>),
-  });
-  t.after(() => exchange.close());
+  const exchange = await exchangeIn(t, swarm, hastyClock);
   const survey = { holders: async () => ['silent', 'whole'] } as Partial<Survey> as Survey;
-  const blob = { mediaType: '', digest: `sha256:${'1'.repeat(64)}`, size: CONTENT.length };
   const { signal } = new AbortController();
   const pieces: Uint8Array[] = [];
   for await (const piece of exchange.blob(blob, 0, { repository: undefined, survey, signal })) {
@@ -57,4 +66,23 @@ test('a member that falls silent is left for another one at once', async (t) => 
   assert.deepEqual(Buffer.concat(pieces), CONTENT);
   assert.equal(getEventListeners(signal, 'abort').length, 0);
   await left;
+});
+
+test('pieces that were passed on are left to the garbage collector', async (t) => {
+  const swarm = new FakeSwarm();
+  t.after(() => swarm.close());
+  const exchange = await exchangeIn(t, swarm, new VirtualClock());
+  const repository = {
+    async *blob() {
+      for (let at = 0; at < blob.size; at += 1024) yield new Uint8Array(1024);
+    },
+  } as Partial<Repository> as Repository;
+  const passed: WeakRef<Uint8Array>[] = [];
+  for await (const piece of exchange.blob(blob, 0, { repository, survey: exchange.survey([]) })) {
+    if (passed.push(new WeakRef(piece)) !== 100) continue;
+    await nextTurn();
+    collectGarbage();
+    assert.ok(passed.filter((one) => one.deref()).length < 10);
+  }
+  assert.equal(passed.length, 1024);
 });
