@@ -3,7 +3,7 @@ import { noGuestMachine, runOnGuestMachine } from '../support/guest/machine.ts';
 
 /**
  * Encrypted networks in a swarm of real daemons: where kernels cannot encrypt, tasks wait, and it says why; where they
- * can, tasks talk, and nobody on the way reads it. That keys change without a lost packet, and more,
+ * can, tasks talk, nobody on the way reads it, and new keys lose no packet. Many changes of keys, and more,
  * `test/netdriver/overlay/encrypted*` shows, without daemons. Of the time, nearly all is spent in programs that start:
  * all is emulated.
  */

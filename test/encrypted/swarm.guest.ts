@@ -114,3 +114,25 @@ test('the doctor tells since when nodes exchange encrypted packets', async () =>
     });
   }
 });
+
+test('the managers change the keys, and no packet is lost', async (t) => {
+  const keyOf = async (host: string) =>
+    /reqid (\d+)/.exec(await lab.exec(host, 'ip', 'xfrm', 'policy', 'list', 'dir', 'out'))?.[1];
+  const old = await keyOf('manager');
+  const address = await container('manager', '{{.NetworkSettings.Networks.esp.IPAddress}}');
+  const ping = lab.talk('worker-1', ...(await inside('worker-1')), 'ping', '-i', '0.1', address);
+  const answered = () => Array.from(ping.output.matchAll(/seq=(\d+) /g), ([, seq]) => Number(seq));
+  await converges(async () => assert.ok(answered().length > 0, ping.output));
+  // The clock is the guest's own. A manager that starts finds its keys too old then.
+  execFileSync('date', ['--set', '+13 hours']);
+  await lab.verb('restart', 'manager');
+  await converges(async () => {
+    for (const host of hosts) assert.notEqual((await keyOf(host)) ?? old, old, host);
+  });
+  const enough = answered().length + 300;
+  await converges(async () => assert.ok(answered().length > enough));
+  const heard = new Set(answered());
+  const lost = [...Array(Math.max(...heard)).keys()].filter((seq) => !heard.has(seq));
+  t.diagnostic(`${heard.size} pings were answered`);
+  assert.deepEqual(lost, []);
+});
