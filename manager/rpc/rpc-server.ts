@@ -1,4 +1,5 @@
 import type { Http2SecureServer } from 'node:http2';
+import type { Socket } from 'node:net';
 import {
   Server,
   type ServerInterceptor,
@@ -39,6 +40,8 @@ export interface RpcListener {
 export class RpcServer implements RpcListener {
   readonly #components: RpcServerComponents;
   readonly #server: Server;
+  /** Without channelz, `forceShutdown` of grpc-js closes none of them. */
+  readonly #connections = new Set<Socket>();
 
   constructor(components: RpcServerComponents) {
     this.#components = components;
@@ -64,7 +67,10 @@ export class RpcServer implements RpcListener {
         if (error) return reject(cannotListen(addr, error, FAILURE));
         const strangers = new StrangerConnections(this.#components.clock);
         try {
-          for (const listener of listenersOf(this.#server)) strangers.watch(listener);
+          for (const listener of listenersOf(this.#server)) {
+            listener.on('connection', (socket: Socket) => this.#track(socket));
+            strangers.watch(listener);
+          }
           resolve();
         } catch (cause) {
           reject(cause);
@@ -77,6 +83,7 @@ export class RpcServer implements RpcListener {
     return new Promise((resolve) => {
       const force = this.#components.clock.setTimer(SHUTDOWN_GRACE_MS, () => {
         this.#server.forceShutdown();
+        for (const socket of this.#connections) socket.destroy();
         resolve();
       });
       this.#server.tryShutdown(() => {
@@ -84,6 +91,11 @@ export class RpcServer implements RpcListener {
         resolve();
       });
     });
+  }
+
+  #track(socket: Socket): void {
+    this.#connections.add(socket);
+    socket.once('close', () => this.#connections.delete(socket));
   }
 }
 
