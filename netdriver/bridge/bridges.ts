@@ -57,6 +57,8 @@ export class Bridges {
   readonly #lock = new KeyedLock();
   /** Network id to endpoint id to the endpoint, with the address that it got. */
   readonly #endpoints = new Map<string, Map<string, BridgeEndpointRequest>>();
+  /** Endpoints that keep their address until their devices are gone, and are not repaired. */
+  readonly #leaving = new Set<string>();
 
   constructor(components: { kernel: Kernel; firewall: HostFirewall; networks: LocalNetworks }) {
     this.#kernel = components.kernel;
@@ -118,7 +120,9 @@ export class Bridges {
   /** Puts back what others changed of the bridge, its ports and its pairs of devices. */
   repair(network: NetworkConfig): Promise<Repair[]> {
     return this.#lock.run(network.id, async () => {
-      const endpoints = [...(this.#endpoints.get(network.id)?.values() ?? [])];
+      const endpoints = [...(this.#endpoints.get(network.id)?.values() ?? [])].filter(
+        ({ endpointId }) => !this.#leaving.has(endpointId),
+      );
       if (endpoints.length === 0) return [];
       const state = this.#kernel.state(HOST);
       const present = new Set(state.links.map(({ name }) => name));
@@ -144,12 +148,14 @@ export class Bridges {
 
   /** The devices go first, those of many endpoints at a time: each takes long. */
   async detach(network: NetworkConfig, endpointId: string): Promise<void> {
-    await this.#removeVeth(endpointId);
-    await this.#lock.run(network.id, async () => {
-      // A repair may have missed them meanwhile, and made them again.
+    // Under the lock, so that no repair is under way that began with this endpoint.
+    await this.#lock.run(network.id, () => this.#leaving.add(endpointId));
+    try {
       await this.#removeVeth(endpointId);
-      await this.#release(network, endpointId);
-    });
+      await this.#lock.run(network.id, () => this.#release(network, endpointId));
+    } finally {
+      this.#leaving.delete(endpointId);
+    }
   }
 
   /** Answers with the endpoint as it is to be, with an address. */

@@ -15,6 +15,8 @@ export class FakeNode {
   readonly kernel = new FakeKernel();
   readonly clock = new VirtualClock();
   readonly identity: SwarmIdentity;
+  /** What its drivers found changed by others, by kind. */
+  readonly repairs: string[] = [];
   driver: NetDriver;
   readonly #bus: GossipBus;
   readonly #stateDir = mkdtempSync(`${tmpdir()}/netdriver-`);
@@ -41,6 +43,7 @@ export class FakeNode {
         clock: this.clock,
         random: seededRandom(7),
         logger: silentLogger,
+        onRepair: (kind) => this.repairs.push(kind),
         relay: { apply: async () => {} },
       },
       { stateDir: this.#stateDir, hostResolvConf: '/dev/null', measuresPaths: false, ...init },

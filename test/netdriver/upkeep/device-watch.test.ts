@@ -102,6 +102,24 @@ describe('what others change in the kernel', () => {
     await node.clock.advance(2_000);
     assertSame(everything(node.kernel), before, 'a device');
   });
+
+  test('is not mistaken for the devices of a container that is just leaving', async (t) => {
+    const node = await start();
+    const { driver, kernel } = node;
+    const deleteLinks = kernel.deleteLinks.bind(kernel);
+    // The kernel answers long after a device is out of sight.
+    t.mock.method(kernel, 'deleteLinks', async (netns: string, names: string[]) => {
+      await deleteLinks(netns, names);
+      await twoSeconds(node);
+    });
+    const local = driver.localNetworks().find(({ name }) => name === 'bridge');
+    await driver.disconnect(sandboxConfig('alone').containerId, local?.id ?? '');
+    for (const { id } of [back, ingressNetwork]) {
+      await driver.disconnect(sandboxConfig('web.0').containerId, id);
+    }
+    await twoSeconds(node);
+    assert.deepEqual(node.repairs, []);
+  });
 });
 
 /** In steps: what is repaired takes many turns of the event loop, and no time of this clock. */
