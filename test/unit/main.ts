@@ -35,10 +35,16 @@ function startsGuest(file: string): boolean {
 function writeGroup(folder: string, name: string, files: readonly string[]): string {
   const suites = files.map((file) => {
     const compiled = JSON.stringify(`../${file.replace(/ts$/, 'js')}`);
-    return `suite('${SOURCES}/${file}', { timeout: ${FILE_TIMEOUT_MS} }, () => import(${compiled}));\n`;
+    return `suite('${SOURCES}/${file}', { timeout: ${FILE_TIMEOUT_MS} }, () => import(${compiled}));`;
   });
   const path = join(folder, `${name}.js`);
-  writeFileSync(path, `import { suite } from 'node:test';\n${suites.join('')}`);
+  const lines = [
+    "import { before, suite } from 'node:test';",
+    "import { expectExit } from '../support/expect-exit.js';",
+    ...suites,
+    `suite('the end of ${name}', () => before(expectExit));`,
+  ];
+  writeFileSync(path, lines.join('\n'));
   return path;
 }
 
