@@ -117,10 +117,13 @@ async function wire(near: TestHost, far: TestHost): Promise<void> {
 async function families(from: string): Promise<Figure[]> {
   const targets = Object.values(TASK).map((ip) => `${ip}/${PORT.swallow}`);
   const rounds = await load(from, 'pour', ROUNDS, targets);
+  const wired = await onWires(from, targets);
   return [
     figure('IPv4 alone, container to container', 'Gbit/s of processor', column(rounds, 0)),
     ratio('both families: IPv4', rounds, 1, '≥ 98'),
     ratio('both families: IPv6', rounds, 2, '≥ 98'),
+    ratio('both families: IPv4, wires', wired, 1, '≥ 98'),
+    ratio('both families: IPv6, wires', wired, 2, '≥ 98'),
   ];
 }
 
@@ -132,13 +135,7 @@ async function published(near: TestHost, far: TestHost): Promise<Figure[]> {
     `${near.ip}/${PORT.swallow}`,
   ];
   const free = await load(client, 'pour', ROUNDS, targets);
-  const ends = [client, near.kernel.netnsPath(''), far.kernel.netnsPath('')];
-  const tc = (verb: string, ...qdisc: string[]) =>
-    ends.map((end) =>
-      run('nsenter', `--net=${end}`, 'tc', 'qdisc', verb, 'dev', 'up0', 'root', ...qdisc),
-    );
-  await Promise.all(tc('add', ...WIRE.split(' ')));
-  const wired = await load(client, 'stream', ROUNDS, targets);
+  const wired = await onWires(client, targets);
   return [
     figure('host-mode port', 'Gbit/s of processor', column(free, 0)),
     ratio("published port at the task's node", free, 1, '≥ 95'),
@@ -147,6 +144,19 @@ async function published(near: TestHost, far: TestHost): Promise<Figure[]> {
     ratio("published port at the task's node, wires", wired, 1, '≥ 95'),
     ratio('published port at another node, wires', wired, 2, '≥ 95'),
   ];
+}
+
+/** Gbit/s, while no machine sends faster than `WIRE`. */
+async function onWires(from: string, targets: string[]): Promise<number[][]> {
+  const ends = [lab.client, ...lab.hosts.map(({ kernel }) => kernel)].map((k) => k.netnsPath(''));
+  const tc = (verb: string, ...qdisc: string[]) =>
+    ends.map((end) =>
+      run('nsenter', `--net=${end}`, 'tc', 'qdisc', verb, 'dev', 'up0', 'root', ...qdisc),
+    );
+  await Promise.all(tc('add', ...WIRE.split(' ')));
+  const rounds = await load(from, 'stream', ROUNDS, targets);
+  await Promise.all(tc('del'));
+  return rounds;
 }
 
 async function relayed(near: TestHost): Promise<Figure[]> {
