@@ -20,6 +20,8 @@ const SYSCTLS = {
   'net.ipv4.conf.default.send_redirects': '0',
   'net.ipv4.conf.all.rp_filter': '0',
   'net.ipv4.conf.default.rp_filter': '0',
+  // Nearly all packets only pass: to look for a socket of each is in vain.
+  'net.ipv4.ip_early_demux': '0',
   'net.ipv6.conf.default.disable_ipv6': '1',
   'net.ipv6.conf.all.forwarding': '1',
 } as const;
@@ -70,7 +72,7 @@ export class LoadBalancer {
 
   /** Takes over the namespace of an earlier life, aliases and rules as they are, if it has `address`. */
   adopt(address: string): boolean {
-    if (!this.#kernel.netnsNames().includes(this.netns)) return false;
+    if (!this.#kernel.hasNetns(this.netns)) return false;
     const { addresses, ipv6, routes } = this.#kernel.state(this.netns);
     const present = [...addresses, ...ipv6.addresses];
     if (!present.some((entry) => entry.address === address)) return false;
@@ -94,7 +96,7 @@ export class LoadBalancer {
    * Puts back what others changed; undefined when the namespace is gone. `ops` configure its devices.
    */
   async repair(ops: readonly LinkOp[]): Promise<Repair[] | undefined> {
-    if (!this.#kernel.netnsNames().includes(this.netns)) return undefined;
+    if (!this.#kernel.hasNetns(this.netns)) return undefined;
     const aliases = [...this.#aliases].map((alias) => aliasOp('add', alias));
     return restore(this.#kernel, this.netns, { ops: [...ops, ...aliases], sysctls: SYSCTLS });
   }

@@ -88,6 +88,10 @@ export class LinuxKernel implements Kernel {
     return this.#namespaces.names();
   }
 
+  hasNetns(name: Netns): boolean {
+    return this.#namespaces.exists(name);
+  }
+
   async createNetns(name: Netns): Promise<void> {
     this.#namespaces.create(name);
     try {

@@ -260,6 +260,7 @@ export interface NamespaceState {
 export interface Kernel {
   netnsPath(name: Netns): string;
   netnsNames(): readonly Netns[];
+  hasNetns(name: Netns): boolean;
   /** Throws EEXIST. Its loopback is up. */
   createNetns(name: Netns): Promise<void>;
   /** Idempotent. The links inside go with it, unless a process still lives there. */

@@ -188,7 +188,7 @@ export class OverlayDevices {
   }
 
   get #isThere(): boolean {
-    return this.#kernel.netnsNames().includes(this.netns);
+    return this.#kernel.hasNetns(this.netns);
   }
 
   get peers(): PeerState {

@@ -189,7 +189,7 @@ export class Overlays {
     this.#attachments = new Map(attachments.map((entry) => [entry.network.id, entry]));
     for (const attachment of attachments) {
       const { network } = attachment;
-      const isThere = this.#components.kernel.netnsNames().includes(overlayNetns(network.id));
+      const isThere = this.#components.kernel.hasNetns(overlayNetns(network.id));
       if (network.ingress && isThere && !this.#present.has(network.id)) this.#adoptOverlay(network);
       const overlay = this.#present.get(network.id);
       if (overlay) await this.#balancers.adopt(overlay, attachment);

@@ -112,7 +112,7 @@ export class Wireguard {
     this.#members = [];
     this.#self = undefined;
     const { kernel } = this.#components;
-    if (!kernel.netnsNames().includes(WIREGUARD_NETNS)) return;
+    if (!kernel.hasNetns(WIREGUARD_NETNS)) return;
     await kernel.deleteLinks(WIREGUARD_NETNS, [DEVICE]);
     kernel.removeNetns(WIREGUARD_NETNS);
   }
@@ -121,7 +121,7 @@ export class Wireguard {
     const { kernel } = this.#components;
     const self = this.#self;
     if (!self) return;
-    if (!kernel.netnsNames().includes(WIREGUARD_NETNS)) await kernel.createNetns(WIREGUARD_NETNS);
+    if (!kernel.hasNetns(WIREGUARD_NETNS)) await kernel.createNetns(WIREGUARD_NETNS);
     const device = { op: 'add-wireguard', name: DEVICE, netns: WIREGUARD_NETNS } as const;
     const missing = kernel.hasLink(WIREGUARD_NETNS, DEVICE) ? [] : [device];
     await kernel.apply(HOST, missing);

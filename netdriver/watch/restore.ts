@@ -59,7 +59,7 @@ export function isCutOff(
   kernel: Kernel,
   { netns, ifname }: { netns: Netns; ifname: string },
 ): boolean {
-  return kernel.netnsNames().includes(netns) && !kernel.hasLink(netns, ifname);
+  return kernel.hasNetns(netns) && !kernel.hasLink(netns, ifname);
 }
 
 /** One repair for each kind of thing: whole tables can vanish at once. */

@@ -43,6 +43,10 @@ export class FakeKernel implements Kernel {
     return `/run/netns/${name}`;
   }
 
+  hasNetns(name: Netns): boolean {
+    return this.namespaces.has(name);
+  }
+
   netnsNames(): readonly Netns[] {
     return [...this.namespaces.keys()].filter((name) => name !== HOST);
   }
