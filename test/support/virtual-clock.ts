@@ -7,10 +7,11 @@ interface Pending {
   readonly fn: () => void;
 }
 
-/** Time that stands still until a test moves it. `now` and `monotonic` run together. */
+/** Time that stands still until a test moves it. `now` and `monotonic` run together, but for `step`. */
 export class VirtualClock implements Clock {
   #time: number;
   #order = 0;
+  #steppedMs = 0;
   #timers: Pending[] = [];
 
   constructor(startMs = 1_000_000) {
@@ -18,7 +19,12 @@ export class VirtualClock implements Clock {
   }
 
   now(): number {
-    return this.#time;
+    return this.#time + this.#steppedMs;
+  }
+
+  /** Sets the wall clock forward, or back. No time passes. */
+  step(ms: number): void {
+    this.#steppedMs += ms;
   }
 
   monotonic(): number {

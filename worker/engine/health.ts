@@ -25,6 +25,11 @@ export interface HealthChecksComponents {
   readonly netdriver: NetDriverApi;
 }
 
+interface Schedule extends HealthPlan {
+  /** By the monotonic clock: the other one is often set soon after a boot, while containers start. */
+  readonly startedAt: number;
+}
+
 /**
  * Probes containers that ask for it, and lets services' traffic in: with the first success of a health
  * check, and without one when the container's server listens.
@@ -65,7 +70,9 @@ export class HealthChecks {
     if (!plan || this.#running.has(entry)) return;
     const running = new AbortController();
     this.#running.set(entry, running);
-    this.#schedule(entry, plan, running.signal);
+    const { clock } = this.#parts;
+    const startedAt = clock.monotonic() - Math.max(0, clock.now() - entry.record.state.startedAt);
+    this.#schedule(entry, { ...plan, startedAt }, running.signal);
   }
 
   stop(entry: ContainerEntry): void {
@@ -113,10 +120,10 @@ export class HealthChecks {
     await this.#enable(entry);
   }
 
-  #schedule(entry: ContainerEntry, plan: HealthPlan, signal: AbortSignal): void {
+  #schedule(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): void {
     const { clock } = this.#parts;
-    const { startedAt, health } = entry.record.state;
-    const delay = probeDelay(plan, { health, runningForMs: clock.now() - startedAt });
+    const { health } = entry.record.state;
+    const delay = probeDelay(plan, { health, runningForMs: clock.monotonic() - plan.startedAt });
     const timer = clock.setTimer(delay, () => {
       forget();
       this.#probe(entry, plan, signal)
@@ -130,9 +137,10 @@ export class HealthChecks {
     const forget = onAbort(signal, () => timer.cancel());
   }
 
-  async #probe(entry: ContainerEntry, plan: HealthPlan, signal: AbortSignal): Promise<void> {
+  async #probe(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): Promise<void> {
     const { clock, execs } = this.#parts;
     const start = clock.now();
+    const sinceStartMs = clock.monotonic() - plan.startedAt;
     let result: HealthResult;
     try {
       const { exitCode, output, timedOut } = await execs.probe(entry, plan.args, {
@@ -148,10 +156,15 @@ export class HealthChecks {
       result = { start, end: clock.now(), exitCode: -1, output: String(error) };
     }
     // It stopped meanwhile: the probe says nothing.
-    if (!signal.aborted && entry.active) await this.#record(entry, plan, result);
+    if (!signal.aborted && entry.active) await this.#record(entry, plan, result, sinceStartMs);
   }
 
-  async #record(entry: ContainerEntry, plan: HealthPlan, result: HealthResult): Promise<void> {
+  async #record(
+    entry: ContainerEntry,
+    plan: HealthPlan,
+    result: HealthResult,
+    sinceStartMs: number,
+  ): Promise<void> {
     const { events, table } = this.#parts;
     const { state, failingStreak, healthLog } = entry.record;
     const before = state.health;
@@ -159,7 +172,7 @@ export class HealthChecks {
       health: before,
       failingStreak,
       passed: result.exitCode === 0,
-      sinceStartMs: result.start - state.startedAt,
+      sinceStartMs,
     });
     await table.note(entry, {
       healthLog: [...healthLog, result].slice(-RESULTS_KEPT),

@@ -43,6 +43,30 @@ test('probes leave nothing behind, however long a container runs', async () => {
   assert.equal(clock.pending, 0, 'a timer is left');
 });
 
+for (const stepMs of [3_600_000, -3_600_000]) {
+  test(`the start period is as long when the clock is set by ${stepMs} ms`, async () => {
+    const clock = new VirtualClock();
+    const times = { Interval: 1e9, StartInterval: 1e9, StartPeriod: 10e9 };
+    const record = {
+      config: { Healthcheck: { Test: ['CMD', 'false'], Retries: 1, ...times } },
+      state: { startedAt: clock.now(), health: 'starting' },
+      failingStreak: 0,
+      healthLog: [],
+    };
+    const checks = new HealthChecks({
+      clock,
+      logger: silentLogger,
+      table: { note: async (_: unknown, change: object) => Object.assign(record, change) },
+      events: { container: () => undefined },
+      execs: { probe: async () => ({ exitCode: 1, output: '', timedOut: false }) },
+    } as unknown as HealthChecksComponents);
+    checks.start({ active: true, record } as unknown as ContainerEntry);
+    clock.step(stepMs);
+    assert.equal(await clock.until(() => record.state.health === 'unhealthy', 60_000), 10_000);
+    checks.stopAll();
+  });
+}
+
 describe('a task without a health check', () => {
   /** A task of a published service that starts to listen when it is told to. */
   class Starting {
