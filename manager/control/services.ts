@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import { findNetwork } from '../allocator/networks.ts';
 import { allocateService } from '../allocator/service.ts';
+import { nextLogicalTime } from '../store/logical-time.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
   type ControlContext,
@@ -59,7 +60,7 @@ export async function updateService(
   if (!rollback) validateService(spec);
   return updateObject(context, 'service', { id, version }, (service, tx) => {
     const wanted = rollback
-      ? rolledBack(context, service)
+      ? rolledBack(context, tx, service)
       : respecified(context, service, resolveReferences(tx, withSettledPorts(spec, service.spec)));
     return allocateService(tx, wanted);
   });
@@ -87,16 +88,18 @@ function respecified(context: ControlContext, service: Service, spec: ServiceSpe
   };
 }
 
-function rolledBack(context: ControlContext, service: Service): Service {
+function rolledBack(context: ControlContext, tx: ReadTx, service: Service): Service {
   if (!service.previousSpec) {
     throw new SwarmError(
       'SWM_FAILED_PRECONDITION',
       `service ${service.id} does not have a previous spec`,
     );
   }
+  const tasks = tx.find('task', { serviceId: service.id });
   const updateStatus: UpdateStatus = {
     state: UpdateStatus_UpdateState.ROLLBACK_STARTED,
     startedAt: now(context),
+    logicalTime: nextLogicalTime(service, tasks, context.clock.now()),
     message: 'manually requested rollback',
   };
   return {

@@ -6,6 +6,7 @@ import {
   type RestartPolicy,
 } from '../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { taskTime } from '../store/logical-time.ts';
 
 /** What the decisions of the orchestrators are made of: small questions to tasks and nodes. */
 
@@ -37,11 +38,6 @@ export function mayBeRunning(task: Task): boolean {
   return state >= TaskState.ASSIGNED && state <= TaskState.RUNNING;
 }
 
-/** Milliseconds since the epoch, by the leader's clock; `now` for a task not yet written. */
-export function createdAt(task: Task, now: number): number {
-  return task.meta?.createdAt?.getTime() ?? now;
-}
-
 /** When the task entered its state, by the leader's clock where it is known. */
 export function stateSince(task: Task): number {
   const { appliedAt, timestamp } = task.status ?? {};
@@ -50,9 +46,7 @@ export function stateSince(task: Task): number {
 
 /** Oldest first; the id makes the order whole. */
 export function byAge(a: Task, b: Task): number {
-  const difference = createdAt(a, Infinity) - createdAt(b, Infinity);
-  if (difference > 0 || difference < 0) return difference;
-  return a.id < b.id ? -1 : 1;
+  return taskTime(a) - taskTime(b) || (a.id < b.id ? -1 : 1);
 }
 
 export function isDown(node: Node | undefined): boolean {

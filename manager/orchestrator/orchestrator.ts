@@ -167,7 +167,7 @@ export class Orchestrator implements Startable {
     } catch (error) {
       if (this.#stopped) return;
       logger.warn({ serviceId, err: errorMessage(error) }, 'service not reconciled, trying again');
-      this.#wakeAt(serviceId, desk, clock.now() + RETRY_MS);
+      this.#wakeAt(serviceId, desk, clock.monotonic() + RETRY_MS);
     }
     desk.busy = false;
     if (desk.dirty) this.#lookAt(serviceId);
@@ -199,7 +199,8 @@ export class Orchestrator implements Startable {
       cluster,
       node: (id) => tx.get('node', id),
       nodes: () => tx.all('node'),
-      now: this.#components.clock.now(),
+      now: this.#components.clock.monotonic(),
+      wallTime: this.#components.clock.now(),
       random: this.#components.random,
     };
   }
@@ -209,7 +210,7 @@ export class Orchestrator implements Startable {
     desk.timer?.cancel();
     desk.timer = undefined;
     if (at === Infinity || this.#stopped) return;
-    desk.timer = clock.setTimer(Math.max(0, at - clock.now()), () => this.#lookAt(serviceId));
+    desk.timer = clock.setTimer(Math.max(0, at - clock.monotonic()), () => this.#lookAt(serviceId));
   }
 }
 

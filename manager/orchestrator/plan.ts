@@ -3,7 +3,8 @@ import type { Random } from '../../common/random.ts';
 import type { Cluster, Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { byAge, isRunnable, slotKey } from './facts.ts';
+import { nextLogicalTime } from '../store/logical-time.ts';
+import { byAge, isRunnable, slotKey, stateSince } from './facts.ts';
 
 /** What one service looks like, as its reconciliation sees it. */
 export interface ServiceView {
@@ -12,8 +13,10 @@ export interface ServiceView {
   readonly cluster: Cluster | undefined;
   readonly node: (id: string) => Node | undefined;
   readonly nodes: () => Iterable<Node>;
-  /** Milliseconds since the epoch. */
+  /** Milliseconds of the monotonic clock, as all times here that are waited for. */
   readonly now: number;
+  /** The same moment in milliseconds since the epoch, as the store has times. */
+  readonly wallTime: number;
   readonly random: Random;
 }
 
@@ -23,6 +26,9 @@ export type Action =
   | { readonly kind: 'remove'; readonly taskId: string }
   /** Applies only while the service has the spec and the update status of `base`. */
   | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
+
+/** By times of the store, what the monotonic clock showed then. */
+export type Moments = ReadonlyMap<number, number>;
 
 /** Where a new task goes. */
 export interface Place {
@@ -41,10 +47,17 @@ export class Plan {
   /** Tasks by slot, oldest first. */
   readonly slots = new Map<string, Task[]>();
   service: Service;
-  /** When to look again although nothing changed, milliseconds since the epoch. */
+  /** When to look again although nothing changed. */
   wakeAt = Infinity;
+  /** Of the tasks that it makes, and of an update that it begins. */
+  readonly logicalTime: number;
+  /** Those that it needed, for the next plan. */
+  readonly moments = new Map<number, number>();
+  readonly #earlier: Moments;
 
-  constructor(view: ServiceView) {
+  constructor(view: ServiceView, earlier: Moments = new Map()) {
+    this.#earlier = earlier;
+    this.logicalTime = nextLogicalTime(view.service, view.tasks, view.wallTime);
     this.view = view;
     this.service = view.service;
     for (const task of [...view.tasks].sort(byAge)) this.#slot(task).push(task);
@@ -56,7 +69,8 @@ export class Plan {
       ...place,
       id: newId(view.random),
       desiredState,
-      now: new Date(view.now),
+      now: new Date(view.wallTime),
+      logicalTime: this.logicalTime,
     });
     this.actions.push({ kind: 'create', task });
     this.#slot(task).push(task);
@@ -89,6 +103,27 @@ export class Plan {
     return task.nodeId ? this.view.node(task.nodeId) : undefined;
   }
 
+  /** By the monotonic clock; now for a task not yet written. */
+  createdAt(task: Task): number {
+    return this.#momentOf(task.meta?.createdAt?.getTime() ?? this.view.wallTime);
+  }
+
+  /** When the task entered its state, by the monotonic clock. */
+  stateSince(task: Task): number {
+    return this.#momentOf(stateSince(task));
+  }
+
+  /**
+   * A time is converted once, so that no wait gets longer or shorter when the wall clock is set meanwhile.
+   * One that is yet to come is of a clock that was ahead.
+   */
+  #momentOf(time: number): number {
+    const { now, wallTime } = this.view;
+    const moment = this.#earlier.get(time) ?? now - Math.max(0, wallTime - time);
+    this.moments.set(time, moment);
+    return moment;
+  }
+
   #slot(task: Task): Task[] {
     const key = slotKey(this.service, task);
     const slot = this.slots.get(key) ?? [];
@@ -100,12 +135,12 @@ export class Plan {
 function newTask(
   service: Service,
   cluster: Cluster | undefined,
-  init: Place & { id: string; desiredState: TaskState; now: Date },
+  init: Place & { id: string; desiredState: TaskState; now: Date; logicalTime: number },
 ): Task {
   const spec = service.spec?.task;
-  const { id, slot, nodeId, desiredState, now } = init;
+  const { id, slot, nodeId, desiredState, now, logicalTime } = init;
   return {
-    ...Task.fromPartial({ id, slot, nodeId, desiredState, serviceId: service.id }),
+    ...Task.fromPartial({ id, slot, nodeId, desiredState, logicalTime, serviceId: service.id }),
     serviceAnnotations: service.spec?.annotations,
     spec,
     specVersion: service.specVersion,

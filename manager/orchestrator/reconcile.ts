@@ -2,7 +2,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { modeOf } from './facts.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
-import { Plan, type ServiceView } from './plan.ts';
+import { type Moments, Plan, type ServiceView } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
@@ -12,6 +12,7 @@ import { UpdateMemory, updateTasks } from './update.ts';
 export class ServiceMemory {
   readonly starts: StartTimes = new Map();
   readonly update = new UpdateMemory();
+  moments: Moments = new Map();
 }
 
 /**
@@ -19,7 +20,7 @@ export class ServiceMemory {
  * the ids of new tasks; calling it again on the outcome, at the same time, does nothing.
  */
 export function reconcileService(view: ServiceView, memory: ServiceMemory): Plan {
-  const plan = new Plan(view);
+  const plan = new Plan(view, memory.moments);
   if (view.service.pendingDelete) {
     removeTasks(plan);
     return plan;
@@ -57,4 +58,5 @@ export function removeTasks(plan: Plan): void {
 function forget(plan: Plan, memory: ServiceMemory): void {
   const ids = new Set([...plan.slots.values()].flat().map(({ id }) => id));
   for (const id of memory.starts.keys()) if (!ids.has(id)) memory.starts.delete(id);
+  memory.moments = plan.moments;
 }

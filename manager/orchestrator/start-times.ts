@@ -2,7 +2,6 @@ import { durationMs } from '../../common/duration.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import {
-  createdAt,
   endedByItself,
   goalOf,
   isDown,
@@ -14,7 +13,7 @@ import {
 import type { Plan } from './plan.ts';
 
 /**
- * When tasks in desired state READY may start, by task id, milliseconds since the epoch. In memory
+ * When tasks in desired state READY may start, by task id, on the monotonic clock. In memory
  * only: a new leader derives it from the task before.
  */
 export type StartTimes = Map<string, number>;
@@ -47,7 +46,7 @@ export function startTime(plan: Plan, starts: StartTimes, task: Task): number {
   const before = slot[slot.findIndex(({ id }) => id === task.id) - 1];
   const delayed = before === undefined || endedByItself(before);
   const delayMs = delayed ? restartOf(task.spec?.restart).delayMs : 0;
-  return createdAt(task, plan.view.now) + delayMs;
+  return plan.createdAt(task) + delayMs;
 }
 
 /** True when the container of `old` may still run on a node that can stop it. */
@@ -62,7 +61,7 @@ function predecessorsStopped(plan: Plan, task: Task): boolean {
   );
   if (running.length === 0) return true;
   const patience = Math.max(...running.map(patienceMs));
-  const until = createdAt(task, plan.view.now) + patience;
+  const until = plan.createdAt(task) + patience;
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
 }

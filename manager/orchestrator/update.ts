@@ -8,8 +8,9 @@ import {
   UpdateStatus_UpdateState as UpdateState,
   type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
+import { taskTime, updateTime } from '../store/logical-time.ts';
 import { isDirty } from './dirty.ts';
-import { createdAt, endedByItself, hasEnded, isRunnable, stateOf, stateSince } from './facts.ts';
+import { endedByItself, hasEnded, isRunnable, stateOf } from './facts.ts';
 import type { Plan } from './plan.ts';
 import { isExhausted, isOnItsWayOut, placeOf } from './restart.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
@@ -111,18 +112,15 @@ function progressOf(plan: Plan): Progress[] {
  * spec that is wanted now, and what it is to replace is still there.
  */
 function successorIn(plan: Plan, slot: readonly Task[], dirty: readonly Task[]): Task | undefined {
-  const made = slot.find(
-    (task) => isOfThisUpdate(plan.service, task, plan.view.now) && !wasCalledOff(task),
-  );
+  const made = slot.find((task) => isOfThisUpdate(plan.service, task) && !wasCalledOff(task));
   if (made || dirty.length === 0) return made;
   return slot.find((task) => isRunnable(task) && !isOnItsWayOut(plan, task));
 }
 
 /** By version, not by content: an earlier update may have wanted the same. */
-function isOfThisUpdate(service: Service, task: Task, now: number): boolean {
-  const startedAt = service.updateStatus?.startedAt?.getTime() ?? 0;
+function isOfThisUpdate(service: Service, task: Task): boolean {
   return (
-    task.specVersion?.index === service.specVersion?.index && createdAt(task, now) >= startedAt
+    task.specVersion?.index === service.specVersion?.index && taskTime(task) >= updateTime(service)
   );
 }
 
@@ -142,11 +140,12 @@ function observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): 
     if (!created || memory.failed.has(created.id)) continue;
     const ran = memory.runningSince.get(created.id);
     if (stateOf(created) === TaskState.RUNNING) {
-      if (ran === undefined) memory.runningSince.set(created.id, stateSince(created));
+      if (ran === undefined) memory.runningSince.set(created.id, plan.stateSince(created));
     } else if (endedByItself(created)) {
-      if (ran === undefined || stateSince(created) - ran <= monitor) memory.failed.add(created.id);
+      if (ran === undefined || plan.stateSince(created) - ran <= monitor)
+        memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
-      const deadline = createdAt(created, plan.view.now) + PROGRESS_DEADLINE_MS;
+      const deadline = plan.createdAt(created) + PROGRESS_DEADLINE_MS;
       if (deadline <= plan.view.now) memory.failed.add(created.id);
       else plan.wake(deadline);
     }
@@ -193,7 +192,7 @@ function isBusy(plan: Plan, { created }: Progress, memory: UpdateMemory): boolea
   if (!hasEnded(created) && stateOf(created) < TaskState.RUNNING) {
     return !memory.failed.has(created.id);
   }
-  const since = memory.runningSince.get(created.id) ?? stateSince(created);
+  const since = memory.runningSince.get(created.id) ?? plan.stateSince(created);
   const until = since + durationMs(configOf(plan.service).delay, 0);
   if (until > plan.view.now) plan.wake(until);
   return until > plan.view.now;
@@ -242,7 +241,7 @@ function complete(plan: Plan, memory: UpdateMemory): void {
     ...(plan.service.updateStatus as UpdateStatus),
     state: rollback ? UpdateState.ROLLBACK_COMPLETED : UpdateState.COMPLETED,
     message: rollback ? 'rollback completed' : 'update completed',
-    completedAt: new Date(plan.view.now),
+    completedAt: new Date(plan.view.wallTime),
   };
   plan.changeService({ updateStatus });
 }
@@ -252,7 +251,7 @@ function setStatus(plan: Plan, state: UpdateState, message: string): void {
 }
 
 function newStatus(plan: Plan, state: UpdateState, message: string): UpdateStatus {
-  const now = new Date(plan.view.now);
-  const begins = state === UpdateState.UPDATING || state === UpdateState.ROLLBACK_STARTED;
-  return { state, message, startedAt: begins ? now : plan.service.updateStatus?.startedAt };
+  const { logicalTime, service, view } = plan;
+  if (!isUnderWay(state)) return { ...service.updateStatus, state, message };
+  return { state, message, startedAt: new Date(view.wallTime), logicalTime };
 }

@@ -33,7 +33,7 @@ const RUNS: Required<Pick<Behaviour, 'start' | 'stopMs'>> = {
  * allocator and a scheduler that act at once, and agents that do what the images say.
  */
 export class ClusterSim {
-  readonly clock = new VirtualClock();
+  readonly clock = new VirtualClock(Date.UTC(2026, 0));
   readonly store: MemoryStore;
   readonly proposer: LocalProposer;
   readonly behaviours: Record<string, Behaviour> = {};

@@ -41,6 +41,7 @@ function kept(
     node,
     nodes: () => [],
     now: 0,
+    wallTime: 0,
     random: seededRandom(1),
   });
   return [...slotsToKeep(plan, plan.slots, keep)].map(

@@ -7,7 +7,7 @@ import {
   UpdateStatus_UpdateState as UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
 import { ClusterSim } from './cluster-sim.ts';
-import { global, replicated } from './specs.ts';
+import { global, replicated, withImage } from './specs.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 
@@ -17,21 +17,6 @@ const STEP = 20;
 function imageOf(task: { spec?: ServiceSpec['task'] }): string {
   const runtime = task.spec?.runtime;
   return runtime?.$case === 'container' ? runtime.container.image : '';
-}
-
-function withImage(image: string) {
-  return (spec: ServiceSpec): ServiceSpec => {
-    const runtime = spec.task?.runtime;
-    if (runtime?.$case !== 'container') throw new Error('the service runs containers');
-    const container = { ...runtime.container, image };
-    return {
-      ...spec,
-      task: {
-        ...(spec.task as NonNullable<ServiceSpec['task']>),
-        runtime: { $case: 'container', container },
-      },
-    };
-  };
 }
 
 function images(sim: ClusterSim): Record<string, number> {
