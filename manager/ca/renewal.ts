@@ -4,19 +4,19 @@ const RENEW_FROM = 0.5;
 const RENEW_UNTIL = 0.8;
 const BACKOFF_BASE_MS = 5_000;
 const BACKOFF_MAX_MS = 3_600_000;
+/** Between two looks at the wall clock, and between two renewals that nobody asked for. */
+export const RENEWAL_CHECK_MS = 600_000;
 
 /**
- * Milliseconds from `now` until a certificate is renewed: a uniformly random point in 50-80 % of its
- * validity, so that the nodes of a cluster do not ask all at once; 0 when that point has passed.
+ * When a certificate is renewed, in milliseconds since the epoch: a uniformly random point in 50-80 % of
+ * its validity, so that the nodes of a cluster do not ask all at once.
  */
-export function renewalDelay(
+export function renewalTime(
   validity: { readonly notBefore: number; readonly notAfter: number },
-  now: number,
   random: Random,
 ): number {
   const share = RENEW_FROM + random.float() * (RENEW_UNTIL - RENEW_FROM);
-  const due = validity.notBefore + share * (validity.notAfter - validity.notBefore);
-  return Math.max(0, due - now);
+  return validity.notBefore + share * (validity.notAfter - validity.notBefore);
 }
 
 /**

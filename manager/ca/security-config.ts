@@ -18,7 +18,7 @@ import { identityOfCertificate } from './identity.ts';
 import { type Issuer, issuerOfChain } from './issuer.ts';
 import { obtainCertificate } from './obtain-certificate.ts';
 import { decryptKey, encryptKey, isEncryptedKey } from './private-key.ts';
-import { renewalDelay, retryDelay } from './renewal.ts';
+import { RENEWAL_CHECK_MS, renewalTime, retryDelay } from './renewal.ts';
 import { createRootCa, DEFAULT_CERTIFICATE_VALIDITY_MS, RootCa } from './root-ca.ts';
 import { type NodeFiles, readNodeFiles, writeNodeFiles } from './state-files.ts';
 import { tryEach } from './try-each.ts';
@@ -155,6 +155,10 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     return issuerOfChain(this.#files.certificatePem, this.#files.rootCaPem);
   }
 
+  get notBefore(): number {
+    return this.#validity().notBefore;
+  }
+
   get notAfter(): number {
     return this.#validity().notAfter;
   }
@@ -207,7 +211,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
 
   async start(): Promise<void> {
     this.#running = true;
-    this.#schedule(renewalDelay(this.#validity(), this.#now(), this.#components.random));
+    this.#renewAt(renewalTime(this.#validity(), this.#components.random));
   }
 
   async stop(): Promise<void> {
@@ -263,7 +267,8 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     logger.info({ notAfter: new Date(this.notAfter) }, 'renewed the certificate of this node');
     this.#failures = 0;
     this.#isRequested = false;
-    this.#schedule(renewalDelay(this.#validity(), this.#now(), random));
+    // Not at once: by a clock that is far ahead, each new certificate is due already.
+    this.#schedule(RENEWAL_CHECK_MS, () => this.#renewAt(renewalTime(this.#validity(), random)));
   }
 
   async #install(next: (files: NodeFiles) => NodeFiles): Promise<void> {
@@ -291,10 +296,17 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     return writing;
   }
 
-  #schedule(delayMs: number): void {
+  /** `due` is by the wall clock, which timers do not follow when it is set, or the machine sleeps. */
+  #renewAt(due: number): void {
+    const left = Math.max(0, due - this.#components.clock.now());
+    if (left > RENEWAL_CHECK_MS) this.#schedule(RENEWAL_CHECK_MS, () => this.#renewAt(due));
+    else this.#schedule(left);
+  }
+
+  #schedule(delayMs: number, act = () => this.#renewOnSchedule()): void {
     if (!this.#running) return;
     this.#timer?.cancel();
-    this.#timer = this.#components.clock.setTimer(delayMs, () => this.#renewOnSchedule());
+    this.#timer = this.#components.clock.setTimer(delayMs, act);
   }
 
   #renewOnSchedule(): void {
@@ -310,9 +322,5 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
 
   #validity(): Validity {
     return validityOf(this.#files.certificatePem);
-  }
-
-  #now(): number {
-    return this.#components.clock.now();
   }
 }

@@ -11,6 +11,7 @@ import { systemRandom } from '../../../common/random.ts';
 import { caService } from '../../../manager/ca/ca-service.ts';
 import { CredentialSource, createClientCredentials } from '../../../manager/ca/credentials.ts';
 import { generateJoinToken, parseJoinToken } from '../../../manager/ca/join-token.ts';
+import { RENEWAL_CHECK_MS } from '../../../manager/ca/renewal.ts';
 import { SecurityConfig } from '../../../manager/ca/security-config.ts';
 import { readNodeFiles } from '../../../manager/ca/state-files.ts';
 import { callUnary } from '../../../manager/rpc/unary.ts';
@@ -278,6 +279,29 @@ test('a certificate renews itself between half and four fifths of its time', asy
   });
   assert(tries > failed);
   assert.notEqual(worker.certificatePem, before);
+});
+
+test('when the clock is set past that, it is renewed soon, and not again and again', async (t) => {
+  const cluster = await startCaCluster(t);
+  const clock = new VirtualClock(Date.now());
+  const remotes = t.mock.fn(() => [cluster.addr]);
+  const worker = await SecurityConfig.join(
+    { ...components, clock, remotes },
+    {
+      stateDir: await tempDir(t),
+      remotes: [cluster.addr],
+      token: cluster.tokens.worker,
+      availability: ACTIVE,
+    },
+  );
+  await worker.start();
+  onEnd(t, () => worker.stop());
+  clock.step((worker.notAfter - clock.now()) * 0.9);
+  clock.pass(RENEWAL_CHECK_MS);
+  assert.equal(remotes.mock.callCount(), 1);
+  await worker.renew(); // The one that is under way.
+  clock.pass(RENEWAL_CHECK_MS - 1);
+  assert.equal(remotes.mock.callCount(), 1);
 });
 
 test('certificates are valid as long as the spec says when they are signed', async (t) => {
