@@ -18,17 +18,13 @@ import {
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
+import { certificateTrouble, REJOIN_HINT } from './certificate-trouble.ts';
 import { ManagerKeeper } from './manager-keeper.ts';
 import { describeNode } from './node-description.ts';
 import { gossipKey, type NodeRecord, swarmDir, tasksDir, writeNodeRecord } from './node-files.ts';
 import { WorkQueue } from './work-queue.ts';
 
 const DESCRIBE_AFTER_MS = 500;
-const REFUSAL_HINT = 'leave with "swarmctl leave --force", after which this machine can join again';
-
-const MANAGER_EXPIRY_HINT =
-  'if others manage the swarm, leave with "swarmctl leave --force" and join again; if not, save it with ' +
-  '"swarmctl swarm backup --local", leave, and bring it back with "swarmctl swarm recover FILE"';
 
 export interface MembershipComponents extends Pacing {
   readonly clock: Clock;
@@ -123,13 +119,14 @@ export class Membership {
 
   /** Why managers and this node do not come together, or its manager not up; '' while all is well. */
   get trouble(): string {
-    return this.#refusal || this.#expiry() || this.#keeper.trouble;
+    return this.#refusal || this.#certificateTrouble() || this.#keeper.trouble;
   }
 
   /** Starts everything; resolves without waiting for the first session. */
   async start(): Promise<void> {
-    const { engine } = this.#components;
-    const { random } = this.#components;
+    const { engine, logger, random } = this.#components;
+    const err = this.#certificateTrouble();
+    if (err) logger.error({ err }, 'this node cannot talk to the others');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
     this.#components.netdriver.onEspNonce(() => this.describeAgain());
     this.#components.netdriver.onHostRoutes(() => this.describeAgain());
@@ -244,13 +241,8 @@ export class Membership {
     return describeNode(this.#components.systemInfo(), gossip, this.securityConfig);
   }
 
-  /** Nobody talks to a node whose certificate has expired, so that it cannot renew it either. */
-  #expiry(): string {
-    const { notAfter } = this.securityConfig;
-    if (this.#components.clock.now() <= notAfter) return '';
-    const when = new Date(notAfter).toISOString();
-    const remedy = this.role === NodeRole.MANAGER ? MANAGER_EXPIRY_HINT : REFUSAL_HINT;
-    return `the certificate of this node has expired (${when}); ${remedy}`;
+  #certificateTrouble(): string {
+    return certificateTrouble(this.securityConfig, this.role, this.#components.clock.now());
   }
 
   #onSession(state: SessionState): void {
@@ -269,7 +261,7 @@ export class Membership {
 
   #onRefused(reason: string | undefined): void {
     if (reason !== undefined) this.#refused.abort(new SwarmError('SWM_PERMISSION_DENIED', reason));
-    const refusal = reason === undefined ? '' : `${reason}; ${REFUSAL_HINT}`;
+    const refusal = reason === undefined ? '' : `${reason}; ${REJOIN_HINT}`;
     if (refusal === this.#refusal) return;
     this.#refusal = refusal;
     this.#init.onChange();

@@ -44,7 +44,7 @@ test('it is only begun for as long as nobody was told that it is there', async (
   assert.equal(node.state().localNodeState, 'active');
 });
 
-test('an expired certificate is told, and what helps', async (t) => {
+test('a certificate that is not valid by the clock is told, and what helps', async (t) => {
   let later = 0;
   const clock = { ...systemClock, now: () => systemClock.now() + later };
   const node = startable(t, await tempDir(t), undefined, clock);
@@ -55,6 +55,10 @@ test('an expired certificate is told, and what helps', async (t) => {
     node.state().error,
     /^the certificate of this node has expired \(.*Z\); .*backup --local.*recover FILE"$/,
   );
+  later = -24 * 3_600_000;
+  assert.match(node.state().error, /is not valid before .*Z; the clock here says .*Z: .* set it/);
+  later = 0;
+  assert.equal(node.state().error, '');
 });
 
 test('who could not join is told why, also later, until the next attempt', async (t) => {
