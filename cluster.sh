@@ -7,6 +7,7 @@
 #                                               (--bare: hosts with swarmd only, no swarm, no demo;
 #                                               --disk 96m: the state of each on a file system so large;
 #                                               --ipv6: hosts, client and registry without IPv4 addresses;
+#                                               --clocks: each swarmd with a clock that can be set;
 #                                               --no-registry: without the lab's registry and its images)
 #   ./cluster.sh down                           stop everything and remove every trace
 #   ./cluster.sh status                         one line per host
@@ -19,6 +20,7 @@
 #   ./cluster.sh freeze HOST | thaw HOST        SIGSTOP and SIGCONT to all its processes
 #   ./cluster.sh partition HOST | heal HOST     pull and plug its network cable
 #   ./cluster.sh poweroff HOST                  everything of that host dies at once
+#   ./cluster.sh clock HOST +SECONDS|-SECONDS   set the clock of its swarmd so far off that of this machine
 #   ./cluster.sh client COMMAND...              run a command on 192.168.77.1 and fd77::1, a machine outside the swarm
 #   ./cluster.sh prepare                        install and build only
 #
@@ -124,9 +126,18 @@ add_addresses() { # add_addresses NETNS DEVICE LAST-NUMBER
 write_program() {
   local words="node $REPO/dist/programs/$1.mjs" library=${SWARM_PACKAGE:-}/usr/lib/swarm-ts
   [ -z "${SWARM_PACKAGE:-}" ] || words="$(realpath "$library/node") $(realpath "$library/$1.mjs")"
+  [ "$1" != swarmd ] || [ ! -f "$DIR/clocks" ] || words="$(with_own_clock) $words"
   printf '#!/bin/sh\nexec %s "$@"\n' "$words" >"$DIR/bin/$1"
   chmod +x "$DIR/bin/$1"
 }
+
+# No namespace has a wall clock of its own. libfaketime gives a program one, and reads each second how far off it is.
+with_own_clock() {
+  echo "env LD_PRELOAD=$(libfaketime) FAKETIME_TIMESTAMP_FILE=$DIR/hosts/\$(hostname)/clock" \
+    FAKETIME_CACHE_DURATION=1 FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1
+}
+
+libfaketime() { compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1'; }
 
 start_registry() {
   local registry; registry=$(registry)
@@ -193,6 +204,7 @@ boot_host() {
       mount --bind '$home/run' /run
       mkdir -p /var/lib/swarm && mount --bind '$home/state' /var/lib/swarm
       mount --bind '$DIR/resolv.conf' /etc/resolv.conf
+      mount -t tmpfs tmpfs /dev/shm
       hostname '$name'
       trap : TERM INT HUP
       touch /run/booted
@@ -303,24 +315,27 @@ client() { in_switch "$@"; }
 ### Verbs
 
 up() {
-  local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' name names images
+  local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' clocks='' name names images
   while [ $# -gt 0 ]; do
     case $1 in
       --managers) managers=${2:-}; shift 2 ;;
       --workers) workers=${2:-}; shift 2 ;;
       --bare) bare=1; shift ;;
       --disk) disk=${2:-}; shift 2 ;;
+      --clocks) clocks=1; shift ;;
       --ipv6) ipv6=1; shift ;;
       --no-registry) no_registry=1; shift ;;
-      *) die "unknown option '$1' for up; there are --managers N, --workers N, --disk SIZE, --ipv6, --no-registry and --bare" ;;
+      *) die "unknown option '$1' for up; there are --managers N, --workers N, --disk SIZE, --ipv6, --clocks, --no-registry and --bare" ;;
     esac
   done
   [[ $managers =~ ^[1-9][0-9]*$ && $workers =~ ^[0-9]+$ ]] || die "--managers and --workers take a number, at least one manager"
   [ -z "$no_registry" ] || [ -n "$bare" ] || die "the demo takes an image of the registry: --no-registry goes with --bare"
   [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). End it with: ./cluster.sh down"
+  [ -z "$clocks" ] || libfaketime >/dev/null || die "--clocks needs libfaketime: apt-get install libfaketime"
   prepare up
   mkdir -p "$DIR/hosts" "$DIR/bin"
   [ -z "$disk" ] || echo "$disk" >"$DIR/disk"
+  [ -z "$clocks" ] || touch "$DIR/clocks"
   [ -z "$ipv6" ] || touch "$DIR/ipv6"
   [ -z "$no_registry" ] || touch "$DIR/no-registry"
   start_switch
@@ -406,6 +421,13 @@ kill_daemon() {
 
 daemon_gone() { ! in_host "$1" kill -0 "$2" 2>/dev/null; }
 
+set_clock() { # set_clock HOST OFFSET
+  local file=$DIR/hosts/$1/clock
+  [ -f "$DIR/clocks" ] || die "the hosts have the clock of this machine; start the lab with: ./cluster.sh up --clocks"
+  [[ $2 =~ ^[+-][0-9]+$ ]] || die "by how many seconds, with a sign? ./cluster.sh clock $1 +3600"
+  echo "$2" >"$file.new" && mv "$file.new" "$file"
+}
+
 verb=${1:-}
 [ $# -gt 0 ] && shift
 case $verb in
@@ -429,6 +451,7 @@ case $verb in
   thaw) is_host "${1:-}"; in_host "$1" sh -c 'kill -CONT -1' ;;
   partition) is_host "${1:-}"; ip -n "$SWITCH" link set "h-$1" nomaster ;;
   heal) is_host "${1:-}"; ip -n "$SWITCH" link set "h-$1" master br0 ;;
+  clock) is_host "${1:-}"; set_clock "$1" "${2:-}" ;;
   poweroff) is_host "${1:-}"; power_off "$1" ;;
   '' | help | -h | --help) sed -n '2,/^set -euo/p' "${BASH_SOURCE[0]}" | sed '$d; s/^# \{0,1\}//' ;;
   *) die "there is no verb '$verb'; ./cluster.sh alone lists them" ;;

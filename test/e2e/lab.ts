@@ -31,6 +31,8 @@ export interface LabOptions {
   readonly workers?: number;
   /** The state of each host is on a file system of this size, such as `96m`. */
   readonly disk?: string;
+  /** Each daemon has a clock that can be set. */
+  readonly clocks?: boolean;
   /** False for hosts that are in no swarm. */
   readonly swarm?: boolean;
   /** False for a lab without images. */
@@ -79,6 +81,7 @@ export class Lab {
     await script('down');
     const args = ['up', '--managers', `${managers}`, '--workers', `${workers}`, '--bare'];
     if (disk) args.push('--disk', disk);
+    if (options.clocks) args.push('--clocks');
     if (IS_IPV6) args.push('--ipv6');
     if (!registry) args.push('--no-registry');
     mustSucceed(await script(...args), args);

@@ -27,10 +27,12 @@ const inHost =
   ({ lab }, { host }) =>
     lab.exec(host, ...command);
 
-/** Where the state of a host is, on a file system of its own. */
 /** Those of the kernel's own table come and go with the addresses. */
 const TABLE_MAIN = 254;
+/** Where the state of a host is, on a file system of its own. */
 const BALLAST = '/var/lib/swarm/ballast';
+/** Seconds. More than an hour behind, the certificates of a new swarm are not valid yet. */
+const CLOCK_OFFSETS = ['-3000', '-60', '+60', '+3600', '+172800'];
 
 export const FAULT_TABLE: Readonly<Record<FaultKind, Fault>> = {
   reboot: {
@@ -127,6 +129,10 @@ export const FAULT_TABLE: Readonly<Record<FaultKind, Fault>> = {
     strike: ({ lab }, { host }) =>
       lab.tryExec(host, 'dd', 'if=/dev/zero', `of=${BALLAST}`, 'bs=64k'),
     mend: inHost('rm', BALLAST),
+  },
+  clock: {
+    what: 'the clock of swarmd is set forward or back, and stays so for the faults to come',
+    strike: ({ lab }, strike) => lab.verb('clock', strike.host, chooser(strike)(CLOCK_OFFSETS)),
   },
 };
 

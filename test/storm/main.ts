@@ -22,7 +22,7 @@ the containers of every node are what the managers want. Exit code 1 when that d
 Faults:
 ${faultList()}
 
-There is no step of the clock: the hosts of the lab share that of the machine.`;
+Steps of the clock need Debian's libfaketime.`;
 
 /** Of the file system with the state of a host. */
 const DISK = '128m';
@@ -58,14 +58,19 @@ async function main(only: readonly FaultKind[]): Promise<boolean> {
   console.log(
     `${LEGEND}\n\n${rounds} rounds, seed ${seed}; starting the lab, which takes a minute`,
   );
+  const faults = only.length > 0 ? only : FAULTS;
   let isKept = false;
   try {
-    const lab = await Lab.up({ managers: 3, workers: 2, disk: DISK });
+    const lab = await Lab.up({
+      managers: 3,
+      workers: 2,
+      disk: DISK,
+      clocks: faults.includes('clock'),
+    });
     const onRound = (result: RoundResult) => {
       results.push(result);
       console.log(describeRound(results.length, result));
     };
-    const faults = only.length > 0 ? only : FAULTS;
     const plan = planRounds(seededRandom(seed), { hosts: lab.hosts, rounds, faults });
     const differences = await runStorm({ lab, onRound }, plan).catch((error) => {
       return [error instanceof Error ? (error.stack ?? error.message) : String(error)];

@@ -19,6 +19,7 @@ export const FAULTS = [
   'route',
   'link',
   'disk-full',
+  'clock',
 ] as const;
 export type FaultKind = (typeof FAULTS)[number];
 
