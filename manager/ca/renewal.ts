@@ -1,22 +1,29 @@
 import type { Random } from '../../common/random.ts';
+import type { Validity } from './clock-skew.ts';
 
 const RENEW_FROM = 0.5;
 const RENEW_UNTIL = 0.8;
 const BACKOFF_BASE_MS = 5_000;
 const BACKOFF_MAX_MS = 3_600_000;
-/** Between two looks at the wall clock, and between two renewals that nobody asked for. */
-export const RENEWAL_CHECK_MS = 600_000;
+const CHECKS = 20;
+const CHECK_SOON_MS = 600_000;
 
 /**
  * When a certificate is renewed, in milliseconds since the epoch: a uniformly random point in 50-80 % of
  * its validity, so that the nodes of a cluster do not ask all at once.
  */
-export function renewalTime(
-  validity: { readonly notBefore: number; readonly notAfter: number },
-  random: Random,
-): number {
+export function renewalTime(validity: Validity, random: Random): number {
   const share = RENEW_FROM + random.float() * (RENEW_UNTIL - RENEW_FROM);
   return validity.notBefore + share * (validity.notAfter - validity.notBefore);
+}
+
+/**
+ * Milliseconds until the wall clock is looked at again. That is seldom, and often enough for the last fifth of
+ * the validity: a leader whose clock is ahead for a moment would sign itself a certificate of the future. A
+ * clock that is behind for certain is going to be set.
+ */
+export function checkDelay({ notBefore, notAfter }: Validity, now: number): number {
+  return now < notBefore ? CHECK_SOON_MS : (notAfter - notBefore) / CHECKS;
 }
 
 /**

@@ -18,7 +18,7 @@ import { identityOfCertificate } from './identity.ts';
 import { type Issuer, issuerOfChain } from './issuer.ts';
 import { obtainCertificate } from './obtain-certificate.ts';
 import { decryptKey, encryptKey, isEncryptedKey } from './private-key.ts';
-import { RENEWAL_CHECK_MS, renewalTime, retryDelay } from './renewal.ts';
+import { checkDelay, renewalTime, retryDelay } from './renewal.ts';
 import { createRootCa, DEFAULT_CERTIFICATE_VALIDITY_MS, RootCa } from './root-ca.ts';
 import { type NodeFiles, readNodeFiles, writeNodeFiles } from './state-files.ts';
 import { tryEach } from './try-each.ts';
@@ -268,7 +268,8 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     this.#failures = 0;
     this.#isRequested = false;
     // Not at once: by a clock that is far ahead, each new certificate is due already.
-    this.#schedule(RENEWAL_CHECK_MS, () => this.#renewAt(renewalTime(this.#validity(), random)));
+    const due = renewalTime(this.#validity(), random);
+    this.#schedule(checkDelay(this.#validity(), clock.now()), () => this.#renewAt(due));
   }
 
   async #install(next: (files: NodeFiles) => NodeFiles): Promise<void> {
@@ -298,9 +299,10 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
 
   /** `due` is by the wall clock, which timers do not follow when it is set, or the machine sleeps. */
   #renewAt(due: number): void {
-    const left = Math.max(0, due - this.#components.clock.now());
-    if (left > RENEWAL_CHECK_MS) this.#schedule(RENEWAL_CHECK_MS, () => this.#renewAt(due));
-    else this.#schedule(left);
+    const now = this.#components.clock.now();
+    const checkMs = checkDelay(this.#validity(), now);
+    if (due - now > checkMs) this.#schedule(checkMs, () => this.#renewAt(due));
+    else this.#schedule(Math.max(0, due - now));
   }
 
   #schedule(delayMs: number, act = () => this.#renewOnSchedule()): void {

@@ -11,7 +11,6 @@ import { systemRandom } from '../../../common/random.ts';
 import { caService } from '../../../manager/ca/ca-service.ts';
 import { CredentialSource, createClientCredentials } from '../../../manager/ca/credentials.ts';
 import { generateJoinToken, parseJoinToken } from '../../../manager/ca/join-token.ts';
-import { RENEWAL_CHECK_MS } from '../../../manager/ca/renewal.ts';
 import { SecurityConfig } from '../../../manager/ca/security-config.ts';
 import { readNodeFiles } from '../../../manager/ca/state-files.ts';
 import { callUnary } from '../../../manager/rpc/unary.ts';
@@ -281,7 +280,7 @@ test('a certificate renews itself between half and four fifths of its time', asy
   assert.notEqual(worker.certificatePem, before);
 });
 
-test('when the clock is set past that, it is renewed soon, and not again and again', async (t) => {
+test('when the clock is set past that, it is renewed in time, and not again and again', async (t) => {
   const cluster = await startCaCluster(t);
   const clock = new VirtualClock(Date.now());
   const remotes = t.mock.fn(() => [cluster.addr]);
@@ -296,11 +295,14 @@ test('when the clock is set past that, it is renewed soon, and not again and aga
   );
   await worker.start();
   onEnd(t, () => worker.stop());
-  clock.step((worker.notAfter - clock.now()) * 0.9);
-  clock.pass(RENEWAL_CHECK_MS);
+  const validity = worker.notAfter - clock.now();
+  clock.step(validity * 0.8);
+  clock.pass(validity * 0.01);
+  assert.equal(remotes.mock.callCount(), 0, 'a clock may be wrong for a while');
+  clock.pass(validity * 0.1);
   assert.equal(remotes.mock.callCount(), 1);
   await worker.renew(); // The one that is under way.
-  clock.pass(RENEWAL_CHECK_MS - 1);
+  clock.pass(validity * 0.01);
   assert.equal(remotes.mock.callCount(), 1);
 });
 
