@@ -186,7 +186,8 @@ export class ClusterState {
   }
 
   #noteFault(task: Task): void {
-    const at = task.status?.timestamp?.getTime() ?? 0;
+    // By the leader's clock: the faults of a node whose own is behind would never be recent.
+    const at = (task.status?.appliedAt ?? task.status?.timestamp)?.getTime() ?? 0;
     this.nodes.get(task.nodeId)?.noteFault(faultKey(task), at);
   }
 }

@@ -151,7 +151,12 @@ test('a new leader goes on, and remembers where a service failed', async () => {
   const failed = (id: string) =>
     waiting(id, {
       nodeId: 'a',
-      status: { state: TaskState.FAILED, timestamp: new Date(w.clock.now()) },
+      // The clock of that node is far behind.
+      status: {
+        state: TaskState.FAILED,
+        timestamp: new Date(0),
+        appliedAt: new Date(w.clock.now()),
+      },
     });
   await w.create([1, 2, 3, 4, 5].map((n) => failed(`f${n}`)));
   await w.settle();
