@@ -19,8 +19,13 @@ export function misplacedTasks(
   const reserved = noneReserved();
   return tasks
     .filter(holdsNode)
-    .sort(byAge)
+    .sort((a, b) => createdAt(a) - createdAt(b) || byAge(a, b))
     .filter((task) => !meets(node, task, serviceOf) || !reserve(node, task, reserved));
+}
+
+/** Logical times tell nothing of the tasks of two services. */
+function createdAt({ meta }: Task): number {
+  return meta?.createdAt?.getTime() ?? 0;
 }
 
 function holdsNode(task: Task): boolean {

@@ -45,6 +45,7 @@ export class Orchestrator implements Startable {
   readonly #due = new Set<string>();
   readonly #dueNodes = new Set<string>();
   readonly #running = new Set<Promise<void>>();
+  readonly #ledSince: number;
   #pumping = false;
   #unsubscribe: () => void = () => undefined;
   #stopped = false;
@@ -52,6 +53,7 @@ export class Orchestrator implements Startable {
   constructor(components: OrchestratorComponents) {
     this.#components = components;
     this.#slices = new Slices(components, 'orchestrator');
+    this.#ledSince = components.clock.monotonic();
   }
 
   async start(): Promise<void> {
@@ -200,6 +202,7 @@ export class Orchestrator implements Startable {
       node: (id) => tx.get('node', id),
       nodes: () => tx.all('node'),
       now: this.#components.clock.monotonic(),
+      ledSince: this.#ledSince,
       wallTime: this.#components.clock.now(),
       random: this.#components.random,
     };

@@ -17,6 +17,8 @@ export interface ServiceView {
   readonly now: number;
   /** The same moment in milliseconds since the epoch, as the store has times. */
   readonly wallTime: number;
+  /** When this manager began to lead. */
+  readonly ledSince: number;
   readonly random: Random;
 }
 
@@ -106,6 +108,14 @@ export class Plan {
   /** By the monotonic clock; now for a task not yet written. */
   createdAt(task: Task): number {
     return this.#momentOf(task.meta?.createdAt?.getTime() ?? this.view.wallTime);
+  }
+
+  /**
+   * For deadlines at which a task is given up on. They begin anew with each leader, whose clock may be ahead
+   * of the one that dated the task.
+   */
+  watchedSince(task: Task): number {
+    return Math.max(this.createdAt(task), this.view.ledSince);
   }
 
   /** When the task entered its state, by the monotonic clock. */

@@ -61,7 +61,7 @@ function predecessorsStopped(plan: Plan, task: Task): boolean {
   );
   if (running.length === 0) return true;
   const patience = Math.max(...running.map(patienceMs));
-  const until = plan.createdAt(task) + patience;
+  const until = plan.watchedSince(task) + patience;
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
 }

@@ -145,7 +145,7 @@ function observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): 
       if (ran === undefined || plan.stateSince(created) - ran <= monitor)
         memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
-      const deadline = plan.createdAt(created) + PROGRESS_DEADLINE_MS;
+      const deadline = plan.watchedSince(created) + PROGRESS_DEADLINE_MS;
       if (deadline <= plan.view.now) memory.failed.add(created.id);
       else plan.wake(deadline);
     }

@@ -63,14 +63,16 @@ for (const [image, what] of Object.entries(STORIES)) {
   }
 }
 
-test('a new leader whose clock is behind goes on with an update', async () => {
-  const sim = await updating('slow');
-  await sim.run(4_000);
-  sim.clock.step(-HOUR_MS);
-  await sim.newLeader();
-  await sim.until(() => {
-    assert.ok(sim.running('s').length >= 2, 'more than one task is replaced at a time');
-    return sim.service('s').updateStatus?.state === UpdateState.COMPLETED;
+for (const [where, ms] of Object.entries({ ahead: HOUR_MS, behind: -HOUR_MS })) {
+  test(`a new leader whose clock is ${where} goes on with an update`, async () => {
+    const sim = await updating('slow');
+    await sim.run(500);
+    sim.clock.step(ms);
+    await sim.newLeader();
+    await sim.until(() => {
+      assert.ok(sim.running('s').length >= 2, 'more than one task is replaced at a time');
+      return sim.service('s').updateStatus?.state === UpdateState.COMPLETED;
+    });
+    await sim.stop();
   });
-  await sim.stop();
-});
+}

@@ -42,6 +42,7 @@ function kept(
     nodes: () => [],
     now: 0,
     wallTime: 0,
+    ledSince: 0,
     random: seededRandom(1),
   });
   return [...slotsToKeep(plan, plan.slots, keep)].map(
