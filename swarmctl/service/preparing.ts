@@ -43,8 +43,8 @@ export class PreparingLines {
   ): readonly string[] {
     const lines = preparingLines(service, tasks, nodes);
     if (lines.length === 0) return lines;
-    if (Date.now() - this.#at >= this.#everyMs) {
-      this.#at = Date.now();
+    if (performance.now() - this.#at >= this.#everyMs) {
+      this.#at = performance.now();
       this.#lines = lines;
     }
     return this.#lines;

@@ -47,9 +47,9 @@ export async function waitUntilConverged(
         screen.show([overall, ...preparing, ...failed]);
         convergedAt = undefined;
       } else {
-        convergedAt ??= Date.now();
+        convergedAt ??= performance.now();
         const monitorMs = (service.Spec.UpdateConfig?.Monitor ?? DEFAULT_MONITOR_NS) / 1e6;
-        const left = convergedAt + monitorMs - Date.now();
+        const left = convergedAt + monitorMs - performance.now();
         if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
           return screen.show([overall, `verify: Service ${serviceId} converged`]);
         }
