@@ -74,6 +74,7 @@ prepare() {
     buildah:buildah tini-static:tini; do
     command -v "${pair%%:*}" >/dev/null || missing+=("${pair##*:}")
   done
+  [ -z "${clocks:-}" ] || libfaketime >/dev/null || missing+=(libfaketime) # Of up --clocks.
   if [ ${#missing[@]} -gt 0 ]; then
     say "installing ${missing[*]}"
     (apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${missing[@]}") \
@@ -331,7 +332,6 @@ up() {
   [[ $managers =~ ^[1-9][0-9]*$ && $workers =~ ^[0-9]+$ ]] || die "--managers and --workers take a number, at least one manager"
   [ -z "$no_registry" ] || [ -n "$bare" ] || die "the demo takes an image of the registry: --no-registry goes with --bare"
   [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). End it with: ./cluster.sh down"
-  [ -z "$clocks" ] || libfaketime >/dev/null || die "--clocks needs libfaketime: apt-get install libfaketime"
   prepare up
   mkdir -p "$DIR/hosts" "$DIR/bin"
   [ -z "$disk" ] || echo "$disk" >"$DIR/disk"

@@ -22,7 +22,7 @@ the containers of every node are what the managers want. Exit code 1 when that d
 Faults:
 ${faultList()}
 
-Steps of the clock need Debian's libfaketime.`;
+The clock that is set is that of swarmd alone: kernel and containers have the machine's.`;
 
 /** Of the file system with the state of a host. */
 const DISK = '128m';
