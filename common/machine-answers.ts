@@ -1,11 +1,12 @@
 import { connect } from 'node:net';
 import { parseIpPort } from './ip-port.ts';
 
-const PATIENCE_MS = 1_000;
+/** The kernel asks again after a second: a packet may be lost, or the machine back by then. */
+const PATIENCE_MS = 1_400;
 
 /**
- * Whether the machine at `address` (host:port) is up: it takes a TCP connection or refuses it, within a
- * second. One that has no power does neither.
+ * Whether the machine at `address` (host:port) is up: it takes a TCP connection or refuses it. One that
+ * has no power does neither.
  */
 export function machineAnswers(address: string): Promise<boolean> {
   const target = parseIpPort(address);
@@ -16,7 +17,8 @@ export function machineAnswers(address: string): Promise<boolean> {
       socket.destroy();
       resolve(isUp);
     };
-    socket.setTimeout(PATIENCE_MS, () => answer(false));
+    // Timers come before sockets: a process that was kept waiting has yet to read the answer.
+    socket.setTimeout(PATIENCE_MS, () => setImmediate(answer, false));
     socket.once('connect', () => answer(true));
     socket.once('error', ({ code }: NodeJS.ErrnoException) => answer(code === 'ECONNREFUSED'));
   });
