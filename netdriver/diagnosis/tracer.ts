@@ -51,6 +51,7 @@ interface Components extends DestinationComponents {
 export class Tracer implements TracerApi {
   readonly #components: Components;
   readonly #marks: Marks;
+  readonly #beginning = new Set<Promise<unknown>>();
 
   constructor(components: Components) {
     this.#components = components;
@@ -141,16 +142,25 @@ export class Tracer implements TracerApi {
     const { clock, kernel, overlays } = this.#components;
     const init = { vxlanPort: overlays.dataPathPort };
     const present = this.#present(namespaces);
+    const begin = async (netns: Netns) => ({
+      before: await kernel.dropCounts(netns),
+      watch: await kernel.watchPackets(netns, init),
+    });
     // A container may end meanwhile; what the others tell counts all the same.
     const watches = present.map(async (netns) => {
-      const before = await kernel.dropCounts(netns);
-      const watch = await kernel.watchPackets(netns, init);
+      const beginning = begin(netns);
+      this.#beginning.add(beginning);
+      const { before, watch } = await beginning.finally(() => this.#beginning.delete(beginning));
       await sleep(clock, ms);
       const seen = await watch.end();
       return [...seen, ...suspects(netns, before, await kernel.dropCounts(netns))];
     });
     const seen = await Promise.allSettled(watches);
     return seen.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  }
+
+  async watching(): Promise<void> {
+    await Promise.allSettled(this.#beginning);
   }
 
   shortages(namespaces: readonly Netns[]): readonly Shortage[] {

@@ -131,6 +131,8 @@ export interface TracerApi {
   attempt(netns: Netns, attempts: readonly Attempt[]): Promise<readonly Outcome[]>;
   /** Looks for `ms` what the kernel does with packets of `attempt`, of whichever node. */
   watch(namespaces: readonly Netns[], ms: number): Promise<readonly Sighting[]>;
+  /** Waits until the watches that were asked for have begun. */
+  watching(): Promise<void>;
   /** Which of the namespaces cannot keep more connections. */
   shortages(namespaces: readonly Netns[]): readonly Shortage[];
   /** What leads packets astray, of the ways that exist here. */

@@ -72,6 +72,7 @@ export class PacketWatches {
     const group = { protocol: NETLINK.NETFILTER, groups: TRACE_GROUP };
     const fd = listenToGroups(namespaces, netns, group);
     try {
+      makeRoom(fd);
       await this.#lock.run(netns, () => this.#mark(netns, init));
       return { end: () => this.#end(netns, fd) };
     } catch (error) {
@@ -186,6 +187,21 @@ function watchRuleset(vxlanPort: number): Ruleset {
     left: at(rule`postrouting`, LAST),
   };
   return { family: 'inet', table: WATCH_TABLE, maps: {}, chains };
+}
+
+const [SOL_SOCKET, SO_RCVBUFFORCE] = [1, 33];
+const ROOM_BYTES = 4 * 1024 * 1024;
+
+/** The socket is read at the end. It gets a message per packet and chain, and usually holds some hundred. */
+function makeRoom(fd: number): void {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32LE(ROOM_BYTES);
+  try {
+    syscall('setsockopt', fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes, bytes.length);
+  } catch (error) {
+    // Root of a user namespace may not, and sees the first packets.
+    if (!isKernelError(error, 'EPERM')) throw error;
+  }
 }
 
 /** Packets may come as fast as they are read. */

@@ -150,6 +150,20 @@ for (const isByIpv6 of [false, true])
       assert.deepEqual([dropped.source, dropped.destination], [wireOf(a), wireOf(b)]);
     });
 
+    test('a node says when it has begun to watch', async () => {
+      const watch = a.driver.tracer.watch([clientNetns], 0);
+      await a.driver.tracer.watching();
+      assert.ok(a.kernel.nftTables(clientNetns).includes('inet swarm_trace'));
+      await watch;
+    });
+
+    test('the last of many packets is seen too', async () => {
+      const watch = await a.kernel.watchPackets(clientNetns, { vxlanPort: 4789 });
+      for (let i = 0; i < 32; i++) await attempt('10.0.1.3', { port: 81 });
+      const { mark } = await attempt('10.0.1.3');
+      assert.ok((await watch.end()).some((seen) => seen.mark === mark));
+    });
+
     test('what others removed is told, before its repair and after it', async () => {
       const free = sandboxConfig('free', { configuresNetwork: true });
       await a.driver.createSandbox(free);

@@ -14,7 +14,7 @@ type Answer<M extends Method> = Awaited<ReturnType<TracerApi[M]>>;
 
 const METHODS: Readonly<Record<Method, true>> = {
   ...{ attempt: true, destination: true, detours: true, entry: true, lookUp: true },
-  ...{ pastDamage: true, shortages: true, station: true, watch: true },
+  ...{ pastDamage: true, shortages: true, station: true, watch: true, watching: true },
 };
 /** A name server that is away, or the largest packet on a slow path, takes some seconds. */
 const PATIENCE_MS = 20_000;

@@ -17,7 +17,7 @@ import type { Target } from './target.ts';
 const FIRST_MS = 1_500;
 /** The kernel gives up the search for a neighbour after three seconds. */
 const SECOND_MS = 3_500;
-/** Until all nodes have begun to watch. */
+/** Until all nodes were asked to watch, and those have begun that are too old to say so. */
 const PREPARATION_MS = 700;
 /** Tasks that are tried one by one; a service may have thousands. */
 const LEGS_MAX = 16;
@@ -208,6 +208,8 @@ export class Tracing {
       return seen.map((one) => ({ ...one, nodeId: node.id }));
     });
     await sleep(this.#clock, PREPARATION_MS);
+    // A busy node takes longer, and a datagram is sent only once.
+    await this.#eachNode(spots, (node) => this.ask(node, 'watching').then(() => []));
     const [tried, sightings] = await Promise.all([attempt(), watching]);
     return { ...tried, sightings };
   }
