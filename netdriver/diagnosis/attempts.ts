@@ -21,11 +21,13 @@ type Marked = Attempt & { readonly mark: number };
 export async function tryOut(
   components: PingComponents,
   netns: Netns,
-  attempt: Marked,
+  attempt: Marked & { readonly pingMark: number },
 ): Promise<Outcome> {
   const { address, mark, mtu, port, protocol } = attempt;
+  // A ping that arrives, or is dropped, says nothing of what is sent to a port.
+  const id = port > 0 ? attempt.pingMark : mark;
   const pinged = (bytes: number) =>
-    ping(components, { netns, address, bytes, id: mark, timeoutMs: PING_MS });
+    ping(components, { netns, address, bytes, id, timeoutMs: PING_MS });
   const connect = protocol === 'tcp' ? connectOut : sendOut;
   const { kernel } = components;
   // The port of this attempt is none of those that programs get.

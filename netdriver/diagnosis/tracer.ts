@@ -134,7 +134,13 @@ export class Tracer implements TracerApi {
 
   attempt(netns: Netns, attempts: readonly Attempt[]): Promise<readonly Outcome[]> {
     return Promise.all(
-      attempts.map((one) => tryOut(this.#components, netns, { ...one, mark: this.#marks.take() })),
+      attempts.map((one) =>
+        tryOut(this.#components, netns, {
+          ...one,
+          mark: this.#marks.take(),
+          pingMark: this.#marks.take(),
+        }),
+      ),
     );
   }
 

@@ -164,6 +164,13 @@ for (const isByIpv6 of [false, true])
       assert.ok((await watch.end()).some((seen) => seen.mark === mark));
     });
 
+    test('the ping beside a datagram is not taken for it', async () => {
+      const watch = await b.kernel.watchPackets(taskNetns, { vxlanPort: 4789 });
+      const { mark } = await attempt('10.0.1.3', { protocol: 'udp' });
+      const seen = await watch.end();
+      assert.equal(seen.filter((one) => one.at === 'delivered' && one.mark === mark).length, 1);
+    });
+
     test('what others removed is told, before its repair and after it', async () => {
       const free = sandboxConfig('free', { configuresNetwork: true });
       await a.driver.createSandbox(free);

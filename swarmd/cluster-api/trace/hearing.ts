@@ -20,6 +20,15 @@ export function isReached(facts: TraceFacts, leg: Leg): boolean {
   );
 }
 
+/** Whether that of a client was dropped, or did not come to any of the tasks, all of which were watched. */
+export function isDatagramLost(facts: TraceFacts, mark: number): boolean {
+  const { legs, sightings, untried } = facts;
+  const own = sightings.filter((one) => one.mark === mark);
+  if (own.some(({ at }) => at === 'dropped')) return true;
+  if (own.length === 0 || legs.length === 0 || untried > 0) return false;
+  return !own.some((one) => one.at === 'delivered' && legs.some((leg) => isSame(one, spotOf(leg))));
+}
+
 /** Nobody would get what is sent to the leg. */
 export function isDeaf(
   { target: { port, protocol } }: Pick<TraceFacts, 'target'>,

@@ -76,7 +76,11 @@ export function gapIn(
   sightings: readonly Seen[],
   mark: number,
 ): Gap | undefined {
-  const last = path.findLastIndex((point) => sightings.some((one) => isAt(one, point, mark)));
+  const isSeen = (point: Checkpoint) => sightings.some((one) => isAt(one, point, mark));
+  const sure = path.findLastIndex((point) => !point.wire && isSeen(point));
+  // Packets between nodes may hold others, such as pings: none is the answer to what did not arrive.
+  const isBack = path[sure]?.isReply ?? false;
+  const last = path.findLastIndex((point) => (isBack || !point.isReply) && isSeen(point));
   const next = path[last + 1];
   return next && { last: path[last], next };
 }

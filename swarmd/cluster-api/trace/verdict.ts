@@ -2,7 +2,7 @@ import type { Outcome } from '../../../netdriver/index.ts';
 import type { Trouble } from '../network-troubles.ts';
 import { causesOf, firstCauses, lossCauses, sizeCauses, sourceCauses } from './causes.ts';
 import type { Hop, Leg, TraceFacts, TraceVerdict } from './facts.ts';
-import { isReached } from './hearing.ts';
+import { isDatagramLost, isReached } from './hearing.ts';
 import { labelOf, networkOf, nodeName, spotOf } from './labels.ts';
 import { detourCauses, notesOf, repairCauses, shortageCauses } from './repairs.ts';
 import { portText } from './target.ts';
@@ -72,6 +72,7 @@ function isFirstReached(facts: TraceFacts): boolean {
   const { first, legs, target } = facts;
   if (first?.kind !== 'silent') return first?.kind === 'answered';
   if (target.port === 0 || target.protocol !== 'udp') return false;
+  if (isDatagramLost(facts, first.mark)) return false;
   return legs.length === 0 || legs.some((leg) => isReached(facts, leg));
 }
 

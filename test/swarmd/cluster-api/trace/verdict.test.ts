@@ -247,3 +247,25 @@ test('a rule that drops some packets is named, though all tasks answer', () => {
   assert.equal(found[0]?.what, 'Some packets get lost between a and b: 2 of 7.');
   assert.match(found[1]?.what ?? '', /^The rule "numgen random mod 2 0 drop" .* on b drops/);
 });
+
+test('the datagram of the client must arrive, and not only those sent straight to tasks', () => {
+  const target = { name: 'web', port: 80, protocol: 'udp', family: 4 } as const;
+  const legs = [leg(1, outcome('answered', 2))];
+  const told = (last: TraceFacts['sightings'][number], more = {}) =>
+    causes({ target, first: FIRST, legs, sightings: [last], ...more }).join();
+  assert.equal(told(seen(B, 'web1', 'delivered', 1)), '');
+  assert.match(told(seen(A, 'lb_n', 'arrived', 1)), /lost inside the balancer on a/);
+  assert.equal(told(seen(A, 'lb_n', 'arrived', 1), { untried: 1 }), '');
+  const by = { chain: 'chain c', rule: 'udp dport 80 drop' };
+  assert.match(told(seen(A, '', 'dropped', 1, { by }), { legs: [] }), /"udp dport 80 drop"/);
+});
+
+test('what comes back between the nodes is no answer to a packet that did not arrive', () => {
+  const back = seen(A, '', 'delivered', undefined, {
+    source: '192.0.2.2',
+    destination: '192.0.2.1',
+  });
+  const sightings = [...GONE, seen(B, 'web1', 'arrived', 2), back];
+  const legs = [leg(1, outcome('silent', 2))];
+  assert.match(causes({ first: FIRST, legs, sightings }).join(), /lost inside web\.1 on b/);
+});
