@@ -78,7 +78,7 @@ export class Tracing {
   async worstEntry(goal: Goal, from: (entry: ClusterNode) => Source): Promise<Goal> {
     const { entries = [], target } = goal;
     const { port, protocol } = target;
-    if (protocol !== 'tcp' || entries.length < 2) return goal;
+    if (entries.length < 2) return goal;
     const outcomes = await Promise.all(
       entries.slice(0, ENTRIES_MAX).map(async (node) => {
         const attempt = { address: node.ip, port, protocol, timeoutMs: FIRST_MS };
@@ -89,6 +89,8 @@ export class Tracing {
     const [answering, silent] = [true, false].map((isOk) =>
       outcomes.filter((one) => one.isOk === isOk).map(({ node }) => node),
     ) as [ClusterNode[], ClusterNode[]];
+    // A server of UDP need not answer. If it does through one node, it would through all.
+    if (protocol === 'udp' && answering.length === 0) return goal;
     const node = silent[0] ?? goal.node;
     const names = (some: readonly ClusterNode[]) => some.map(({ name }) => name);
     return {
