@@ -1,4 +1,4 @@
-import { hasLegacyFilter } from './legacy-tables.ts';
+import { legacyTables } from './legacy-tables.ts';
 import type { Namespaces } from './namespaces.ts';
 import type { ProgramRunner } from './programs.ts';
 import type { DropCount, Netns } from './types.ts';
@@ -11,17 +11,27 @@ export async function legacyDrops(
   { namespaces, programs }: { readonly namespaces: Namespaces; readonly programs: ProgramRunner },
   netns: Netns,
 ): Promise<DropCount[]> {
-  if (!namespaces.inside(netns, hasLegacyFilter)) return [];
-  const command = ['iptables-legacy', '-w', '-S', '-v'];
-  return parseDrops(await programs.run(namespaces.path(netns), command).catch(() => ''));
+  const tables = (['ip', 'ip6'] as const).flatMap((family) =>
+    namespaces
+      .inside(netns, () => legacyTables(family))
+      .map((table) => ({ program: `${family}tables-legacy`, table })),
+  );
+  const drops: DropCount[] = [];
+  // One after the other, since they share a lock. Table nat may not drop.
+  for (const { program, table } of tables.filter((one) => one.table !== 'nat')) {
+    const command = [program, '-w', '-t', table, '-S', '-v'];
+    const text = await programs.run(namespaces.path(netns), command).catch(() => '');
+    drops.push(...parseDrops(text, table === 'filter' ? program : `table ${table} of ${program}`));
+  }
+  return drops;
 }
 
 /** From what `iptables -S -v` prints. */
-export function parseDrops(text: string): DropCount[] {
+export function parseDrops(text: string, owner = 'iptables-legacy'): DropCount[] {
   return text.split('\n').flatMap((line): DropCount[] => {
     const [, chain, match = '', packets, target] = RULE.exec(line) ?? [];
     const [, base, dropped] = POLICY.exec(line) ?? [];
-    const name = (text = '') => `chain ${text} of iptables-legacy`;
+    const name = (text = '') => `chain ${text} of ${owner}`;
     if (chain) {
       return [{ by: { chain: name(chain), rule: `${match}${target}` }, packets: Number(packets) }];
     }

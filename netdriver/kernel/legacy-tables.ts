@@ -19,10 +19,15 @@ const ENTRY = { NEXT_OFFSET: 90, COUNTERS: 96, COUNTERS_END: 112 } as const;
 
 /** Whether the namespace that the thread is in has a filter table of iptables-legacy. */
 export function hasLegacyFilter(): boolean {
+  return legacyTables('ip').includes(TABLE);
+}
+
+/** Those of iptables-legacy or ip6tables-legacy, in the namespace that the thread is in. */
+export function legacyTables(family: 'ip' | 'ip6'): string[] {
   try {
-    return readFileSync('/proc/net/ip_tables_names', 'utf8').split('\n').includes(TABLE);
+    return readFileSync(`/proc/net/${family}_tables_names`, 'utf8').split('\n').filter(Boolean);
   } catch {
-    return false; // The kernel has no such tables.
+    return []; // The kernel has no such tables.
   }
 }
 

@@ -171,6 +171,24 @@ for (const isByIpv6 of [false, true])
       assert.equal(seen.filter((one) => one.at === 'delivered' && one.mark === mark).length, 1);
     });
 
+    test('all tables of iptables-legacy are looked at, of both families', async (t) => {
+      const raw = (action: string) =>
+        inside(
+          b.kernel,
+          taskNetns,
+          'ip6tables-legacy',
+          ...`-w -t raw ${action} PREROUTING -p tcp --dport 9 -j DROP`.split(' '),
+        );
+      try {
+        raw('-A');
+      } catch {
+        return t.skip('no table raw of ip6tables-legacy here');
+      }
+      const chains = (await b.kernel.dropCounts(taskNetns)).map(({ by }) => by.chain);
+      raw('-D');
+      assert.ok(chains.includes('chain PREROUTING of table raw of ip6tables-legacy'));
+    });
+
     test('what others removed is told, before its repair and after it', async () => {
       const free = sandboxConfig('free', { configuresNetwork: true });
       await a.driver.createSandbox(free);

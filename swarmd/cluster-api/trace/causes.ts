@@ -1,6 +1,6 @@
 import { awayTrouble, lossTrouble, sizeTrouble, type Trouble } from '../network-troubles.ts';
 import { FAILURES } from './detours.ts';
-import { allDrops, dropsOf } from './drops.ts';
+import { allDrops, dropsOf, rejectersAt } from './drops.ts';
 import type { Leg, Spot, TraceFacts } from './facts.ts';
 import { deafness, isDeaf } from './hearing.ts';
 import { HOST, isSame, labelOf, networkOf, nodeName, spotOf } from './labels.ts';
@@ -80,10 +80,13 @@ export function firstCauses(facts: TraceFacts, { isExplained }: CausesInit): Tro
     ];
   }
   if (facts.suspicion) return [facts.suspicion];
-  const unsendable = sendFailure(facts, first.code);
-  if (unsendable) return [unsendable];
   const overlay = entry ? undefined : overlayOf(facts);
   const gap = gapIn(pathThrough(from, spotsTo(facts), overlay), facts.sightings, first.mark);
+  // A rule that rejects makes it look as if nobody listened, or had the address.
+  const suspects = gap ? rejectersAt(facts, gap, first.mark) : [];
+  if (suspects.length > 0) return suspects;
+  const unsendable = sendFailure(facts, first.code);
+  if (unsendable) return [unsendable];
   if (gap && first.kind === 'silent') return lossTroubles(facts, gap);
   const balancer = spotsTo(facts).find(({ netns }) => netns !== HOST);
   if (balancer && first.kind === 'silent' && facts.legs.length > 0) {

@@ -43,6 +43,15 @@ export function suspectsAt(facts: TraceFacts, { last, next }: Gap): Trouble[] {
   return suspects.map((seen) => dropTrouble(facts, seen));
 }
 
+/** Rules that may have refused a packet. One that was delivered has passed them, whatever else they dropped. */
+export function rejectersAt(facts: TraceFacts, gap: Gap, mark: number): Trouble[] {
+  const isDelivered = facts.sightings.some(
+    (one) => one.at === 'delivered' && one.mark === mark && !one.isReply,
+  );
+  const sightings = facts.sightings.filter(({ by }) => by?.rule.includes('-j REJECT'));
+  return isDelivered ? [] : suspectsAt({ ...facts, sightings }, gap);
+}
+
 function dropTrouble(facts: TraceFacts, seen: Seen): Trouble {
   const where = labelOf(facts, seen);
   const { chain = '', rule = '', see } = seen.by ?? {};

@@ -269,3 +269,13 @@ test('what comes back between the nodes is no answer to a packet that did not ar
   const legs = [leg(1, outcome('silent', 2))];
   assert.match(causes({ first: FIRST, legs, sightings }).join(), /lost inside web\.1 on b/);
 });
+
+const PUBLISHED = { nodeId: B, balancer: 'ingress_sbox', candidates: [leg(1, FIRST).candidate] };
+
+test('a rule of iptables-legacy that rejects is named', () => {
+  const by = { chain: 'chain FORWARD of iptables-legacy', rule: '-j REJECT' };
+  const sightings = [seen(B, '', 'arrived', 1), seen(B, '', 'suspected', undefined, { by })];
+  for (const first of [outcome('refused', 1), outcome('failed', 1, { code: 'EHOSTUNREACH' })]) {
+    assert.match(causes({ first, entry: PUBLISHED, sightings }).join(), /^The rule "-j REJECT"/);
+  }
+});
