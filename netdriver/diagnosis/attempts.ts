@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { WATCHED_PORTS } from '../kernel/packet-watch.ts';
-import { isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
-import { connectOut, failureOf, type Result } from './connect.ts';
+import type { Netns } from '../kernel/types.ts';
+import { connectOut, failureOf, type Result, sourceTo } from './connect.ts';
 import { anyOf, type PingComponents, ping } from './ping.ts';
 import { isOutOfPorts } from './shortages.ts';
 import type { Attempt, Outcome } from './types.ts';
@@ -47,15 +47,6 @@ export async function tryOut(
     ...(lost ? { lost } : {}),
     ...(mtu && replyMs !== undefined ? { largest: await largestPacket(passes, mtu) } : {}),
   };
-}
-
-function sourceTo(kernel: Kernel, netns: Netns, address: string): Pick<Outcome, 'source'> {
-  try {
-    return { source: kernel.nextHop(netns, address).source };
-  } catch (error) {
-    if (!isKernelError(error)) throw error;
-    return {}; // There is no way.
-  }
 }
 
 function sendOut(

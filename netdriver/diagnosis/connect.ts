@@ -1,5 +1,5 @@
 import { Socket } from 'node:net';
-import type { Netns } from '../kernel/types.ts';
+import { isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
 import { anyOf, type PingComponents } from './ping.ts';
 import type { Outcome } from './types.ts';
 
@@ -38,4 +38,13 @@ export function connectOut(
 export function failureOf(error: Error): Result {
   const { code = 'EIO' } = error as NodeJS.ErrnoException;
   return code === 'ECONNREFUSED' ? { kind: 'refused' } : { kind: 'failed', code };
+}
+
+export function sourceTo(kernel: Kernel, netns: Netns, address: string): Pick<Outcome, 'source'> {
+  try {
+    return { source: kernel.nextHop(netns, address).source };
+  } catch (error) {
+    if (!isKernelError(error)) throw error;
+    return {}; // There is no way.
+  }
 }

@@ -12,6 +12,7 @@ import type { Records } from '../records/records.ts';
 import type { Sandbox, SandboxEndpoint } from '../sandbox/sandbox.ts';
 import type { NetworkConfig } from '../types.ts';
 import { lackOf } from '../watch/lacks.ts';
+import { sourceTo } from './connect.ts';
 import type { Candidate, Destination, TracedNetwork, TracedProtocol } from './types.ts';
 
 const DEFAULT_MTU = 1500;
@@ -76,7 +77,9 @@ export function entryOf(
       (!on || on.places.some((place) => places.includes(place))),
   );
   if (ingress?.balancer && published) {
+    const { source: gate } = sourceTo(kernel, ingress.balancer.sandbox.netns, address);
     return {
+      ...(gate ? { gate } : {}),
       network: tracedNetwork(ingress.network, overlays),
       balancer: ingress.balancer.sandbox.netns,
       candidates: candidatesOf(components, ingress, published.backends, port),

@@ -71,6 +71,8 @@ export interface Destination {
   /** The namespace of the balancer that chooses among the candidates. */
   readonly balancer?: Netns;
   readonly candidates: readonly Candidate[];
+  /** The address of the balancer to which the host leads a published port. */
+  readonly gate?: string;
   /** A program of the host that has the port. */
   readonly program?: string;
 }

@@ -1,3 +1,4 @@
+import type { Outcome } from '../../../netdriver/index.ts';
 import { awayTrouble, lossTrouble, sizeTrouble, type Trouble } from '../network-troubles.ts';
 import { FAILURES } from './detours.ts';
 import { allDrops, dropsOf, rejectersAt } from './drops.ts';
@@ -60,7 +61,7 @@ export function causesOf(facts: TraceFacts, leg: Leg, { isExplained }: CausesIni
 
 /** Every task could be reached, or there is none, and the client gets no further all the same. */
 export function firstCauses(facts: TraceFacts, { isExplained }: CausesInit): Trouble[] {
-  const { address = '', entry, first, from, resting } = facts;
+  const { address = '', entry, first, resting } = facts;
   if (!first) return [];
   const drops = dropsOf(facts, first.mark);
   if (drops.length > 0 || isExplained) return drops;
@@ -80,6 +81,29 @@ export function firstCauses(facts: TraceFacts, { isExplained }: CausesInit): Tro
     ];
   }
   if (facts.suspicion) return [facts.suspicion];
+  const kept = keptByHost(facts, first.mark);
+  return kept ? [kept] : firstLosses(facts, first);
+}
+
+/** What comes to a published port is forwarded, if its address was translated. */
+function keptByHost(facts: TraceFacts, mark: number): Trouble | undefined {
+  const { entry, legs, sightings, target } = facts;
+  if (!entry || legs.length === 0) return undefined;
+  const host = { nodeId: entry.nodeId, netns: HOST };
+  const own = sightings.filter((one) => one.mark === mark && !one.isReply && isSame(one, host));
+  // Nodes of earlier releases give their pings the same mark, and these are for the host.
+  const isAnswered = sightings.some((one) => one.mark === mark && one.isReply);
+  if (isAnswered || !own.some(({ at }) => at === 'delivered')) return undefined;
+  return {
+    what: `${labelOf(facts, host)} keeps what comes to ${portText(target)} for itself: its address is not translated.`,
+    advice:
+      'Look there for a rule that hides it from the connection tracker: notrack in nft list ruleset, or iptables -t raw -S',
+  };
+}
+
+/** Where the client's packet was seen last. */
+function firstLosses(facts: TraceFacts, first: Outcome): Trouble[] {
+  const { address = '', entry, from } = facts;
   const overlay = entry ? undefined : overlayOf(facts);
   const gap = gapIn(pathThrough(from, spotsTo(facts), overlay), facts.sightings, first.mark);
   // A rule that rejects makes it look as if nobody listened, or had the address.

@@ -28,7 +28,9 @@ export function waysOf(
     const { candidate, outcome } = leg;
     const { nodeId, wire } = candidate;
     return [
-      ...(isSame(leg.from, from) ? [way(from, candidate.address)] : []),
+      ...(isSame(leg.from, from) || leg.from.netns === HOST
+        ? [way(leg.from, candidate.address)]
+        : []),
       ...balancersOf(facts).map((spot) => ({ ...way(spot, candidate.address), forwards: true })),
       ...(wire
         ? [
@@ -43,6 +45,7 @@ export function waysOf(
   return [
     way(from, address),
     ...(back ? [{ ...host(entry.nodeId, back), forwards: entry.balancer !== undefined }] : []),
+    ...(entry?.gate ? [host(entry.nodeId, entry.gate)] : []),
     ...all,
   ].filter((one) => one.address !== '');
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TraceFacts } from '../../../../swarmd/cluster-api/trace/facts.ts';
+import { waysOf } from '../../../../swarmd/cluster-api/trace/places.ts';
 import { verdictOf } from '../../../../swarmd/cluster-api/trace/verdict.ts';
 import { A, B, facts, leg, outcome, seen, station } from './builders.ts';
 
@@ -278,4 +279,18 @@ test('a rule of iptables-legacy that rejects is named', () => {
   for (const first of [outcome('refused', 1), outcome('failed', 1, { code: 'EHOSTUNREACH' })]) {
     assert.match(causes({ first, entry: PUBLISHED, sightings }).join(), /^The rule "-j REJECT"/);
   }
+});
+
+test('a host that does not translate a published port is told from one that loses packets', () => {
+  const sightings = [seen(B, '', 'arrived', 1), seen(B, '', 'delivered', 1)];
+  assert.match(causes({ first: FIRST, entry: PUBLISHED, sightings }).join(), /^b keeps what comes/);
+});
+
+test('the route of a host to where its port leads is looked at', () => {
+  const asked = (more: Partial<TraceFacts>) =>
+    waysOf(facts(more)).flatMap((way) => (way.nodeId === B && !way.netns ? way.address : []));
+  assert.ok(asked({ entry: { ...PUBLISHED, gate: '172.18.0.2' } }).includes('172.18.0.2'));
+  assert.ok(
+    asked({ legs: [leg(1, FIRST, { from: { nodeId: B, netns: '' } })] }).includes('10.0.1.1'),
+  );
 });
