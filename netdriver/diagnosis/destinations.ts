@@ -16,6 +16,7 @@ import { sourceTo } from './connect.ts';
 import type { Candidate, Destination, TracedNetwork, TracedProtocol } from './types.ts';
 
 const DEFAULT_MTU = 1500;
+const ALL_IPV4 = '0.0.0.0';
 
 export interface DestinationComponents {
   readonly kernel: Kernel;
@@ -85,18 +86,35 @@ export function entryOf(
       candidates: candidatesOf(components, ingress, published.backends, port),
     };
   }
+  const elsewhere: string[] = [];
   for (const sandbox of components.sandboxes()) {
-    const binding = sandbox.ports.find((p) => p.hostPort === port && p.protocol === protocol);
-    if (!binding || !sandbox.way) continue;
-    const inside = ipOf(sandbox.way.address);
-    const target = {
-      address: address.includes(':') ? (twinOf(sandbox.way, inside) ?? '') : inside,
-      port: binding.containerPort,
-    };
-    return { candidates: [localCandidate(components, sandbox, target)] };
+    const { ports, way } = sandbox;
+    if (!way) continue;
+    const inside = address.includes(':') ? twinOf(way, ipOf(way.address)) : ipOf(way.address);
+    for (const { containerPort, hostIp } of ports.filter(
+      (p) => p.hostPort === port && p.protocol === protocol,
+    )) {
+      if (inside && isBoundAt(hostIp, address, places)) {
+        return {
+          candidates: [
+            localCandidate(components, sandbox, { address: inside, port: containerPort }),
+          ],
+        };
+      }
+      elsewhere.push(isEverywhere(hostIp) ? ALL_IPV4 : hostIp);
+    }
   }
+  // The program that has the port then is swarmd, which only holds it.
+  if (elsewhere.length > 0) return { candidates: [], elsewhere };
   const program = kernel.portOwner(HOST, protocol, port);
   return { candidates: [], ...(program ? { program } : {}) };
+}
+
+const isEverywhere = (hostIp: string): boolean => hostIp === '' || hostIp === '::';
+
+function isBoundAt(hostIp: string, address: string, places: readonly string[]): boolean {
+  if (hostIp === ALL_IPV4) return !address.includes(':');
+  return isEverywhere(hostIp) || places.includes(hostIp);
 }
 
 function onOverlay(

@@ -74,15 +74,29 @@ export function firstCauses(facts: TraceFacts, { isExplained }: CausesInit): Tro
     return [awayTrouble(`${node} lets nobody in, and ${entry.silence}.`, entry.absence)];
   }
   if (entry?.candidates.length === 0 && !entry.program) {
-    const port = portText(facts.target);
-    const what = `Nothing on ${nodeName(facts, entry.nodeId)} has port ${port}: nobody publishes it there.`;
-    return [
-      { what, advice: 'Publish it: swarmctl service update --publish-add PORT:PORT SERVICE' },
-    ];
+    return [unpublished(facts, entry)];
   }
   if (facts.suspicion) return [facts.suspicion];
   const kept = keptByHost(facts, first.mark);
   return kept ? [kept] : firstLosses(facts, first);
+}
+
+function unpublished(
+  facts: TraceFacts,
+  { elsewhere, nodeId }: NonNullable<TraceFacts['entry']>,
+): Trouble {
+  const [node, port] = [nodeName(facts, nodeId), portText(facts.target)];
+  if (!elsewhere) {
+    const what = `Nothing on ${node} has port ${port}: nobody publishes it there.`;
+    return { what, advice: 'Publish it: swarmctl service update --publish-add PORT:PORT SERVICE' };
+  }
+  if (elsewhere.includes('0.0.0.0')) {
+    const advice =
+      'Ask by IPv4, or publish it without an address from a container on overlays alone or on a bridge with --ipv6.';
+    return { what: `Port ${port} is published on ${node} by IPv4 alone.`, advice };
+  }
+  const what = `Port ${port} is published on ${node} at ${elsewhere.join(', ')} alone.`;
+  return { what, advice: 'Ask there, or publish it without an address.' };
 }
 
 /** What comes to a published port is forwarded, if its address was translated. */

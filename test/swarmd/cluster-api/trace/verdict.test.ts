@@ -294,3 +294,14 @@ test('the route of a host to where its port leads is looked at', () => {
     asked({ legs: [leg(1, FIRST, { from: { nodeId: B, netns: '' } })] }).includes('10.0.1.1'),
   );
 });
+
+test('a port that is published at other addresses is told with them', () => {
+  const told = (...elsewhere: string[]) =>
+    causes({
+      first: outcome('refused', 1),
+      legs: [],
+      entry: { nodeId: B, candidates: [], elsewhere },
+    });
+  assert.deepEqual(told('127.0.0.1'), ['Port 80/tcp is published on b at 127.0.0.1 alone.']);
+  assert.deepEqual(told('0.0.0.0'), ['Port 80/tcp is published on b by IPv4 alone.']);
+});
