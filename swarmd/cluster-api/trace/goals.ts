@@ -203,7 +203,8 @@ export class Goals {
     if ('what' in port) return { trouble: port };
     const trouble = idleness(service);
     if (trouble) return { trouble };
-    const serving = port.isOfHost ? this.#holders(service) : nodes.filter(({ isUp }) => isUp);
+    const holders = this.#holders(service).filter(({ id }) => id === (port.nodeId ?? id));
+    const serving = port.isOfHost ? holders : nodes.filter(({ isUp }) => isUp);
     const reached = await Promise.all(serving.map((one) => this.#reached(one, target)));
     const up = reached.filter((one) => one !== undefined);
     if (up.length === 0 && serving.length > 0) return { trouble: withoutIpv6('no node') };

@@ -2,7 +2,7 @@ import { isIngressPort } from '../../../common/published-ports.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
-import { PortConfig_Protocol, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { type PortConfig, PortConfig_Protocol, TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { Trouble } from '../network-troubles.ts';
 import { portText, type Target } from './target.ts';
 
@@ -12,6 +12,8 @@ export interface PublishedPort {
   readonly target: number;
   /** Only on the nodes that have a task. */
   readonly isOfHost: boolean;
+  /** The one node that has this number, where each chooses its own. */
+  readonly nodeId?: string;
 }
 
 /** A service as far as it matters to who wants to reach it. */
@@ -47,7 +49,14 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       const protocol = PROTOCOLS[port.protocol];
       const isOfHost = !isIngressPort(port);
       const { publishedPort: published, targetPort: target } = port;
-      return protocol && published > 0 ? [{ protocol, published, target, isOfHost }] : [];
+      if (!protocol) return [];
+      if (published > 0) return [{ protocol, published, target, isOfHost }];
+      return chosenFor(port, tx.find('task', { serviceId: id })).map((one) => ({
+        protocol,
+        target,
+        isOfHost,
+        ...one,
+      }));
     }),
     tasks: tx
       .find('task', { serviceId: id })
@@ -59,6 +68,17 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       })),
     lastFailure: lastFailureOf(tx.find('task', { serviceId: id })),
   };
+}
+
+/** The numbers that nodes gave a port without one. */
+function chosenFor({ protocol, targetPort }: PortConfig, tasks: readonly Task[]) {
+  return tasks
+    .filter(({ status }) => status?.state === TaskState.RUNNING)
+    .flatMap(({ nodeId, status }) =>
+      (status?.portStatus?.ports ?? [])
+        .filter((one) => one.protocol === protocol && one.targetPort === targetPort)
+        .map(({ publishedPort }) => ({ nodeId, published: publishedPort })),
+    );
 }
 
 function stateOf({ spec, status }: Task): string {

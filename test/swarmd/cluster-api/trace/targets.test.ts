@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ReadTx } from '../../../../manager/index.ts';
-import { Service } from '../../../../proto/gen/swarm/objects.ts';
-import { PortConfig, PortConfig_PublishMode } from '../../../../proto/gen/swarm/types.ts';
+import { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
+import {
+  PortConfig,
+  PortConfig_PublishMode,
+  TaskState,
+} from '../../../../proto/gen/swarm/types.ts';
 import {
   apart,
   publishedAs,
@@ -77,4 +81,16 @@ test('a service is not found without tasks, without running ones, or from anothe
   );
   const lonely = apart({ ...client, networks: [] }, { label: 'x', networks: ['back'] }, 'back');
   assert.match(lonely.advice, /network connect back/);
+});
+
+test('a port whose number the node chose is known by what its task reports', () => {
+  const port = { targetPort: 80, publishMode: PortConfig_PublishMode.HOST };
+  const portStatus = { ports: [{ ...port, publishedPort: 32768 }] };
+  const tasks = [TaskState.FAILED, TaskState.RUNNING].map((state) =>
+    Task.fromPartial({ nodeId: 'a', status: { state, portStatus } }),
+  );
+  const tx = { find: () => tasks } as unknown as ReadTx;
+  assert.deepEqual(tracedService(tx, Service.fromPartial({ endpoint: { ports: [port] } })).ports, [
+    { protocol: 'tcp', published: 32768, target: 80, isOfHost: true, nodeId: 'a' },
+  ]);
 });
