@@ -235,7 +235,7 @@ export interface Way {
   readonly isAlive: boolean;
   /** Milliseconds there and back; undefined when no packet came back. */
   readonly replyMs?: number;
-  /** Bytes of the largest packet that came back. */
+  /** Bytes of the largest packet that came back; undefined too where TCP is answered and pings are not. */
   readonly largest?: number;
   /** Of several small packets, as `2 of 7`, where some got lost. */
   readonly lost?: string;

@@ -11,6 +11,8 @@ export function connectOut(
   netns: Netns,
   init: {
     readonly address: string;
+    /** Default is the kernel's choice. */
+    readonly source?: string | undefined;
     readonly port: number;
     readonly mark: number;
     readonly timeoutMs: number;
@@ -20,7 +22,7 @@ export function connectOut(
   return new Promise((resolve) => {
     const { fd } = kernel.openSocket(netns, {
       protocol: 'tcp',
-      address: anyOf(address),
+      address: init.source ?? anyOf(address),
       port: mark,
     });
     const socket = new Socket({ fd, readable: true, writable: true });

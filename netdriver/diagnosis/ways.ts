@@ -91,7 +91,9 @@ export async function tryEncryption(components: LinesComponents): Promise<Crossi
   const limit = new Limit(AT_ONCE);
   const trying = [...lines.values()].map(({ encryption, ...line }) =>
     limit.run(async () => {
-      const passes = (await pingPatiently(components, line, SMALL)) !== undefined;
+      const tookMs =
+        (await pingPatiently(components, line, SMALL)) ?? (await refusalMs(components, line));
+      const passes = tookMs !== undefined;
       return { encryption, nodeId: line.nodeId, passes };
     }),
   );
@@ -133,8 +135,13 @@ async function measure(
   line: Line,
   mtu: number,
 ): Promise<Pick<Way, 'replyMs' | 'largest' | 'lost' | 'losesTcp'>> {
-  const replyMs = await pingPatiently(components, line, SMALL);
-  if (replyMs === undefined) return {};
+  let replyMs = await pingPatiently(components, line, SMALL);
+  if (replyMs === undefined) {
+    replyMs = await refusalMs(components, line);
+    if (replyMs === undefined) return {};
+    // On a way that loses many packets, the first pings may have been among them.
+    if ((await pingPatiently(components, line, SMALL)) === undefined) return { replyMs };
+  }
   const passes = async (bytes: number) =>
     (await pingPatiently(components, line, bytes)) !== undefined;
   const largest = await largestPacket(passes, mtu);
@@ -144,7 +151,7 @@ async function measure(
     return (await ping(components, { ...init, ...(source && { source }) })) !== undefined;
   });
   // That takes seconds, in which the whole way may have broken.
-  const losesTcp = (await isTcpLost(components, line.netns, line.ip)) && (await passes(SMALL));
+  const losesTcp = (await isTcpLost(components, line)) && (await passes(SMALL));
   return { replyMs, largest, ...(lost && { lost }), ...(losesTcp ? { losesTcp } : {}) };
 }
 
@@ -152,16 +159,22 @@ async function measure(
  * Whether nobody refuses a connection to a port that nobody has. The checksums of pings are computed by the
  * kernel, those of TCP by a network card that says it can, also inside packets of VXLAN.
  */
-async function isTcpLost(
-  components: PingComponents,
-  netns: string,
-  address: string,
-): Promise<boolean> {
-  const init = { address, port: UNUSED_PORT, mark: 0, timeoutMs: TCP_TIMEOUT_MS };
+async function isTcpLost(components: PingComponents, line: Line): Promise<boolean> {
   for (let tries = 0; tries < TRIES; tries++) {
-    if ((await connectOut(components, netns, init)).kind !== 'silent') return false;
+    if ((await knock(components, line, TCP_TIMEOUT_MS)).kind !== 'silent') return false;
   }
   return true;
+}
+
+function knock(components: PingComponents, { address, netns, source }: Line, timeoutMs: number) {
+  return connectOut(components, netns, { address, source, port: UNUSED_PORT, mark: 0, timeoutMs });
+}
+
+/** How long a refusal takes: it shows the way to a balancer that ignores pings. */
+async function refusalMs(components: PingComponents, line: Line): Promise<number | undefined> {
+  const start = components.clock.monotonic();
+  const { kind } = await knock(components, line, TIMEOUT_MS);
+  return kind === 'refused' ? components.clock.monotonic() - start : undefined;
 }
 
 async function pingPatiently(

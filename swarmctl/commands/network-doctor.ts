@@ -51,13 +51,18 @@ export function textOf({ network, nodes, troubles }: Diagnosis): string {
   }
   const replies = there.flatMap(({ ways }) => ways?.ways ?? []).flatMap((way) => way.replyMs ?? []);
   const sizes = there.flatMap(({ ways }) => ways?.ways ?? []).flatMap((way) => way.largest ?? []);
+  const largest = sizes.length > 0 ? `, packets up to ${range(sizes)} bytes` : '';
   const measured =
     replies.length > 0
-      ? `, answers in ${range(replies.map((ms) => Number(ms.toFixed(1))))} ms, ` +
-        `packets up to ${range(sizes)} bytes`
+      ? `, answers in ${range(replies.map((ms) => Number(ms.toFixed(1))))} ms${largest}`
       : '';
   const count = there.length === 1 ? '1 node' : `${there.length} nodes`;
   const summary = [`Network ${network}: ${count}${measured}`, ...there.flatMap(encryptionOf)];
+  if (sizes.length < replies.length) {
+    summary.push(
+      'Some balancers answer TCP and no pings: large and lost packets were not looked for there.',
+    );
+  }
   return [...summary, ...(lines.length > 0 ? lines : ['No trouble found.'])].join('\n');
 }
 

@@ -111,7 +111,7 @@ function faultsOf(pair: Pair): Fault[] {
   const ways = [wayTo(a, b), wayTo(b, a)];
   // A node that is new to the network is not known everywhere yet.
   const known = ways.filter((way) => way !== undefined);
-  const largest = Math.min(...known.map((way) => way.largest ?? 0));
+  const largest = Math.min(...known.map((way) => way.largest ?? Infinity));
   const agreedAt = sorted(known, 'agreedAt').at(-1);
   const [failingSince] = sorted(known, 'failingSince');
   const faults: Fault[] = [];

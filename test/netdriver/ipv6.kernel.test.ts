@@ -111,6 +111,16 @@ for (const { addressOf, name, subnet } of FAMILIES) {
       );
     });
 
+    test('a balancer that ignores pings is reached all the same', async (t) => {
+      const key = isAlone ? 'net.ipv6.icmp.echo_ignore_all' : 'net.ipv4.icmp_echo_ignore_all';
+      lab.hosts[1]?.kernel.setSysctls(balancer, { [key]: '1' });
+      t.after(() => lab.hosts[1]?.kernel.setSysctls(balancer, { [key]: '0' }));
+      await eventually(async () => {
+        const [way] = (await here.driver.checkWays(network.id))?.ways ?? [];
+        assert.deepEqual([typeof way?.replyMs, way?.largest], ['number', undefined]);
+      });
+    });
+
     test('what others change is put back, and nothing is repaired that is whole', async () => {
       const run = (netns: string, command: string) =>
         inside(here.kernel, netns, ...command.split(' '));

@@ -122,3 +122,7 @@ test('ports that are closed one way are told once, in place of who does not hear
   const away = others.map((one) => ({ ...one, error: 'it is off' }));
   assert.ok(troublesOf([{ ...first!, closed }, ...away]).every(({ what }) => /off/.test(what)));
 });
+
+test('a way without pings has no largest packet, and no trouble', () => {
+  assert.deepEqual(troublesOf(reports(between('a', 'c', { largest: undefined }))), []);
+});
