@@ -39,8 +39,8 @@ export interface Finding {
     readonly to: NodeReport;
     /** Of TCP, between the hosts; without one, it is about packets of the overlay. */
     readonly port?: number;
-    /** What is wrong where packets pass: the large ones do not, or not all. */
-    readonly flaw?: 'size' | 'loss';
+    /** What is wrong where packets pass: the large ones do not, or not all, or none of TCP. */
+    readonly flaw?: 'size' | 'loss' | 'tcp';
   };
 }
 
@@ -51,7 +51,7 @@ const RECURRING = { times: 2, agoMs: 15_000 } as const;
 
 const AWAY = 'See whether it is on, and let 7946/tcp pass to it from the managers.';
 
-type Kind = 'gossip' | 'packets' | 'size' | 'loss';
+type Kind = 'gossip' | 'packets' | 'size' | 'loss' | 'tcp';
 type Pair = readonly [NodeReport, NodeReport];
 
 interface Fault {
@@ -73,7 +73,7 @@ export const troublesOf = (reports: readonly NodeReport[]): Trouble[] =>
 export function findingsOf(reports: readonly NodeReport[]): Finding[] {
   const there = reports.filter(({ ways }) => ways);
   const faults = there.flatMap((a, i) => there.slice(i + 1).flatMap((b) => faultsOf([a, b])));
-  const kinds: readonly Kind[] = ['gossip', 'packets', 'size', 'loss'];
+  const kinds: readonly Kind[] = ['gossip', 'packets', 'size', 'loss', 'tcp'];
   const alone = (troubles: readonly Trouble[]) => troubles.map((trouble) => ({ trouble }));
   return [
     ...alone(
@@ -124,6 +124,10 @@ function faultsOf(pair: Pair): Fault[] {
   } else if (largest < (a.ways?.mtu ?? 0)) faults.push({ kind: 'size', pair, largest });
   const lost = known.find((way) => way.lost)?.lost;
   if (lost) faults.push({ kind: 'loss', pair, largest, lost });
+  else if (known.some(({ losesTcp }) => losesTcp)) {
+    // The cause is looked for from the first of the pair.
+    faults.push({ kind: 'tcp', pair: ways[0]?.losesTcp ? pair : [b, a], largest });
+  }
   return faults;
 }
 
@@ -193,6 +197,8 @@ function troubleOf(
       return sizeTrouble(between, largest, underlay);
     case 'loss':
       return lossTrouble(between, lost);
+    case 'tcp':
+      return protocolTrouble(between, 'tcp');
   }
 }
 
@@ -277,6 +283,14 @@ export function packetsTrouble(between: string, underlay: Underlay): Trouble {
   return {
     what: `Packets of overlay networks do not pass between ${between}.`,
     advice: `Let ${isEsp ? 'ESP (IP protocol 50) and ' : ''}${dataPathPort}/udp pass in both directions.`,
+  };
+}
+
+export function protocolTrouble(between: string, protocol: string): Trouble {
+  return {
+    what: `Pings of overlay networks pass between ${between}, and ${protocol.toUpperCase()} does not.`,
+    advice:
+      'A network card may spoil checksums: try ethtool -K DEVICE tx off on both hosts. Else see what filters between them.',
   };
 }
 

@@ -1,7 +1,13 @@
 import type { Outcome } from '../../../netdriver/index.ts';
-import { awayTrouble, lossTrouble, sizeTrouble, type Trouble } from '../network-troubles.ts';
+import {
+  awayTrouble,
+  lossTrouble,
+  protocolTrouble,
+  sizeTrouble,
+  type Trouble,
+} from '../network-troubles.ts';
 import { FAILURES } from './detours.ts';
-import { allDrops, dropsOf, rejectersAt } from './drops.ts';
+import { allDrops, dropsOf, rejectersAt, suspectsAt } from './drops.ts';
 import type { Leg, Spot, TraceFacts } from './facts.ts';
 import { deafness, isDeaf } from './hearing.ts';
 import { HOST, isSame, labelOf, networkOf, nodeName, spotOf } from './labels.ts';
@@ -197,6 +203,15 @@ function lossesOf(facts: TraceFacts, leg: Leg): Trouble[] {
   }
   const path = pathBetween(from, to, { overlay: overlayOf(facts), wire: candidate.wire });
   const gap = gapIn(path, facts.sightings, outcome.mark);
+  // What was seen between the nodes were the pings.
+  if (
+    gap?.last?.wire &&
+    outcome.replyMs !== undefined &&
+    !outcome.lost &&
+    suspectsAt(facts, gap).length === 0
+  ) {
+    return [protocolTrouble(betweenNodes(facts, leg), facts.target.protocol)];
+  }
   if (gap?.last) return lossTroubles(facts, gap, networkOf(facts));
   const reason = FAILURES[outcome.code ?? ''] ?? outcome.code ?? 'no answer';
   return [

@@ -13,6 +13,8 @@ type Way = NonNullable<Finding['way']>;
 
 /** Troubles whose cause is looked for. */
 const CAUSES_MAX = 4;
+/** No balancer has it. */
+const UNUSED_PORT = 1;
 
 const NOTHING = { endpoints: [], listeners: [], ports: [], damage: [], isLeftAlone: false };
 
@@ -70,7 +72,8 @@ async function causesOn(tracing: Tracing, way: Way): Promise<readonly Trouble[]>
   if (!port) {
     const facts = await betweenBalancers(tracing, way);
     if (!facts) return [];
-    if (flaw === 'size') return detourCauses(facts);
+    if (flaw === 'size') return [...detourCauses(facts), ...allDrops(facts)];
+    if (flaw === 'tcp') return allDrops(facts);
     const { causes } = verdictOf(facts);
     return flaw === 'loss' || causes.length === 0 ? allDrops(facts) : causes;
   }
@@ -82,19 +85,20 @@ async function causesOn(tracing: Tracing, way: Way): Promise<readonly Trouble[]>
 /** Undefined where a node of an earlier release does not say where its balancer is. */
 async function betweenBalancers(
   tracing: Tracing,
-  { from: { id: nodeId, name, ways: network }, to }: Way,
+  { flaw, from: { id: nodeId, name, ways: network }, to }: Way,
 ): Promise<TraceFacts | undefined> {
   const found = network?.ways.find((one) => one.nodeId === to.id);
   if (!network?.balancer || !found?.address || !to.ways?.balancer) return undefined;
   const { address, wire } = found;
+  const port = flaw === 'tcp' ? UNUSED_PORT : 0;
   const label = `the balancer on ${name}`;
   const source = { nodeId, netns: network.balancer, containerId: '', label };
   const candidate = {
-    ...{ name: 'the balancer', nodeId: to.id, containerId: '', address, port: 0, targetPort: 0 },
+    ...{ name: 'the balancer', nodeId: to.id, containerId: '', address, port, targetPort: port },
     ...{ weight: 1, lacks: [], ...(wire ? { wire } : {}) },
   };
   const station = { netns: to.ways.balancer, ...NOTHING };
-  return tracing.follow(source, goalOf(to, address, 0), {
+  return tracing.follow(source, goalOf(to, address, port), {
     destination: { network, candidates: [candidate] },
     start: source,
     isSuspect: true,

@@ -126,3 +126,9 @@ test('ports that are closed one way are told once, in place of who does not hear
 test('a way without pings has no largest packet, and no trouble', () => {
   assert.deepEqual(troublesOf(reports(between('a', 'c', { largest: undefined }))), []);
 });
+
+test('lost TCP is a trouble, whose cause is looked for in its direction', () => {
+  const [found] = findingsOf(reports((from, to) => ({ losesTcp: from + to === 'ca' })));
+  assert.match(found?.trouble.what ?? '', /between node-c and node-a, and TCP does not/);
+  assert.deepEqual([found?.way?.from.id, found?.way?.flaw], ['c', 'tcp']);
+});

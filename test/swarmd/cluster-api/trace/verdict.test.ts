@@ -305,3 +305,9 @@ test('a port that is published at other addresses is told with them', () => {
   assert.deepEqual(told('127.0.0.1'), ['Port 80/tcp is published on b at 127.0.0.1 alone.']);
   assert.deepEqual(told('0.0.0.0'), ['Port 80/tcp is published on b by IPv4 alone.']);
 });
+
+test('pings that pass between nodes, where a connection does not, are told', () => {
+  const legs = [leg(1, outcome('silent', 2, { replyMs: 1 }))];
+  const sightings = [...GONE, seen(B, '', 'delivered')];
+  assert.match(causes({ first: FIRST, legs, sightings }).join(), /a and b, and TCP does not/);
+});

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { joined } from '../../../../swarmd/cluster-api/trace/why.ts';
+import { joined, withCauses } from '../../../../swarmd/cluster-api/trace/why.ts';
+import { A, B, facts, seen } from './builders.ts';
 
 const trouble = (what: string) => ({ what, advice: `About ${what}` });
 
@@ -16,4 +17,17 @@ test('what has one cause is told once, with all that it does', () => {
     trouble('The clock is wrong.'),
     rule,
   ]);
+});
+
+test('the rule that drops large packets alone, or TCP, is named', async () => {
+  const sightings = [seen(B, '', 'dropped', undefined, { by: { chain: 'chain c', rule: 'drop' } })];
+  const tracing = { follow: async () => facts({ sightings }) };
+  const ways = { balancer: 'lb_n', ways: [{ nodeId: B, address: '10.0.1.4' }] };
+  for (const flaw of ['size', 'tcp']) {
+    const way = { from: { id: A, ways }, to: { id: B, ways }, flaw };
+    const [found] = await withCauses(tracing as never, [
+      { trouble: { what: 'Lost.', advice: '' }, way } as never,
+    ]);
+    assert.match(found?.what ?? '', /^Lost\. The rule "drop" in chain c on b/);
+  }
 });
