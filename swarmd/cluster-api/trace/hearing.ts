@@ -1,7 +1,7 @@
 import type { Listener } from '../../../netdriver/index.ts';
 import type { Trouble } from '../network-troubles.ts';
 import type { Leg, TraceFacts } from './facts.ts';
-import { isSame, spotOf } from './labels.ts';
+import { HOST, isSame, spotOf } from './labels.ts';
 import { portText } from './target.ts';
 
 /** A socket for every address of IPv6 hears those of IPv4 too. */
@@ -14,19 +14,34 @@ export function isReached(facts: TraceFacts, leg: Leg): boolean {
   if (kind !== 'silent') return kind === 'answered';
   const { port, protocol } = facts.target;
   if (port === 0 || protocol !== 'udp' || isDeaf(facts, leg)) return false;
+  if (isWayBackCut(facts, leg)) return false;
   const spot = spotOf(leg);
   return facts.sightings.some(
     (one) => one.at === 'delivered' && one.mark === mark && isSame(one, spot),
   );
 }
 
-/** Whether that of a client was dropped, or did not come to any of the tasks, all of which were watched. */
+/** A server that is not heard may have answered, where a rule drops all that its node sends back. */
+function isWayBackCut({ sightings }: TraceFacts, { candidate: { wire }, outcome }: Leg): boolean {
+  if (!wire || outcome.replyMs !== undefined) return false;
+  return sightings.some(
+    ({ at, destination, mark, source }) =>
+      at === 'dropped' &&
+      mark === undefined &&
+      source === wire.destination &&
+      destination === wire.source,
+  );
+}
+
+/** Whether that of a client was dropped, or did not come to anybody who may get it, though all were watched. */
 export function isDatagramLost(facts: TraceFacts, mark: number): boolean {
-  const { legs, sightings, untried } = facts;
+  const { entry, legs, sightings, untried } = facts;
   const own = sightings.filter((one) => one.mark === mark);
   if (own.some(({ at }) => at === 'dropped')) return true;
-  if (own.length === 0 || legs.length === 0 || untried > 0) return false;
-  return !own.some((one) => one.at === 'delivered' && legs.some((leg) => isSame(one, spotOf(leg))));
+  if (entry?.elsewhere) return true;
+  const ends = entry?.program ? [{ nodeId: entry.nodeId, netns: HOST }] : legs.map(spotOf);
+  if (own.length === 0 || ends.length === 0 || untried > 0) return false;
+  return !own.some((one) => one.at === 'delivered' && ends.some((end) => isSame(one, end)));
 }
 
 /** Nobody would get what is sent to the leg. */

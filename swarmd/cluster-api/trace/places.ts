@@ -4,10 +4,13 @@ import { HOST, isSame, networkOf, spotOf } from './labels.ts';
 
 type Ends = Pick<TraceFacts, 'destination' | 'entry' | 'from'>;
 
-/** The namespaces that packets pass, besides those of the hosts. */
+/** The namespaces that packets pass; of hosts only those at the ends. */
 export function placesOf(facts: Ends & { readonly legs: readonly Omit<Leg, 'outcome'>[] }): Spot[] {
   const legs = facts.legs.flatMap((leg) => [leg.from, spotOf(leg)]);
-  const ends = [facts.from, ...balancersOf(facts), ...legs];
+  // Its firewall counts also where the port leads to no container.
+  const asked =
+    facts.entry && !facts.entry.silence ? [{ nodeId: facts.entry.nodeId, netns: HOST }] : [];
+  const ends = [facts.from, ...asked, ...balancersOf(facts), ...legs];
   const network = networkOf(facts);
   if (!network?.isOverlay) return ends;
   return [...ends, ...ends.map(({ nodeId }) => ({ nodeId, netns: network.netns }))];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TraceFacts } from '../../../../swarmd/cluster-api/trace/facts.ts';
-import { waysOf } from '../../../../swarmd/cluster-api/trace/places.ts';
+import { placesOf, waysOf } from '../../../../swarmd/cluster-api/trace/places.ts';
 import { verdictOf } from '../../../../swarmd/cluster-api/trace/verdict.ts';
 import { A, B, facts, leg, outcome, seen, station } from './builders.ts';
 
@@ -310,4 +310,29 @@ test('pings that pass between nodes, where a connection does not, are told', () 
   const legs = [leg(1, outcome('silent', 2, { replyMs: 1 }))];
   const sightings = [...GONE, seen(B, '', 'delivered')];
   assert.match(causes({ first: FIRST, legs, sightings }).join(), /a and b, and TCP does not/);
+});
+
+test('a datagram does not get through without a way back, or to a host that it does not reach', () => {
+  const target = { name: 'web', port: 80, protocol: 'udp', family: 4 } as const;
+  const hears = station('web1', [], { listeners: [{ protocol: 'udp', address: '::', port: 80 }] });
+  const legs = [leg(1, outcome('silent', 2), { station: hears })];
+  const back = { source: '192.0.2.2', destination: '192.0.2.1', by: { chain: 'c', rule: 'drop' } };
+  const sightings = [seen(B, 'web1', 'delivered', 2), seen(B, '', 'dropped', undefined, back)];
+  assert.match(causes({ target, first: FIRST, legs, sightings }).join(), /^The rule "drop"/);
+  const toHost = {
+    target,
+    first: FIRST,
+    legs: [],
+    entry: { nodeId: B, candidates: [], program: 'named' },
+  };
+  assert.deepEqual(causes({ ...toHost, sightings: [seen(B, '', 'delivered', 1)] }), []);
+  assert.match(
+    causes({ ...toHost, sightings: [seen(A, '', 'forwarded', 1)] }).join(),
+    /leaves a and does not arrive at b/,
+  );
+});
+
+test('the node whose port is asked is watched, also where a program of the host has it', () => {
+  const entry = { nodeId: B, candidates: [], program: 'sshd' };
+  assert.ok(placesOf(facts({ entry, legs: [] })).some(({ nodeId }) => nodeId === B));
 });
