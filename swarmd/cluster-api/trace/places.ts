@@ -44,10 +44,12 @@ export function waysOf(
       way(spotOf(leg), outcome.source ?? ''),
     ];
   });
+  // A port of host mode is forwarded too, unless the container has the host's network.
+  const forwards = entry?.balancer !== undefined || legs.some((leg) => spotOf(leg).netns !== HOST);
   const back = entry && first?.source;
   return [
     way(from, address),
-    ...(back ? [{ ...host(entry.nodeId, back), forwards: entry.balancer !== undefined }] : []),
+    ...(back ? [{ ...host(entry.nodeId, back), forwards }] : []),
     ...(entry?.gate ? [host(entry.nodeId, entry.gate)] : []),
     ...all,
   ].filter((one) => one.address !== '');

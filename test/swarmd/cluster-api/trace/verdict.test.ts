@@ -336,3 +336,9 @@ test('the node whose port is asked is watched, also where a program of the host 
   const entry = { nodeId: B, candidates: [], program: 'sshd' };
   assert.ok(placesOf(facts({ entry, legs: [] })).some(({ nodeId }) => nodeId === B));
 });
+
+test('a host must forward to a container that has a port of it', () => {
+  const first = outcome('silent', 1, { source: '192.0.2.9' });
+  const ways = waysOf(facts({ first, entry: { nodeId: B, candidates: [] } }));
+  assert.ok(ways.find(({ address }) => address === '192.0.2.9')?.forwards);
+});
