@@ -15,7 +15,7 @@ const WITNESSES = 3;
 
 /** What a manager, and some others, see of a node that does not answer. */
 export interface Absence {
-  readonly node: Pick<ClusterNode, 'gossipPort' | 'name'>;
+  readonly node: Pick<ClusterNode, 'gossipPort' | 'isUp' | 'name'>;
   /** The manager. */
   readonly own: { readonly name: string; readonly ip: string };
   readonly detours: readonly Detour[];
@@ -62,6 +62,14 @@ export function absenceTrouble({ answers, detours, node, outcome, own }: Absence
     return {
       what,
       advice: 'See whether swarmd there is stuck, or another machine has its address.',
+    };
+  }
+  // Its heartbeats go the other way, and pass a firewall that rejects what comes in.
+  if (outcome?.kind === 'refused' && node.isUp) {
+    const what = `It still counts as ready: a firewall rejects ${port}, or swarmd has ended there just now.`;
+    return {
+      what,
+      advice: `Let ${port} pass from ${own.ip}, and see on the node: systemctl status swarmd`,
     };
   }
   if (outcome?.kind === 'refused') {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Absence, absenceTrouble } from '../../../swarmd/cluster-api/absence.ts';
 
 const told = (more: Partial<Absence>): string => {
-  const node = { name: 'b', gossipPort: 7946 };
+  const node = { name: 'b', gossipPort: 7946, isUp: false };
   const own = { name: 'a', ip: '192.0.2.1' };
   return absenceTrouble({ node, own, detours: [], answers: [], ...more }).what;
 };
@@ -17,4 +17,9 @@ test('why a node is away follows from who reaches it, and how far', () => {
   assert.match(told({ outcome: { kind: 'answered', mark: 1 } }), /does not speak as b/);
   const detour = { netns: '', address: '192.0.2.2', failure: 'EINVAL' };
   assert.equal(told({ detours: [detour] }), 'a cannot send to 192.0.2.2: a route throws it away.');
+});
+
+test('a node that is ready and refuses may have a firewall that rejects', () => {
+  const node = { name: 'b', gossipPort: 7946, isUp: true };
+  assert.match(told({ node, outcome: { kind: 'refused', mark: 1 } }), /a firewall rejects 7946/);
 });
