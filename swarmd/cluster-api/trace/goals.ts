@@ -14,7 +14,14 @@ import {
 } from './ends.ts';
 import type { Source } from './facts.ts';
 import { HOST } from './labels.ts';
-import { apart, idleness, publishedAs, type TracedService, whyNotFound } from './services.ts';
+import {
+  apart,
+  idleness,
+  nowhere,
+  publishedAs,
+  type TracedService,
+  whyNotFound,
+} from './services.ts';
 import { portText, type Target } from './target.ts';
 import type { Goal, Tracing } from './tracing.ts';
 
@@ -144,6 +151,14 @@ export class Goals {
     return ip ? { ...node, ip } : undefined;
   }
 
+  /** The node with the one of some addresses that it has. */
+  async #having(node: ClusterNode, addresses: readonly string[], { family }: Target) {
+    const station = await this.#components.tracing.ask(node, 'station', '').catch(() => undefined);
+    const own = station?.addresses ?? [node.ip];
+    const ip = addresses.find((one) => isIP(one) === family && own.includes(one));
+    return ip ? { ...node, ip } : undefined;
+  }
+
   async #onNode(target: Target, named: ClusterNode): Promise<Found<Goal>> {
     const { call } = this.#components;
     const node = await this.#reached(named, target);
@@ -205,12 +220,16 @@ export class Goals {
     if (trouble) return { trouble };
     const holders = this.#holders(service).filter(({ id }) => id === (port.nodeId ?? id));
     const serving = port.isOfHost ? holders : nodes.filter(({ isUp }) => isUp);
-    const reached = await Promise.all(serving.map((one) => this.#reached(one, target)));
+    const at = port.addresses;
+    const reached = await Promise.all(
+      serving.map((one) => (at ? this.#having(one, at, target) : this.#reached(one, target))),
+    );
     const up = reached.filter((one) => one !== undefined);
+    if (up.length === 0 && at) return { trouble: nowhere(service.name, at) };
     if (up.length === 0 && serving.length > 0) return { trouble: withoutIpv6('no node') };
     const node = up.find(({ id }) => id === own?.id) ?? up[0];
     const published = portText({ port: port.published, protocol: port.protocol });
-    const where = port.isOfHost ? ` on ${up.map(({ name }) => name).join(', ')} alone` : '';
+    const where = port.isOfHost || at ? ` on ${up.map(({ name }) => name).join(', ')} alone` : '';
     const meaning = `${service.name} publishes its port ${port.target} as ${published}${where}`;
     return {
       target: { ...target, port: port.published },

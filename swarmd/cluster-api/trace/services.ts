@@ -1,4 +1,4 @@
-import { isIngressPort } from '../../../common/published-ports.ts';
+import { isIngressPort, placesOf } from '../../../common/published-ports.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
@@ -14,6 +14,8 @@ export interface PublishedPort {
   readonly isOfHost: boolean;
   /** The one node that has this number, where each chooses its own. */
   readonly nodeId?: string;
+  /** The only ones that it is published on. Absent too with interfaces, whose addresses only the nodes know. */
+  readonly addresses?: readonly string[];
 }
 
 /** A service as far as it matters to who wants to reach it. */
@@ -50,7 +52,9 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       const isOfHost = !isIngressPort(port);
       const { publishedPort: published, targetPort: target } = port;
       if (!protocol) return [];
-      if (published > 0) return [{ protocol, published, target, isOfHost }];
+      const addresses = placesOf(port);
+      const at = addresses?.every((one) => /^[\d.]+$/.test(one)) ? { addresses } : {};
+      if (published > 0) return [{ protocol, published, target, isOfHost, ...at }];
       return chosenFor(port, tx.find('task', { serviceId: id })).map((one) => ({
         protocol,
         target,
@@ -161,6 +165,13 @@ export function publishedAs(
     advice:
       'From outside of its networks only published ports are reached: ' +
       `swarmctl service update --publish-add ${publishing(target)} ${name}`,
+  };
+}
+
+export function nowhere(name: string, addresses: readonly string[]): Trouble {
+  return {
+    what: `Service ${name} publishes the port at ${addresses.join(', ')} alone, where no node is reached.`,
+    advice: 'See whether a node that is ready has the address, and ask by IPv4.',
   };
 }
 

@@ -7,6 +7,7 @@ import {
   PortConfig_PublishMode,
   TaskState,
 } from '../../../../proto/gen/swarm/types.ts';
+import { Goals } from '../../../../swarmd/cluster-api/trace/goals.ts';
 import {
   apart,
   publishedAs,
@@ -93,4 +94,20 @@ test('a port whose number the node chose is known by what its task reports', () 
   assert.deepEqual(tracedService(tx, Service.fromPartial({ endpoint: { ports: [port] } })).ports, [
     { protocol: 'tcp', published: 32768, target: 80, isOfHost: true, nodeId: 'a' },
   ]);
+});
+
+test('a port on chosen addresses is asked there, and not on every node', async () => {
+  const asked = async (address: string) => {
+    const service = { ...web, ports: [{ ...web.ports[0], addresses: [address] }] };
+    const nodes = ['1', '2'].map((id) => ({ id, name: id, ip: `192.0.2.${id}`, isUp: true }));
+    const tracing = { ask: async ({ id }: { id: string }) => ({ addresses: [`10.9.0.${id}`] }) };
+    const goals = new Goals({
+      call: { nodes, manager: { readLocal: () => service } },
+      tracing,
+    } as never);
+    const goal = await goals.fromHost(undefined, parseTarget('web', 'tcp'));
+    return 'trouble' in goal ? goal.trouble.what : String(goal.entries?.map(({ ip }) => ip));
+  };
+  assert.equal(await asked('10.9.0.2'), '10.9.0.2');
+  assert.match(await asked('10.9.0.3'), /at 10\.9\.0\.3 alone, where no node is reached/);
 });
