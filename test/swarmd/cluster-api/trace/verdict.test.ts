@@ -289,9 +289,10 @@ test('a host that does not translate a published port is told from one that lose
 test('the route of a host to where its port leads is looked at', () => {
   const asked = (more: Partial<TraceFacts>) =>
     waysOf(facts(more)).flatMap((way) => (way.nodeId === B && !way.netns ? way.address : []));
-  assert.ok(asked({ entry: { ...PUBLISHED, gate: '172.18.0.2' } }).includes('172.18.0.2'));
-  assert.ok(
+  assert.equal(asked({ entry: { ...PUBLISHED, gate: '172.18.0.2' } }).includes('172.18.0.2'), true);
+  assert.equal(
     asked({ legs: [leg(1, FIRST, { from: { nodeId: B, netns: '' } })] }).includes('10.0.1.1'),
+    true,
   );
 });
 
@@ -334,11 +335,14 @@ test('a datagram does not get through without a way back, or to a host that it d
 
 test('the node whose port is asked is watched, also where a program of the host has it', () => {
   const entry = { nodeId: B, candidates: [], program: 'sshd' };
-  assert.ok(placesOf(facts({ entry, legs: [] })).some(({ nodeId }) => nodeId === B));
+  assert.equal(
+    placesOf(facts({ entry, legs: [] })).some(({ nodeId }) => nodeId === B),
+    true,
+  );
 });
 
 test('a host must forward to a container that has a port of it', () => {
   const first = outcome('silent', 1, { source: '192.0.2.9' });
   const ways = waysOf(facts({ first, entry: { nodeId: B, candidates: [] } }));
-  assert.ok(ways.find(({ address }) => address === '192.0.2.9')?.forwards);
+  assert.equal(ways.find(({ address }) => address === '192.0.2.9')?.forwards, true);
 });
