@@ -31,6 +31,8 @@ const REFUSALS = 2;
 
 /** What remains of a slow answer with each one that follows: half of it after seven seconds. */
 const FORGETTING = 0.9;
+/** After so many answers in a row within this time, slow ones came of a cut cable, and not of busy machines. */
+const CALM = { answers: 3, ms: 50 } as const;
 
 interface Check {
   readonly seq: number;
@@ -57,6 +59,7 @@ interface Member {
   alive: boolean;
   /** What its slowest answer took of late, milliseconds. */
   slowestMs: number;
+  calmAnswers: number;
   check: Check | undefined;
   /** Undefined while it answers, and once it is dead. */
   silence: Silence | undefined;
@@ -104,6 +107,7 @@ export class FailureDetector {
         nodeId,
         alive: true,
         slowestMs: 0,
+        calmAnswers: 0,
         check: undefined,
         silence: undefined,
       });
@@ -157,7 +161,9 @@ export class FailureDetector {
   acked(nodeId: string, tookMs: number): Effect[] {
     const member = this.#members.get(nodeId);
     if (!member) return [];
-    member.slowestMs = Math.max(tookMs, member.slowestMs * FORGETTING);
+    member.calmAnswers = tookMs <= CALM.ms ? member.calmAnswers + 1 : 0;
+    const rememberedMs = member.calmAnswers < CALM.answers ? member.slowestMs * FORGETTING : 0;
+    member.slowestMs = Math.max(tookMs, rememberedMs);
     const slowest = [...this.#members.values()].map((each) => each.slowestMs).sort((a, b) => a - b);
     const usual = slowest[Math.floor((slowest.length - 1) / 2)] ?? 0;
     this.#patience = Math.min(PATIENCE_MAX, Math.max(1, usual / SWIFT_ANSWER_MS));

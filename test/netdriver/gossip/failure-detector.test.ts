@@ -110,3 +110,14 @@ test('a dead node is not asked more often than the living', () => {
   const { probes } = run(detectorOf('a', 'b'), { ms: 60_000, answering: ['b'] });
   assert.ok(probes <= 2 * 60 + 5, `${probes} probes`);
 });
+
+test('who was cut off for a moment is soon as quick as the others; who is starved is not', () => {
+  const patienceAfter = (...answersMs: number[]) => {
+    const others = ['a', 'b', 'c', 'd'];
+    const detector = detectorOf(...others);
+    for (const tookMs of answersMs) for (const nodeId of others) detector.acked(nodeId, tookMs);
+    return detector.patience;
+  };
+  assert.equal(patienceAfter(3_000, 2_000, 1_000, 2, 2, 2), 1);
+  assert.ok(patienceAfter(3_000, 2, 2, 200, 2, 2) > 4);
+});
