@@ -2,6 +2,7 @@ export { configured } from './bridge/config-networks.ts';
 export type { NetDriverComponents, NetDriverInit } from './compose.ts';
 export { driverOf, networkConfigOf } from './description/network-config.ts';
 export type * from './diagnosis/types.ts';
+export { UNUSED_PORT } from './diagnosis/ways.ts';
 export { type AcceptLink, createGossip, MemberLinks } from './gossip/index.ts';
 export type * from './gossip/types.ts';
 export { LinuxKernel } from './kernel/linux-kernel.ts';

@@ -20,8 +20,8 @@ const TIMEOUT_MS = 500;
 const TRIES = 2;
 /** The kernel asks a second time after one second, and a third time after three. */
 const TCP_TIMEOUT_MS = 3_500;
-/** "tcpmux", which no balancer has. */
-const UNUSED_PORT = 1;
+/** "tcpmux", which no balancer has, and hardly a task. */
+export const UNUSED_PORT = 1;
 const AT_ONCE = 32;
 /** Packets of which some may get lost, how many are enough, and after how many nobody answers at all. */
 const [PROBES, LOST, SILENT] = [16, 2, 4] as const;

@@ -61,7 +61,8 @@ export function absenceTrouble({ answers, detours, node, outcome, own }: Absence
     const what = `Something answers at its address, on ${port}, and does not speak as ${node.name}.`;
     return {
       what,
-      advice: 'See whether swarmd there is stuck, or another machine has its address.',
+      advice:
+        'See whether swarmd there is stuck, its clock is far off (swarmctl info there), or another machine has its address.',
     };
   }
   // Its heartbeats go the other way, and pass a firewall that rejects what comes in.

@@ -9,6 +9,9 @@ import { ClusterCall } from './cluster-call.ts';
 import { NETWORK_PATH } from './engine-door.ts';
 import { findingsOf, type NodeReport, type Trouble } from './network-troubles.ts';
 import { type ClusterNode, SilentNode } from './nodes.ts';
+import { troublesOf } from './trace/checks.ts';
+import { Goals } from './trace/goals.ts';
+import { overlayChecks, portChecks } from './trace/service-checks.ts';
 import { Tracing } from './trace/tracing.ts';
 import { ipv6Troubles, withCauses } from './trace/why.ts';
 
@@ -25,12 +28,12 @@ interface Diagnosis {
   readonly troubles: readonly Trouble[];
 }
 
-/** Has each node send packets to all others through an overlay, and says what is wrong. */
+/** Has each node send packets to all others through an overlay, and to its services, and says what is wrong. */
 export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRouteComponents) {
   app.get(NETWORK_PATH, async (request): Promise<Diagnosis> => {
     const call = new ClusterCall(components, request);
     const name = new Query(request).string('network');
-    const id = name && (await overlayCalled(call, name));
+    const { Id: id, Ingress } = name ? await overlayCalled(call, name) : { Id: '', Ingress: true };
     const path = `${NETWORK_PATH}${id && `?network=${id}`}`;
     const { clock } = components;
     const tracing = new Tracing({ call, clock });
@@ -65,7 +68,12 @@ export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRou
       withCauses(tracing, findingsOf(nodes)),
       ipv6Troubles(tracing, nodes),
     ]);
-    return { network: name || 'ingress', nodes, troubles: troubles.flat() };
+    const diagnosis = { network: name || 'ingress', nodes, troubles: troubles.flat() };
+    // Services fail where nodes do not reach each other, which would only be told again.
+    if (diagnosis.troubles.length > 0) return diagnosis;
+    const parts = { call, tracing, goals: new Goals({ ...components, call, tracing }) };
+    const checks = Ingress ? portChecks(parts) : overlayChecks(parts, id);
+    return { ...diagnosis, troubles: await troublesOf(clock, checks) };
   });
 }
 
@@ -92,10 +100,11 @@ async function closedTo(
     .map(({ nodeId, port }) => ({ nodeId, port }));
 }
 
-/** The id of an overlay. */
-async function overlayCalled(call: ClusterCall, name: string): Promise<string> {
+async function overlayCalled(call: ClusterCall, name: string) {
   const answer = await call.ask(call.own, { path: `/networks/${encodeURIComponent(name)}` });
-  const { Driver, Id } = contentOf<{ Driver: string; Id: string }>(answer);
-  if (Driver === 'overlay') return Id;
+  const { Driver, Id, Ingress } = contentOf<{ Driver: string; Id: string; Ingress: boolean }>(
+    answer,
+  );
+  if (Driver === 'overlay') return { Id, Ingress };
   throw badRequest(`network ${name} is of the driver ${Driver}, and not between nodes`);
 }

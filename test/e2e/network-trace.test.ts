@@ -40,6 +40,10 @@ function trace(...args: string[]): Promise<CommandResult> {
   return lab.trySwarmctl(lab.manager, 'network', 'trace', ...args);
 }
 
+function doctor(...args: string[]): Promise<CommandResult> {
+  return lab.trySwarmctl(lab.manager, 'network', 'doctor', ...args);
+}
+
 async function traced(args: readonly string[], wanted: RegExp, exit = 0): Promise<void> {
   told(await trace(...args), wanted, exit);
 }
@@ -85,13 +89,14 @@ test('firewalls of hosts: the rule is named, whoever made it', { skip }, async (
   await iptables('-I', 'FORWARD', '-j', 'DOCKER-USER');
   await iptables('-I', 'DOCKER-USER', '-p', 'tcp', '--dport', '8080', '-j', 'DROP');
   await mustFail(['outside', 'web'], /and not worker-2\n.*chain DOCKER-USER of .* on worker-2/s);
+  const port = /Port 8080\/tcp of web does not answer through worker-2\..* chain DOCKER-USER/;
+  await converges(async () => told(await doctor(), port, 1));
   await iptables('-F');
 });
 
 test('the doctor looks for the cause too, and at the ports of each direction', {
   skip,
 }, async () => {
-  const doctor = () => lab.trySwarmctl(lab.manager, 'network', 'doctor');
   const chain = 'add chain netdev guard out { type filter hook egress device eth0 priority 0; }';
   const dropping = 'add rule netdev guard out udp dport 4789 drop';
   await lab.exec('worker-1', 'nft', `add table netdev guard; ${chain}; ${dropping}`);
@@ -110,6 +115,30 @@ test('the doctor looks for the cause too, and at the ports of each direction', {
   told(await doctor(), closed, 1);
   await lab.exec('worker-1', 'iptables', '-D', ...rule);
   await converges(async () => told(await doctor(), /No trouble found/, 0));
+});
+
+test('the doctor tries names and virtual addresses as a task does', { skip }, async () => {
+  const balancer = `lb_${(await lab.networkId('manager', 'app')).slice(0, 9)}`;
+  const task = (await lab.swarmctl('worker-2', 'ps', '-q', '-f', 'name=lone.')).slice(0, 12);
+  const breakages = [
+    {
+      ...{ network: 'app', host: 'worker-1', netns: balancer, hook: 'forward' },
+      cause: /web\.1 on worker-1 gets no answer from web\.app .* table inet wall on the balancer/,
+    },
+    {
+      ...{ network: 'back', host: 'worker-2', netns: task, hook: 'input' },
+      cause: /The name server of lone\.1 on worker-2 does not answer/,
+    },
+  ];
+  await Promise.all(
+    breakages.map(async ({ cause, hook, host, netns, network }) => {
+      const nft = (script: string) => lab.inNamespace(host, netns, 'nft', script);
+      await nft(`table inet wall { chain c { type filter hook ${hook} priority 0; drop; }; }`);
+      await converges(async () => told(await doctor(network), cause, 1));
+      await nft('delete table inet wall');
+      await converges(async () => told(await doctor(network), /No trouble found/, 0));
+    }),
+  );
 });
 
 test('between the nodes: blocked packets, and large ones', { skip }, async () => {

@@ -16,6 +16,7 @@ export interface PublishedPort {
   readonly nodeId?: string;
   /** The only ones that it is published on. Absent too with interfaces, whose addresses only the nodes know. */
   readonly addresses?: readonly string[];
+  readonly isOnInterfaces?: boolean;
 }
 
 /** A service as far as it matters to who wants to reach it. */
@@ -53,7 +54,8 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       const { publishedPort: published, targetPort: target } = port;
       if (!protocol) return [];
       const addresses = placesOf(port);
-      const at = addresses?.every((one) => /^[\d.]+$/.test(one)) ? { addresses } : {};
+      const isOnInterfaces = addresses?.some((one) => !/^[\d.]+$/.test(one));
+      const at = isOnInterfaces ? { isOnInterfaces } : addresses && { addresses };
       if (published > 0) return [{ protocol, published, target, isOfHost, ...at }];
       return chosenFor(port, tx.find('task', { serviceId: id })).map((one) => ({
         protocol,

@@ -14,7 +14,7 @@ import { askTracer } from './remote-tracer.ts';
 import type { Target } from './target.ts';
 
 /** What answers at all answers well within this; the second look is more patient. */
-const FIRST_MS = 1_500;
+export const FIRST_MS = 1_500;
 /** The kernel gives up the search for a neighbour after three seconds. */
 const SECOND_MS = 3_500;
 /** Until all nodes were asked to watch, and those have begun that are too old to say so. */

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { UNUSED_PORT } from '../../../netdriver/index.ts';
 import type { Finding, NodeReport, Trouble } from '../network-troubles.ts';
 import { detourTrouble } from './detours.ts';
 import { allDrops } from './drops.ts';
@@ -12,9 +13,7 @@ import { verdictOf } from './verdict.ts';
 type Way = NonNullable<Finding['way']>;
 
 /** Troubles whose cause is looked for. */
-const CAUSES_MAX = 4;
-/** No balancer has it. */
-const UNUSED_PORT = 1;
+export const CAUSES_MAX = 4;
 
 const NOTHING = { endpoints: [], listeners: [], ports: [], damage: [], isLeftAlone: false };
 
