@@ -55,6 +55,11 @@ export function overlaps(a: string, b: string): boolean {
   return firstOf(a) < firstOf(b) + sizeOf(b) && firstOf(b) < firstOf(a) + sizeOf(a);
 }
 
+/** The subnet of an IPv6 address in CIDR: `fd00:1::/64` for `fd00:1::15/64`. */
+export function ipv6SubnetOf(address: string): string {
+  return `${formatIpv6(firstOf(address))}/${address.split('/')[1]}`;
+}
+
 /** One text for one address, however it was written. */
 export function canonicalIpv6(text: string): string {
   return formatIpv6(numberOf(text));

@@ -119,3 +119,11 @@ export function ipv6Sysctls(device: string): Record<string, string> {
     [`net/ipv6/conf/${device}/disable_ipv6`]: '0',
   };
 }
+
+/** The address that a device gives itself (RFC 4291, appendix A). */
+export function linkLocalOf(mac: string): string {
+  const [a = 0, b, c, d, e, f] = mac.split(':').map((byte) => Number.parseInt(byte, 16));
+  const bytes = [a ^ 2, b, c, 0xff, 0xfe, d, e, f] as number[];
+  const group = (at: number) => ((bytes[at] ?? 0) * 256 + (bytes[at + 1] ?? 0)).toString(16);
+  return `fe80::${[0, 2, 4, 6].map(group).join(':')}`;
+}

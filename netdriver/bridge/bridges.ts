@@ -300,6 +300,7 @@ function ipv6DeviceOps(network: NetworkConfig): LinkOp[] {
 function deviceSysctls(network: NetworkConfig): Record<string, string> {
   const device = deviceOf(network);
   return {
+    [`net/ipv4/conf/${device}/forwarding`]: '1',
     [`net/ipv4/conf/${device}/route_localnet`]: '1',
     ...(hasIpv6(network) ? ipv6Sysctls(device) : { [`net/ipv6/conf/${device}/disable_ipv6`]: '1' }),
   };

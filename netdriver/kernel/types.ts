@@ -250,6 +250,8 @@ export interface NamespaceState {
   readonly rules: readonly PolicyRule[];
   /** Of the other family, without what is for one link alone. */
   readonly ipv6: Pick<NamespaceState, 'addresses' | 'routes' | 'rules'>;
+  /** The devices that have a carrier, and no link-local address of IPv6. */
+  readonly withoutLinkLocal: readonly string[];
 }
 
 /**

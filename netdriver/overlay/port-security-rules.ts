@@ -1,7 +1,7 @@
 import { isOrdinal } from '../../common/twin-address.ts';
 import { bounds, formatIp, ipOf, macOf, parseCidr } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
-import { addressesOf } from '../base/twins.ts';
+import { addressesOf, linkLocalOf } from '../base/twins.ts';
 import {
   address,
   device,
@@ -121,12 +121,4 @@ function ipv6Rules(own: readonly string[]): RuleText[] {
     rule`icmpv6 type nd-neighbor-advert @th,64,128 != { ${targets} } ${DROP}`,
     rule`ip6 saddr { ${sources} } accept`,
   ];
-}
-
-/** The address that a device gives itself (RFC 4291, appendix A). */
-function linkLocalOf(mac: string): string {
-  const [a = 0, b, c, d, e, f] = mac.split(':').map((byte) => Number.parseInt(byte, 16));
-  const bytes = [a ^ 2, b, c, 0xff, 0xfe, d, e, f] as number[];
-  const group = (at: number) => ((bytes[at] ?? 0) * 256 + (bytes[at + 1] ?? 0)).toString(16);
-  return `fe80::${[0, 2, 4, 6].map(group).join(':')}`;
 }

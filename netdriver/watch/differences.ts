@@ -1,4 +1,6 @@
-import { prefixOf, subnetOf } from '../base/ipv4.ts';
+import { ipv6SubnetOf } from '../../common/twin-address.ts';
+import { subnetOf } from '../base/ipv4.ts';
+import { linkLocalOf } from '../base/twins.ts';
 import type { LinkOp, NamespaceState, PolicyRule, Route } from '../kernel/types.ts';
 
 type SetLink = LinkOp & { op: 'set-link' };
@@ -13,7 +15,7 @@ const TABLE_MAIN = 254;
  */
 export function differences(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
   const present = indexed(state);
-  return plan.flatMap((op): LinkOp[] => {
+  const ops = plan.flatMap((op): LinkOp[] => {
     switch (op.op) {
       case 'add-bridge': {
         const { name, mac } = op;
@@ -36,6 +38,7 @@ export function differences(plan: readonly LinkOp[], state: NamespaceState): Lin
         return [op];
     }
   });
+  return [...ops, ...linkLocalOps(plan, state)];
 }
 
 /** A balancer has thousands of addresses, and as many routes. */
@@ -83,11 +86,23 @@ function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
 function addressOps(op: LinkOp & { op: 'add-address' }, present: Present): LinkOp[] {
   const { dev, address } = op;
   if (!present.known.has(`${dev} ${address}`)) return [op];
-  if (address.includes(':')) return [];
+  const isIpv6 = address.includes(':');
   const isUp = present.links.some((link) => link.name === dev && link.up);
-  if (!isUp || prefixOf(address) === 32) return [];
-  const to = subnetOf(address);
+  if (!isUp || address.endsWith(isIpv6 ? '/128' : '/32')) return [];
+  const to = isIpv6 ? ipv6SubnetOf(address) : subnetOf(address);
   return hasRoute({ to, dev }, present) ? [] : [{ op: 'set-route', to, dev }];
+}
+
+/**
+ * So it is with the link-local address of a device with IPv6. Without one the kernel looks for no neighbour
+ * to which it forwards a packet.
+ */
+function linkLocalOps(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
+  const hasIpv6 = (dev: string) =>
+    plan.some((op) => op.op === 'add-address' && op.dev === dev && op.address.includes(':'));
+  return state.links
+    .filter(({ name }) => state.withoutLinkLocal.includes(name) && hasIpv6(name))
+    .map(({ mac, name }) => ({ op: 'add-address', dev: name, address: `${linkLocalOf(mac)}/64` }));
 }
 
 function hasRoute(

@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs';
 import type { Namespaces } from '../namespaces.ts';
 import { syscall } from '../syscalls.ts';
 import { isKernelError, type Netns } from '../types.ts';
-import { AF_INET, NUD_PERMANENT, RTM, RTMGRP } from './constants.ts';
+import { AF_BRIDGE, NUD_PERMANENT, RTM, RTMGRP } from './constants.ts';
 import { XFRM_GROUPS, XFRM_MSG } from './ipsec.ts';
 import { decodeMessages, type NetlinkReply } from './message.ts';
 import { generationOf } from './nftables.ts';
@@ -155,7 +155,7 @@ export function listenToGroups(
  */
 function isDecision({ type, body }: NetlinkReply): boolean {
   if (type === RTM.GETNEIGH) return false;
-  if (type === RTM.DELNEIGH && body.readUInt8(0) === AF_INET) return true;
+  if (type === RTM.DELNEIGH && body.readUInt8(0) !== AF_BRIDGE) return true;
   if (type !== RTM.NEWNEIGH && type !== RTM.DELNEIGH) return true;
   return (body.readUInt16LE(8) & NUD_PERMANENT) !== 0;
 }

@@ -48,8 +48,11 @@ export const RTMGRP = {
   IPV4_ROUTE: 1 << 6,
   IPV4_RULE: 1 << 7,
   IPV6_IFADDR: 1 << 8,
+  IPV6_ROUTE: 1 << 10,
+  IPV6_RULE: 1 << 18,
   /** Forwarding and rp_filter, of a device or of all. */
   IPV4_NETCONF: 1 << 23,
+  IPV6_NETCONF: 1 << 24,
 } as const;
 
 export const INFO = { KIND: 1, DATA: 2, SLAVE_DATA: 5 } as const;

@@ -33,7 +33,13 @@ export function readState(socket: NetlinkSocket): NamespaceState {
     routes: routes.filter(({ to }) => !isOfLink(to)),
     rules,
   };
-  return { links, ...ipv4, ipv6 };
+  const linked = new Set(
+    addresses.filter(({ address }) => isOfLink(address)).map(({ dev }) => dev),
+  );
+  const withoutLinkLocal = links
+    .filter(({ hasCarrier, name }) => hasCarrier && !linked.has(name))
+    .map(({ name }) => name);
+  return { links, ...ipv4, ipv6, withoutLinkLocal };
 }
 
 /** fe80::/10, or multicast. */

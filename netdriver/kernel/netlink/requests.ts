@@ -83,7 +83,8 @@ export function* requestsOf(op: LinkOp, lookup: Lookup): Generator<NetlinkReques
       yield* setLink(op, lookup);
       return;
     case 'add-address':
-      yield address(RTM.NEWADDR, CREATE, op, lookup);
+      // The kernel may give a device its link-local address in this very moment.
+      yield address(RTM.NEWADDR, op.address.startsWith('fe80:') ? REPLACE : CREATE, op, lookup);
       return;
     case 'del-address':
       yield address(RTM.DELADDR, 0, op, lookup);

@@ -1,3 +1,4 @@
+import { ipv6SubnetOf } from '../../../common/twin-address.ts';
 import { contains, subnetOf } from '../../../netdriver/base/ipv4.ts';
 import {
   HOST,
@@ -79,6 +80,7 @@ export class FakeDevices {
         routes: this.#routes(netns).filter(({ to }) => to.includes(':')),
         rules: ipv6Rules,
       },
+      withoutLinkLocal: [],
     };
   }
 
@@ -86,8 +88,13 @@ export class FakeDevices {
   #routes(netns: Netns): readonly Route[] {
     const { addresses, links, routes } = this.get(netns);
     const connected = addresses
-      .filter(({ dev, address }) => links.get(dev)?.up && !/\/32$|:/.test(address))
-      .map(({ dev, address }) => ({ to: subnetOf(address), via: undefined, dev, table: 254 }));
+      .filter(({ dev, address }) => links.get(dev)?.up && !/\/(32|128)$/.test(address))
+      .map(({ dev, address }) => ({
+        to: (address.includes(':') ? ipv6SubnetOf : subnetOf)(address),
+        via: undefined,
+        dev,
+        table: 254,
+      }));
     return [...connected, ...routes];
   }
 

@@ -113,6 +113,9 @@ describe('what others do to the devices of a node is repaired', { skip: noRoot }
       [BALANCER, 'sysctl -qw net.ipv4.ip_forward=0'],
       ['', 'sysctl -qw net.ipv4.ip_forward=0'],
     ],
+    'a bridge that does not forward': [
+      ['', 'sysctl -qw net.ipv4.conf.swarm_gwbridge.forwarding=0'],
+    ],
   };
   for (const [name, commands] of Object.entries(damages)) {
     test(name, async () => {
