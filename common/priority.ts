@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
+import { statFields } from './process-stat.ts';
 
 /** What the kernel calls nice: thirty times the share of others, where there is too little for all. */
 const RAISED = -15;
@@ -27,10 +28,9 @@ export function raisePriority(): void {
 }
 
 function leadsSession(): boolean {
-  const stat = readFileSync('/proc/self/stat', 'utf8');
-  // After the name in brackets: state, parent, group, session.
-  const session = stat.slice(stat.lastIndexOf(')')).split(' ')[4];
-  return session === stat.split(' ')[0];
+  const field = statFields(readFileSync('/proc/self/stat', 'utf8'));
+  const [pid, session] = [field(1), field(6)];
+  return session === pid;
 }
 
 function raiseThread(id: number): void {

@@ -87,10 +87,12 @@ async function resume(
   const log = starter.openLog(entry.record);
   starter.connect(entry, io, log, { fresh: false });
   starter.connectInput(entry, io);
-  const run = exits.watch(entry, { io, log, spec });
+  // containerd has none from a shim that does not answer.
+  const pid = task.pid || entry.record.state.pid;
+  const run = exits.watch(entry, { io, log, spec, pid });
   entry.run = run;
   const status = task.status === 'paused' ? 'paused' : 'running';
-  await table.updateState(entry, { status, pid: task.pid });
+  await table.updateState(entry, { status, pid });
   if (status === 'running') await health.resume(entry);
   run.announce();
 }

@@ -49,7 +49,7 @@ export interface AfterExit {
   autoRemove(entry: ContainerEntry): Promise<void>;
 }
 
-type RunParts = Pick<Run, 'io' | 'log' | 'spec'>;
+type RunParts = Pick<Run, 'io' | 'log' | 'spec'> & { readonly pid: number };
 
 /** Watches running processes, and cleans up after them when they end. */
 export class ExitHandler {
@@ -85,10 +85,11 @@ export class ExitHandler {
     const { clock, runtime } = this.#parts;
     const { signal } = this.#stopping;
     try {
-      const exit = await runtime.tasks.wait(entry.id, '', signal);
+      const ended = runtime.tasks.wait(entry.id, '', signal);
+      const seen = await runtime.watchdog.watch(entry.id, parts.pid, ended);
+      const { exitCode = KILLED_EXIT_CODE, exitedAt = clock.now() } = (await ended) ?? {};
       await announced;
-      const killed = { exitCode: KILLED_EXIT_CODE, exitedAt: clock.now() };
-      await this.finish(entry, exit ?? killed, parts);
+      await this.finish(entry, { exitCode: seen ?? exitCode, exitedAt }, parts);
     } catch (error) {
       // The daemon stops: the container goes on without being watched.
       if (signal.aborted) return;

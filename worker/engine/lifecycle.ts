@@ -330,14 +330,13 @@ export class Lifecycle {
   async #signal(entry: ContainerEntry, number: number): Promise<void> {
     const { runtime, starter } = this.#parts;
     const { pid } = entry.record.state;
-    try {
-      await runtime.tasks.kill(entry.id, number);
-    } catch (error) {
-      // It has ended; its exit is on the way. Or runc died: its first process can be told without.
-      const over = /process already finished/.test(callMessage(error));
-      if (!over && !(await signalMember(starter.cgroupOf(entry.record), pid, number))) {
+    // Neither containerd nor the shim nor runc has to work for that, where this daemon sees the process.
+    if (!(await signalMember(starter.cgroupOf(entry.record), pid, number))) {
+      await runtime.tasks.kill(entry.id, number).catch((error: unknown) => {
+        // Its exit is on the way.
+        if (/process already finished/.test(callMessage(error))) return;
         throw new SwarmError('SWM_INTERNAL', callMessage(error), { cause: error });
-      }
+      });
     }
     // A frozen process dies only when it is thawed.
     if (entry.record.state.status === 'paused' && number === SIGKILL) {

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { SwarmError } from '../../common/errors.ts';
+import { statFields } from '../../common/process-stat.ts';
 
 const TICKS_PER_SECOND = 100;
 
@@ -76,10 +77,7 @@ async function processRow(
       readFile(`/proc/${pid}/status`, 'utf8'),
       readFile(`/proc/${pid}/cmdline`, 'utf8'),
     ]);
-    // The command's name is in brackets and may have brackets and spaces in it.
-    const close = stat.lastIndexOf(')');
-    const fields = stat.slice(close + 2).split(' ');
-    const field = (number: number) => fields[number - 3] ?? '0';
+    const field = statFields(stat);
     const command = cmdline.split('\0').filter(Boolean).join(' ');
     const uid = /^Uid:\s+(\d+)/m.exec(status)?.[1] ?? '0';
     const seconds = (Number(field(14)) + Number(field(15))) / TICKS_PER_SECOND;
@@ -93,7 +91,7 @@ async function processRow(
       clockTime(new Date((now.bootTime + startedAfterBoot) * 1000)),
       terminalName(Number(field(7))),
       duration(seconds),
-      command || `[${stat.slice(stat.indexOf('(') + 1, close)}]`,
+      command || `[${field(2)}]`,
     ];
   } catch {
     return undefined;

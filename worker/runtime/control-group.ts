@@ -20,10 +20,10 @@ export async function endControlGroup(clock: Clock, path: string): Promise<void>
   }
 }
 
-/** False when `pid` is not, or no longer, a process of the control group. */
+/** False when `pid` is not, or no longer, a process of the control group, or of one below it. */
 export async function signalMember(path: string, pid: number, signal: number): Promise<boolean> {
   const groups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => '');
-  if (!groups.split('\n').some((line) => line.endsWith(`:${path}`))) return false;
+  if (!groups.includes(`:${path}\n`) && !groups.includes(`:${path}/`)) return false;
   return kill(pid, signal);
 }
 
@@ -59,7 +59,7 @@ async function removeGroup(group: string): Promise<void> {
 }
 
 /** False when it has ended. */
-function kill(pid: number, signal: number | 'SIGKILL' = 'SIGKILL'): boolean {
+export function kill(pid: number, signal: number | 'SIGKILL' = 'SIGKILL'): boolean {
   try {
     return process.kill(pid, signal);
   } catch {

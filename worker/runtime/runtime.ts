@@ -11,6 +11,9 @@ import { AppArmor } from './apparmor.ts';
 import { ContainerdClient } from './containerd/client.ts';
 import { PrivateContainerd } from './containerd/daemon.ts';
 import { isAlreadyExists, isUnavailable } from './containerd/errors.ts';
+import { unreapedProcess } from './containerd/unreaped.ts';
+import { Watchdog } from './containerd/watchdog.ts';
+import { kill } from './control-group.ts';
 import { Exchange } from './exchange/exchange.ts';
 import type { Members } from './exchange/members.ts';
 import { hostFeatures } from './host.ts';
@@ -69,6 +72,7 @@ export class Runtime implements Startable {
   readonly exchange: Exchange | undefined;
   readonly snapshots: Snapshots;
   readonly tasks: Tasks;
+  readonly watchdog: Watchdog;
   readonly #components: RuntimeComponents;
   readonly #daemon: PrivateContainerd | undefined;
   readonly #stopping = new AbortController();
@@ -124,6 +128,21 @@ export class Runtime implements Startable {
         containerdState: this.#daemon?.paths.state ?? dirname(address),
       },
     );
+    this.watchdog = this.#newWatchdog();
+  }
+
+  #newWatchdog(): Watchdog {
+    const { client, tasks } = this;
+    const daemon = this.#daemon;
+    return new Watchdog({
+      ...this.#components,
+      containerd: {
+        isAwaited: () => client.isAwaited,
+        ask: () => client.call(client.version, client.version.version, {}),
+        ...(daemon ? { kill: () => daemon.kill() } : {}),
+      },
+      shims: { unreaped: unreapedProcess, ask: (id) => tasks.pids(id), kill },
+    });
   }
 
   get features(): HostFeatures {
@@ -132,6 +151,7 @@ export class Runtime implements Startable {
   }
 
   async start(): Promise<void> {
+    this.watchdog.start();
     const parts = [hostFeatures(), this.apparmor.start(), this.#connect()] as const;
     const [features] = await Promise.all(parts);
     this.#features = features;
@@ -158,6 +178,7 @@ export class Runtime implements Startable {
   /** containerd goes on running. */
   async stop(): Promise<void> {
     this.#stopping.abort();
+    this.watchdog.stop();
     await this.puller.dropUnfinished();
     await this.exchange?.close();
     this.client.close();

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, sleep } from '../../common/clock.ts';
+import { within } from '../../common/deadline.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { type Process, Status } from '../../proto/gen/containerd/process.ts';
 import { Options } from '../../proto/gen/containerd/runc_options.ts';
@@ -34,6 +35,8 @@ const PROCESS_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/Process'
 const RESOURCES_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/LinuxResources';
 const RUNC_OPTIONS_TYPE = 'containerd.runc.v1.Options';
 const RETRY_MS = 100;
+/** Longer than it takes to replace a containerd that hangs (`Watchdog`). */
+const SHIM_PATIENCE_MS = 30_000;
 
 export interface ProcessExit {
   readonly exitCode: number;
@@ -169,7 +172,7 @@ export class Tasks {
       terminal: init.terminal,
       spec: { typeUrl: PROCESS_TYPE, value: specJson(init.process) },
     });
-    await whileRunning(id, this.#client.call(tasks, tasks.exec, request));
+    await whileRunning(id, this.#soon(id, this.#client.call(tasks, tasks.exec, request)));
   }
 
   /**
@@ -179,7 +182,7 @@ export class Tasks {
   async wait(id: string, execId = '', signal?: AbortSignal): Promise<ProcessExit | undefined> {
     const { tasks } = this.#client;
     const request = { containerId: id, execId };
-    const init = signal ? { signal } : {};
+    const init = { isOpenEnded: true, ...(signal ? { signal } : {}) };
     const wait = () => this.#client.call(tasks, tasks.wait, request, init);
     // Whatever goes wrong says nothing of the process, as long as containerd has it.
     const exit = await this.#answered(wait, { isPassing: isCallFailure, signal });
@@ -242,7 +245,7 @@ export class Tasks {
   async pids(id: string): Promise<number[]> {
     const { tasks } = this.#client;
     const list = () => this.#client.call(tasks, tasks.listPids, { containerId: id });
-    const answer = await this.#answered(list);
+    const answer = await this.#soon(id, this.#answered(list));
     if (!answer) throw notRunning(id);
     return answer.processes.map(({ pid }) => pid);
   }
@@ -265,6 +268,15 @@ export class Tasks {
       unmountBelow(dir);
       await rm(dir, { recursive: true, force: true });
     }
+  }
+
+  /** For what may as well be answered later, with nobody to hear it. Throws SWM_TIMEOUT. */
+  #soon<T>(id: string, answer: Promise<T>): Promise<T> {
+    const late = () =>
+      new SwarmError('SWM_TIMEOUT', `The containerd-shim of container ${id} does not answer.`, {
+        hint: 'Restart the container: it gets a new one.',
+      });
+    return within(this.#clock, { ms: SHIM_PATIENCE_MS, late }, () => answer);
   }
 
   /** Asks until there is an answer; undefined when there is no such process (any more). */

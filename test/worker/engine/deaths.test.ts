@@ -5,11 +5,13 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { statFields } from '../../../common/process-stat.ts';
 import type { HostConfig } from '../../../worker/engine/types.ts';
 import { eventually as untilDone } from '../../support/eventually.ts';
 import { demultiplexed, eventually, Lab, logText, skipReason } from './harness.ts';
 
 const STREAMS = { stdout: true, stderr: true };
+const STUBBORN = ['sh', '-c', 'trap "" TERM; echo ready; while true; do sleep 1; done'];
 const KILLED = ['exited', 137];
 
 describe('a container whose runtime dies', { skip: skipReason }, () => {
@@ -34,8 +36,7 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     await rm(tools, { recursive: true, force: true });
   });
 
-  const started = async (hostConfig: HostConfig = {}) => {
-    const Cmd = ['sh', '-c', 'trap "" TERM; echo ready; while true; do sleep 1; done'];
+  const started = async (hostConfig: HostConfig = {}, Cmd = STUBBORN) => {
     const body = { Image: 'busybox', Cmd, HostConfig: hostConfig };
     const { id } = await lab.engine.create(body, {});
     await lab.engine.startContainer(id);
@@ -46,15 +47,15 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
 
   const pidOf = (id: string) => lab.engine.get(id).state.pid;
 
-  const killShim = async (id: string) => {
-    const stat = await readFile(`/proc/${pidOf(id)}/stat`, 'utf8');
-    const parent = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]);
+  const signalShim = async (id: string, signal: string) => {
+    const parent = Number(statFields(await readFile(`/proc/${pidOf(id)}/stat`, 'utf8'))(4));
     assert.match(await readFile(`/proc/${parent}/cmdline`, 'utf8'), /containerd-shim/);
-    process.kill(parent, 'SIGKILL');
+    process.kill(parent, signal);
   };
+  const killShim = (id: string) => signalShim(id, 'SIGKILL');
 
-  const killContainerd = async () => {
-    process.kill(Number(await readFile(join(lab.dir, 'run/containerd.pid'), 'utf8')), 'SIGKILL');
+  const killContainerd = async (signal = 'SIGKILL') => {
+    process.kill(Number(await readFile(join(lab.dir, 'run/containerd.pid'), 'utf8')), signal);
   };
 
   const state = (id: string) => {
@@ -111,6 +112,12 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
       await lab.engine.start();
       assert.deepEqual(state(id), KILLED);
     },
+    'its shim hangs, with a process of exec, and it is stopped': async (id) => {
+      const exec = await lab.engine.execCreate(id, { Cmd: ['sleep', '600'] });
+      await lab.engine.execStart(exec, { detach: true });
+      await signalShim(id, 'SIGSTOP');
+      assert.equal(await lab.engine.stopContainer(id, { timeout: 0 }), true);
+    },
     'runc, when it is stopped': async (id) => {
       await writeFile(join(tools, 'runc.broken'), '');
       await lab.engine.stopContainer(id, { timeout: 0 });
@@ -150,6 +157,26 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     await answer;
     assert.equal(engine.execInspect(exec).ExitCode, 137);
     await recovers(id);
+  });
+
+  it('is seen to end, with its exit code, under a shim that hung before the daemon started', async () => {
+    const Cmd = ['sh', '-c', 'trap "exit 3" USR1; echo ready; sleep 600 & wait'];
+    const id = await started({}, Cmd);
+    await signalShim(id, 'SIGSTOP');
+    await lab.restartEngine();
+    await lab.engine.kill(id, 'SIGUSR1');
+    assert.deepEqual(await lab.engine.wait(id, 'not-running'), { exitCode: 3 });
+    await lab.engine.remove(id, { force: true, volumes: true });
+    await isGone(id);
+  });
+
+  it('goes on while a containerd that hangs is replaced', async () => {
+    const id = await started();
+    const pid = pidOf(id);
+    await killContainerd('SIGSTOP');
+    assert.ok((await lab.engine.runtime.tasks.pids(id)).includes(pid));
+    await lab.engine.remove(id, { force: true, volumes: true });
+    await isGone(id);
   });
 
   it('runs again when it is to run always', async () => {

@@ -31,6 +31,8 @@ export interface CallInit {
   /** What this call makes is kept from the garbage collector while the lease lives. */
   readonly lease?: string;
   readonly signal?: AbortSignal;
+  /** Its answer comes when something has happened, which may be never. */
+  readonly isOpenEnded?: boolean;
 }
 
 type UnaryMethod<Request, Response> = (
@@ -63,6 +65,7 @@ export class ContainerdClient {
   readonly #namespace: string;
   readonly #channel: ChannelInterface;
   #hasAnswered = false;
+  #awaited = 0;
 
   constructor(components: { clock: Clock }, init: { address: string; namespace: string }) {
     const target = `unix://${init.address}`;
@@ -89,6 +92,11 @@ export class ContainerdClient {
     this.snapshots = new SnapshotsClient(target, insecure, shared);
     this.tasks = new TasksClient(target, insecure, shared);
     this.version = new VersionClient(target, insecure, shared);
+  }
+
+  /** Whether a call is under way that is not open-ended. */
+  get isAwaited(): boolean {
+    return this.#awaited > 0;
   }
 
   close(): void {
@@ -135,11 +143,14 @@ export class ContainerdClient {
     return new Promise((resolve, reject) => {
       if (init.signal?.aborted) return reject(init.signal.reason);
       const onAbort = () => call.cancel();
+      const awaited = init.isOpenEnded ? 0 : 1;
       const call = method.call(client, request, this.metadata(init), {}, (error, response) => {
+        this.#awaited -= awaited;
         init.signal?.removeEventListener('abort', onAbort);
         if (!error) resolve(response);
         else reject(init.signal?.aborted ? init.signal.reason : error);
       });
+      this.#awaited += awaited;
       init.signal?.addEventListener('abort', onAbort, { once: true });
     });
   }

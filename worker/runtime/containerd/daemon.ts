@@ -44,22 +44,35 @@ export class PrivateContainerd {
   /** Resolves when it answers on its socket; returns at once when it does already. */
   async ensure(): Promise<void> {
     if (await socketAnswers(this.paths.socket)) return;
-    const pid = await this.#runningPid();
-    if (pid === undefined) await this.#spawn();
+    if ((await this.#runningPid()) !== undefined) {
+      if (await this.#answersInTime()) return;
+      // It may be starting still, but also have lost its socket, or hang.
+      await this.kill();
+    }
+    await this.#spawn();
     await this.#untilItAnswers();
+  }
+
+  /** Its containers go on, and the next one takes them over. */
+  kill(): Promise<void> {
+    return this.#end('SIGKILL');
   }
 
   /** Ends it, and with it the adoption of its containers: for tearing a host down. */
   async terminate(): Promise<void> {
+    await this.#end('SIGTERM');
+    await rm(this.paths.pidFile, { force: true });
+  }
+
+  async #end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const pid = await this.#runningPid();
     if (pid === undefined) return;
-    process.kill(pid, 'SIGTERM');
+    process.kill(pid, signal);
     const deadline = this.#clock.monotonic() + STOP_TIMEOUT_MS;
-    while ((await this.#runningPid()) !== undefined) {
+    while ((await this.#runningPid()) === pid) {
       if (this.#clock.monotonic() > deadline) process.kill(pid, 'SIGKILL');
       await sleep(POLL_MS);
     }
-    await rm(this.paths.pidFile, { force: true });
   }
 
   async #spawn(): Promise<void> {
@@ -93,20 +106,24 @@ export class PrivateContainerd {
   /** For as long as it lives: on a slow machine, or with much to recover, it takes minutes. */
   async #untilItAnswers(): Promise<void> {
     const { logFile } = this.paths;
-    let warnAt = this.#clock.monotonic() + SILENCE_MS;
+    if (await this.#answersInTime()) return;
+    if ((await this.#runningPid()) !== undefined) {
+      this.#logger.warn({ log: logFile }, 'still waiting for containerd to answer');
+      if (await this.#answersInTime(Infinity)) return;
+    }
+    const log = await tailOf(logFile);
+    throw new SwarmError('SWM_UNAVAILABLE', `containerd ended at once: ${log}`, {
+      hint: `Its log is ${logFile}.`,
+    });
+  }
+
+  /** False also when it has ended. */
+  async #answersInTime(ms = SILENCE_MS): Promise<boolean> {
+    const deadline = this.#clock.monotonic() + ms;
     for (;;) {
       const start = this.#clock.monotonic();
-      if (await socketAnswers(this.paths.socket)) return;
-      if ((await this.#runningPid()) === undefined) {
-        const log = await tailOf(logFile);
-        throw new SwarmError('SWM_UNAVAILABLE', `containerd ended at once: ${log}`, {
-          hint: `Its log is ${logFile}.`,
-        });
-      }
-      if (this.#clock.monotonic() > warnAt) {
-        this.#logger.warn({ log: logFile }, 'still waiting for containerd to answer');
-        warnAt = Infinity;
-      }
+      if (await socketAnswers(this.paths.socket)) return true;
+      if (start > deadline || (await this.#runningPid()) === undefined) return false;
       await sleep(pauseAfter(this.#clock.monotonic() - start, POLL_MS));
     }
   }

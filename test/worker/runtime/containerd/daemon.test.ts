@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pino } from 'pino';
@@ -56,6 +57,30 @@ test('where each look at it takes long, it is left the processor', async (t) => 
   await containerd.ensure();
   // Every ten milliseconds would be fifty and more.
   assert.ok(looks < 25, `the clock was asked ${looks} times`);
+});
+
+test('one of an earlier daemon that has lost its socket is replaced', async (t) => {
+  const dir = await tempDir(t);
+  const clock = new VirtualClock();
+  const binary = join(dir, 'program');
+  const containerd = new PrivateContainerd(
+    { clock, logger: silentLogger },
+    { stateDir: join(dir, 'state'), runDir: dir, binary },
+  );
+  const { pidFile, socket } = containerd.paths;
+  await writeFile(binary, slowProgram(dir, socket), { mode: 0o755 });
+  await writeFile(join(dir, 'go'), '');
+  onEnd(t, () => containerd.terminate());
+  await containerd.ensure();
+  const first = await readFile(pidFile, 'utf8');
+  await rm(socket);
+  const again = containerd.ensure();
+  await eventually(async () => {
+    clock.pass(60_000);
+    assert.notEqual(await readFile(pidFile, 'utf8'), first);
+  });
+  await again;
+  assert.ok(!existsSync(`/proc/${Number(first)}/fd/0`));
 });
 
 test('one that ends instead is an error with the end of its log', async (t) => {
