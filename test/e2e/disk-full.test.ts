@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
-import { converges, Lab, lines, noLab } from './lab.ts';
+import { converges, image, Lab, lines, noLab } from './lab.ts';
 
 /** A manager whose disk is full: real daemons on a real, small file system. */
 const skip = noLab;
@@ -10,7 +10,15 @@ const BALLAST = `${STATE}/ballast`;
 const FULL = /This manager takes no part in Raft any more: .*No space left on device/;
 
 async function fill(lab: Lab, host: string): Promise<void> {
-  const dd = await lab.tryExec(host, 'dd', 'if=/dev/zero', `of=${BALLAST}`, 'bs=4k');
+  const dd = await lab.tryExec(
+    host,
+    'dd',
+    'if=/dev/zero',
+    `of=${BALLAST}`,
+    'bs=4k',
+    'oflag=append',
+    'conv=notrunc',
+  );
   assert.match(dd.stderr, /No space left on device/);
 }
 
@@ -135,12 +143,31 @@ describe('the only manager, and its disk is full', { skip }, () => {
     assertHolds(await configs(lab, lab.manager), [...acknowledged, 'after']);
   });
 
-  test('started with hardly any room, it says what it waits for, and goes on with more', async () => {
+  test('what fills the disk without an end can be stopped and removed', async () => {
+    const ctl = (...args: string[]) => lab.swarmctl(lab.manager, ...args);
+    const hog = ['sh', '-c', 'while :; do cat /dev/zero >>/data/hog; done 2>/dev/null'];
+    await ctl('run', '-d', '--name', 'hog', '-v', 'data:/data', image('busybox'), ...hog);
+    await converges(async () => {
+      const { stderr } = await lab.trySwarmctl(lab.manager, 'volume', 'create');
+      assert.match(stderr, /No space left on device for .*system prune/s);
+    });
+    await ctl('stop', '--time', '0', 'hog');
     await fill(lab, lab.manager);
-    // Without a single page the engine cannot open its database, and the daemon ends with the reason.
-    await lab.exec(lab.manager, 'truncate', '--size=-64K', BALLAST);
-    await lab.verb('kill', lab.manager);
+    await ctl('rm', 'hog');
+    await fill(lab, lab.manager);
+    await ctl('volume', 'rm', 'data');
+    await makeRoom(lab, lab.manager);
+    await lab.writeConfig(lab.manager, 'cleared');
+  });
+
+  test('after a power cut its containers run again, and it says what it waits for', async () => {
+    const always = ['--name', 'always', '--restart', 'always', '-p', '9090:80', image('whoami')];
+    await lab.swarmctl(lab.manager, 'run', '-d', ...always);
+    await fill(lab, lab.manager);
+    await lab.verb('poweroff', lab.manager);
     await lab.verb('restart', lab.manager);
+    await converges(() => lab.http(lab.manager, 9090));
+    await fill(lab, lab.manager);
     acknowledged = [
       ...acknowledged,
       ...(await writeUntilRefused(lab, lab.manager, 'last')).acknowledged,

@@ -12,6 +12,7 @@ import { Builder } from './build/builder.ts';
 import { StepNetworks } from './build/step-networks.ts';
 import { Creator } from './creator.ts';
 import { EngineDatabase } from './database.ts';
+import { DiskReserve } from './disk-reserve.ts';
 import { EventBus } from './events.ts';
 import { Execs } from './execs.ts';
 import { ExitHandler } from './exit-handler.ts';
@@ -65,7 +66,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const database = new EngineDatabase({ path: join(stateDir, 'engine.db') });
   const events = new EventBus(components);
   const table = new ContainerTable({ ...components, database });
-  const base = { ...components, runtime, database, events, table };
+  const reserve = new DiskReserve(components, { dir: stateDir });
+  const base = { ...components, runtime, database, events, table, reserve };
   const volumes = new Volumes(
     { ...base, users: (name) => table.usersOfVolume(name) },
     { dir: join(stateDir, 'volumes') },
@@ -99,6 +101,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     clock: components.clock,
     runtime,
     database,
+    reserve,
     events,
     table,
     volumes,

@@ -5,6 +5,7 @@ import { damagedFile, isDiskTrouble } from '../../common/damage.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { checkLevelFiles } from '../../common/level-files.ts';
 import { WriteMark } from '../../common/write-mark.ts';
+import { isNoRoom } from '../runtime/image/no-room.ts';
 import { Mutex } from './mutex.ts';
 import type { ContainerRecord } from './record.ts';
 import type { VolumeInfo } from './types.ts';
@@ -134,7 +135,7 @@ export class EngineDatabase {
     op: { type: 'put'; key: string; value: Buffer } | { type: 'del'; key: string },
     durability: Durability,
   ): Promise<void> {
-    return this.#writing.run(async () => {
+    const writing = this.#writing.run(async () => {
       if (this.#spoiled) await this.#reopen();
       const before = this.#sums.get(op.key);
       if (op.type === 'put') this.#sums.set(op.key, checksumOfRecord(op.value));
@@ -150,6 +151,9 @@ export class EngineDatabase {
         });
       this.#mark.wrote(durability);
     });
+    return writing.catch((error: Error) => {
+      throw this.#noRoomError(error) ?? error;
+    });
   }
 
   /** LevelDB begins another file then, with all that can be read of the one before. */
@@ -157,6 +161,14 @@ export class EngineDatabase {
     await this.#level.close();
     await this.#level.open();
     this.#spoiled = false;
+  }
+
+  #noRoomError(error: Error): SwarmError | undefined {
+    if (!isNoRoom(error.cause ?? error)) return undefined;
+    return new SwarmError('SWM_RESOURCE_EXHAUSTED', `No space left on device for ${this.#path}.`, {
+      hint: 'Make room there: "system df" shows what takes it, "rm" and "system prune" give it back.',
+      cause: error,
+    });
   }
 
   /** What LevelDB says of its files. */

@@ -59,6 +59,7 @@ export class Engine implements EngineApi {
     const { dirs, labels, adoption, exits } = this.#parts;
     await privateFolder(dirs.state, 0o710);
     await privateFolder(dirs.run, 0o711);
+    await this.#parts.reserve.start();
     await Promise.all([
       mkdir(dirs.containers, { recursive: true, mode: 0o700 }),
       mkdir(dirs.io, { recursive: true, mode: 0o700 }),
@@ -90,6 +91,7 @@ export class Engine implements EngineApi {
     await this.#parts.files.release();
     await this.runtime.stop();
     await this.#parts.database.close();
+    await this.#parts.reserve.stop();
   }
 
   /** From the next pull, push or login on. */

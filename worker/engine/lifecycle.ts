@@ -10,6 +10,7 @@ import { signalMember } from '../runtime/control-group.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { signalNumber } from '../runtime/signals.ts';
 import type { ContainerEntry } from './container.ts';
+import type { DiskReserve } from './disk-reserve.ts';
 import type { EventBus } from './events.ts';
 import { startFailureCode } from './exit-code.ts';
 import type { ExitHandler } from './exit-handler.ts';
@@ -41,6 +42,7 @@ export interface LifecycleComponents {
   readonly volumes: Volumes;
   readonly files: InjectedFiles;
   readonly events: EventBus;
+  readonly reserve: DiskReserve;
 }
 
 export interface LifecycleInit {
@@ -140,7 +142,7 @@ export class Lifecycle {
       throw conflict(`cannot kill container: ${entry.id}: container ${entry.id} is not running`);
     }
     // Killed by its user: the restart policy leaves it alone.
-    if (stops) await this.#parts.table.update(entry, { stoppedByUser: true });
+    if (stops) await this.#noteStopped(entry);
     if (number === SIGKILL) await this.#killAndWait(entry);
     else await this.#signal(entry, number);
   }
@@ -188,7 +190,7 @@ export class Lifecycle {
       }
       const before = state.status;
       entry.cancelRestart();
-      await this.#parts.table.update(entry, { stoppedByUser: true });
+      await this.#noteStopped(entry);
       if (entry.active) await this.#killAndWait(entry);
       try {
         await this.#remove(entry, options.volumes);
@@ -271,10 +273,10 @@ export class Lifecycle {
   }
 
   async #stop(entry: ContainerEntry, options: StopOptions): Promise<boolean> {
-    const { clock, events, table } = this.#parts;
+    const { clock, events } = this.#parts;
     const number = signalNumber(options.signal || stopSignalOf(entry));
     const seconds = options.timeout ?? entry.record.config.StopTimeout ?? STOP_TIMEOUT_S;
-    await table.update(entry, { stoppedByUser: true });
+    await this.#noteStopped(entry);
     entry.cancelRestart();
     if (entry.record.state.status === 'restarting') {
       await this.#rest(entry);
@@ -293,6 +295,12 @@ export class Lifecycle {
     if (entry.cancelRestart()) await this.#rest(entry);
     events.container('stop', entry.record);
     return true;
+  }
+
+  /** A full disk keeps no container from its end: it may be the one that fills it. */
+  async #noteStopped(entry: ContainerEntry): Promise<void> {
+    await this.#parts.reserve.makeRoom();
+    await this.#parts.table.note(entry, { stoppedByUser: true });
   }
 
   /** It was to be started again, and is not. */
@@ -348,7 +356,8 @@ export class Lifecycle {
   async #remove(entry: ContainerEntry, volumes: boolean): Promise<void> {
     const { events, files, runtime, sandboxes, starter, table } = this.#parts;
     const { id } = entry;
-    await table.updateState(entry, { status: 'removing' });
+    await this.#parts.reserve.makeRoom();
+    await table.note(entry, { state: { ...entry.record.state, status: 'removing' } });
     await entry.run?.over;
     await starter.clear(entry.record);
     await Promise.all([

@@ -9,6 +9,7 @@ import { HeldFile } from '../runtime/held-file.ts';
 import { isMounted } from '../runtime/mount-table.ts';
 import { RootedFs } from '../runtime/rooted-fs.ts';
 import type { EngineDatabase } from './database.ts';
+import type { DiskReserve } from './disk-reserve.ts';
 import { diskUsage } from './disk-usage.ts';
 import type { EventBus } from './events.ts';
 import { Mutex } from './mutex.ts';
@@ -25,6 +26,7 @@ export interface VolumesComponents {
   readonly random: Random;
   readonly database: EngineDatabase;
   readonly events: EventBus;
+  readonly reserve: DiskReserve;
   /** Ids of the containers that mount a volume. */
   readonly users: (name: string) => readonly string[];
 }
@@ -91,8 +93,10 @@ export class Volumes implements VolumesApi {
   }
 
   async remove(name: string, force: boolean): Promise<void> {
+    await this.#components.reserve.makeRoom();
     if (force && !this.#volumes.has(name)) return;
-    const { driver, mountpoint } = this.inspect(name);
+    const volume = this.inspect(name);
+    const { driver, mountpoint } = volume;
     const users = this.users(name);
     if (users.length > 0) {
       const message = `remove ${name}: volume is in use - [${users.join(', ')}]`;
@@ -100,7 +104,10 @@ export class Volumes implements VolumesApi {
     }
     this.#volumes.delete(name);
     this.#filling.delete(name);
-    await this.#components.database.deleteVolume(name);
+    await this.#components.database.deleteVolume(name).catch((error: unknown) => {
+      if (!this.#volumes.has(name)) this.#volumes.set(name, volume);
+      throw error;
+    });
     // Else what is removed would be what is mounted there.
     unmountVolume(mountpoint);
     const volumes = HeldFile.at(this.#dir);

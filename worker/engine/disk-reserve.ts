@@ -1,0 +1,105 @@
+import { appendFile, stat, statfs, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../common/clock.ts';
+import type { Logger } from '../../common/logger.ts';
+import type { Random } from '../../common/random.ts';
+import type { Startable } from '../../common/startable.ts';
+import { TriggerLoop } from '../../common/trigger-loop.ts';
+
+const RESERVE_BYTES = 16 * 1024 * 1024;
+/** Of a file system that is small as a whole. */
+const RESERVE_SHARE = 1 / 40;
+const SLICES = 16;
+/** It is filled only where so many times its size are free: it must not be what fills a disk. */
+const SPARE_FACTOR = 4;
+const REFILL_MS = 60_000;
+
+export interface DiskReserveComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/**
+ * A file that takes up room, and gives it back when the disk is full. Databases write when they are opened and
+ * when something is deleted from them: without this a full disk would keep a node from starting its containers
+ * after a reboot, and its administrator from removing what filled it. Nothing here fails.
+ */
+export class DiskReserve implements Startable {
+  readonly #components: DiskReserveComponents;
+  readonly #dir: string;
+  readonly #path: string;
+  readonly #loop: TriggerLoop;
+
+  constructor(components: DiskReserveComponents, init: { dir: string }) {
+    this.#components = components;
+    this.#dir = init.dir;
+    this.#path = join(init.dir, 'reserve');
+    this.#loop = new TriggerLoop(components, {
+      act: (signal) => this.#fill(signal),
+      retryMs: REFILL_MS,
+      onFailure: (err) => components.logger.debug({ err }, 'no room is kept in reserve'),
+    });
+  }
+
+  /** On a full disk all of it is given back. */
+  async start(): Promise<void> {
+    await this.#give(({ free, size }) => (free < size / 2 ? 0 : size));
+    await this.#loop.start();
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop();
+  }
+
+  /**
+   * Before something is stopped or removed: on a full disk a slice is given back. No more, since whatever filled the
+   * disk may take it at once, and half of it stays for the next start.
+   */
+  makeRoom(): Promise<void> {
+    return this.#give(({ free, held, size }) => {
+      const slice = size / SLICES;
+      return free < slice ? Math.max(held - slice, size / 2) : size;
+    });
+  }
+
+  async #give(kept: (room: Room) => number): Promise<void> {
+    const { logger } = this.#components;
+    try {
+      const room = await this.#room();
+      const left = Math.floor(kept(room));
+      if (left >= room.held) return;
+      await truncate(this.#path, left);
+      const facts = { dir: this.#dir, bytes: room.held - left };
+      logger.warn(facts, 'the disk is full: room that was kept in reserve is used');
+      this.#loop.fireIn(REFILL_MS);
+    } catch (err) {
+      logger.debug({ err }, 'the reserve gives no room');
+    }
+  }
+
+  async #fill(signal: AbortSignal): Promise<void> {
+    const { free, held, size } = await this.#room();
+    if (held >= size) return;
+    if (free < size * SPARE_FACTOR) return this.#loop.fireIn(REFILL_MS);
+    // Zeros would take no room on a file system that compresses.
+    const slice = this.#components.random.bytes(size / SLICES);
+    for (let at = held; at < size && !signal.aborted; at += slice.length) {
+      await appendFile(this.#path, slice.subarray(0, size - at), { mode: 0o600 });
+    }
+  }
+
+  async #room(): Promise<Room> {
+    const { bavail, blocks, bsize } = await statfs(this.#dir);
+    const file = await stat(this.#path).catch(() => undefined);
+    const wanted = Math.min(RESERVE_BYTES, blocks * bsize * RESERVE_SHARE);
+    return { free: bavail * bsize, held: file?.size ?? 0, size: wanted - (wanted % SLICES) };
+  }
+}
+
+/** Bytes: free on the disk, in the reserve now, and in one that is whole. */
+interface Room {
+  readonly free: number;
+  readonly held: number;
+  readonly size: number;
+}
