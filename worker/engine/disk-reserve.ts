@@ -53,13 +53,13 @@ export class DiskReserve implements Startable {
   }
 
   /**
-   * Before something is stopped or removed: on a full disk a slice is given back. No more, since whatever filled the
-   * disk may take it at once, and half of it stays for the next start.
+   * Before an end or a removal is written down: on a full disk a slice is given back. No more, since whatever filled
+   * the disk may take it at once. The share `spared` stays for the next start, however many tasks fail.
    */
-  makeRoom(): Promise<void> {
+  makeRoom({ spared = 1 / 2 } = {}): Promise<void> {
     return this.#give(({ free, held, size }) => {
       const slice = size / SLICES;
-      return free < slice ? Math.max(held - slice, size / 2) : size;
+      return free < slice ? Math.max(held - slice, size * spared) : size;
     });
   }
 

@@ -8,6 +8,7 @@ import { oomKills } from '../runtime/cgroup-stats.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { ProcessExit } from '../runtime/task.ts';
 import type { ContainerEntry, Run } from './container.ts';
+import type { DiskReserve } from './disk-reserve.ts';
 import type { EventBus } from './events.ts';
 import type { HealthChecks } from './health.ts';
 import { volumesOf } from './record.ts';
@@ -39,6 +40,7 @@ export interface ExitHandlerComponents {
   readonly volumes: Volumes;
   readonly health: HealthChecks;
   readonly events: EventBus;
+  readonly reserve: DiskReserve;
 }
 
 /** What happens next is decided elsewhere: both act under the container's lock. */
@@ -126,6 +128,8 @@ export class ExitHandler {
       ? shouldStartAtBoot(entry.record, exit.exitCode)
       : shouldRestart(entry.record, exit.exitCode);
     await this.#release(entry, restarts || entry.restartsAtOnce);
+    // Else it would run again after a reboot. Before its end it might have taken the room itself.
+    if (entry.record.stoppedByUser) await this.#parts.reserve.makeRoom();
     const { sandbox: _, ...record } = entry.record;
     const ranForMs = Math.max(0, exit.exitedAt - record.state.startedAt);
     entry.record = record;

@@ -298,9 +298,8 @@ export class Lifecycle {
   }
 
   /** A full disk keeps no container from its end: it may be the one that fills it. */
-  async #noteStopped(entry: ContainerEntry): Promise<void> {
-    await this.#parts.reserve.makeRoom();
-    await this.#parts.table.note(entry, { stoppedByUser: true });
+  #noteStopped(entry: ContainerEntry): Promise<void> {
+    return this.#parts.table.note(entry, { stoppedByUser: true });
   }
 
   /** It was to be started again, and is not. */
