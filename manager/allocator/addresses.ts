@@ -53,11 +53,18 @@ export function takeAddresses(tx: WriteTx, network: Network): string[] {
     writePosition(tx, `${network.id}/${pool.config.subnet}`, ip);
     return withTwin(pool, ip);
   }
-  throw new AddressesExhausted(
-    network,
-    pools[0]?.subnet.family ?? 4,
-    pools.map(({ config }) => config.subnet),
-  );
+  throw exhausted(network, pools);
+}
+
+/** Throws what `takeAddresses` would for a network that has subnets, and takes nothing. */
+export function requireFreeAddress(tx: ReadTx, network: Network): void {
+  const pools = poolsOf(network);
+  if (pools.length > 0 && !hasFreeAddress(tx, network)) throw exhausted(network, pools);
+}
+
+function exhausted(network: Network, pools: readonly Pool[]): AddressesExhausted {
+  const subnets = pools.map(({ config }) => config.subnet);
+  return new AddressesExhausted(network, pools[0]?.subnet.family ?? 4, subnets);
 }
 
 /** False when `takeAddresses` would fail. */
@@ -95,6 +102,11 @@ export function takeRequested(
 export function holderOf(tx: ReadTx, networkId: string, ip: string): string | undefined {
   const address = { networkId, ip };
   const [task] = tx.find('task', { address });
+  const runtime = task?.spec?.runtime;
+  if (task && runtime?.$case === 'attachment') {
+    const host = tx.get('node', task.nodeId)?.description?.hostname || task.nodeId;
+    return `container ${runtime.attachment.containerId.slice(0, 12)} on node ${host}`;
+  }
   if (task) return `task ${taskName(task)}`;
   const [service] = tx.find('service', { address });
   if (service) return `service ${service.spec?.annotations?.name} (${service.id})`;

@@ -7,7 +7,7 @@ import type {
 } from '../../proto/gen/swarm/dispatcher.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { takeRequested } from '../allocator/addresses.ts';
+import { requireFreeAddress, takeRequested } from '../allocator/addresses.ts';
 import { findNetwork, missingEncryption } from '../allocator/networks.ts';
 import { callerOf } from '../ca/index.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -25,7 +25,7 @@ const NAMES_MAX = 128;
  * an attachment of the same container from before is over when it asks for another.
  * Throws SWM_NOT_FOUND, SWM_PERMISSION_DENIED for a network that is not attachable,
  * SWM_FAILED_PRECONDITION for an encrypted one where the node cannot encrypt, SWM_CONFLICT for an address that
- * is taken and SWM_INVALID_ARGUMENT for one that the network does not have.
+ * is taken, SWM_INVALID_ARGUMENT for one that the network does not have, SWM_RESOURCE_EXHAUSTED when none is free.
  */
 export async function attachNetwork(
   context: ControlContext,
@@ -59,6 +59,7 @@ export async function attachNetwork(
     // The allocator would only let the container wait for an address that it cannot have.
     const addresses = config?.addresses ?? [];
     if (addresses.length > 0) takeRequested(tx, network, addresses, id);
+    else requireFreeAddress(tx, network);
     const networks = [{ ...config, target: network.id }];
     const spec = {
       runtime: { $case: 'attachment' as const, attachment: { containerId } },

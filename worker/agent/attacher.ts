@@ -86,7 +86,10 @@ export class Attacher implements SwarmAttacher {
     } catch (error) {
       // The caller is told already.
       if (attachmentId) void this.detach(attachmentId);
-      if (limit.isOver) throw isSwarmError(error, ...FOR_NEXT_LEADER) ? error : timeoutError();
+      if (limit.isOver) {
+        if (isSwarmError(error, ...FOR_NEXT_LEADER)) throw error;
+        throw attachmentId ? noAddressError(request.network) : noManagerError(request.network);
+      }
       throw ended.aborted ? ended.reason : attachError(request.network, error);
     } finally {
       this.#attaching.delete(request.containerId);
@@ -230,12 +233,20 @@ function attached(task: Task, request: AttachRequest): Attached {
   return { attachmentId: task.id, endpoint };
 }
 
-function timeoutError(): SwarmError {
+function noManagerError(network: string): SwarmError {
   return new SwarmError(
     'SWM_TIMEOUT',
-    'attaching to network failed, make sure your network options are correct and check manager ' +
-      'logs: context deadline exceeded',
+    `attaching to network ${network} failed: no manager answers`,
+    {
+      hint: 'Managers give out its addresses. See whether they run and this node reaches them, and start the container again.',
+    },
   );
+}
+
+function noAddressError(network: string): SwarmError {
+  return new SwarmError('SWM_TIMEOUT', `attaching to network ${network} failed: no address came`, {
+    hint: `The container needs one, and so does this node. "network inspect ${network}" on a manager shows how many are free.`,
+  });
 }
 
 function attachError(network: string, error: unknown): unknown {

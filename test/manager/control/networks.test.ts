@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { allocateTask } from '../../../manager/allocator/task.ts';
 import { attachNetwork, detachNetwork } from '../../../manager/control/attachments.ts';
 import { Node, type Service } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -132,6 +133,27 @@ test('a container is told at once which address it cannot have', async () => {
     code: 'SWM_INVALID_ARGUMENT',
     message: 'address 10.9.9.9 is not in network net, whose subnets are 10.0.1.0/24',
   });
+});
+
+test('… and that a network is full, and which container has an address', async () => {
+  const { control, context, store } = await controlBench();
+  await control.createNetwork(networkSpec('net', { attachable: true, ...pool('10.9.0.0/30') }));
+  const attach = (containerId: string, ...addresses: string[]) =>
+    attachNetwork(context, 'node1', {
+      containerId,
+      config: { target: 'net', aliases: [], addresses },
+    });
+  const id = await attach('c1');
+  await store.update((tx) => tx.update('task', allocateTask(tx, tx.get('task', id)!)));
+  await assert.rejects(attach('c2'), {
+    code: 'SWM_RESOURCE_EXHAUSTED',
+    message: 'no available IPv4 addresses on network net: all of 10.9.0.0/30 are in use',
+  });
+  await assert.rejects(attach('c2', '10.9.0.2'), {
+    message: 'address 10.9.0.2 on network net is already in use by container c1 on node node1',
+  });
+  // What it had before is free for it.
+  await attach('c1');
 });
 
 test('a service has the virtual address that was chosen, through updates and back', async () => {
