@@ -156,7 +156,7 @@ export function compose(
     wiring,
     announcer: new Announcer(wired),
     follower: new RowFollower(watched),
-    firewallWatch: new FirewallWatch({ ...watched, firewall }),
+    firewallWatch: new FirewallWatch({ ...watched, esp, firewall }),
     deviceWatch: deviceWatch({ ...watched, firewall, gate, routeReport, pathRoutes }),
     routeReport,
     pathRoutes,

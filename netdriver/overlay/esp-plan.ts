@@ -1,7 +1,10 @@
 import { createHash, createHmac } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
+import { TABLE } from '../base/names.ts';
 import type { EspState, IpsecOp } from '../kernel/encryption.ts';
+import { port, rule } from '../kernel/rule-text.ts';
+import type { Ruleset } from '../kernel/ruleset.ts';
 
 /** A key for AES-GCM, and the salt that comes before the counter in each nonce. */
 export const KEY_BYTES = 16 + 4;
@@ -155,6 +158,29 @@ export function policies({ port, isIpv6 }: Ports, reqid?: number): IpsecOp[] {
     { op: 'set-policy', direction: 'in', port, isIpv6, reqid: ARRIVING },
     { op: 'set-policy', direction: 'out', port, isIpv6, ...leaving },
   ];
+}
+
+/**
+ * The same once more, by nftables: programs for IPsec remove all policies when they start, and firewalls all
+ * rules. Either alone keeps packets from leaving or coming in clear.
+ */
+export function guardRules(ports: Pick<Ports, 'port'>): Ruleset {
+  const encrypted = rule`udp dport ${port(ports.port)}`;
+  return {
+    family: 'inet',
+    table: TABLE,
+    maps: {},
+    chains: {
+      leaving: {
+        hook: rule`type filter hook output priority filter; policy accept;`,
+        rules: [rule`${encrypted} rt ipsec missing drop`],
+      },
+      arriving: {
+        hook: rule`type filter hook input priority filter; policy accept;`,
+        rules: [rule`${encrypted} meta ipsec missing drop`],
+      },
+    },
+  };
 }
 
 export function removals(states: readonly EspState[]): IpsecOp[] {

@@ -3,12 +3,15 @@ import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Coalescer } from '../base/coalescer.ts';
+import { TABLE } from '../base/names.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { EspState, IpsecOp } from '../kernel/encryption.ts';
+import { TableWriter } from '../kernel/table-writer.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
 import {
   type EspView,
   espOps,
+  guardRules,
   hasTwins,
   idOf,
   isOurs,
@@ -47,7 +50,10 @@ export function espFile(stateDir: string): StateFile<EspRecord> {
   return new StateFile(`${stateDir}/esp.json`);
 }
 
-type EspKernel = Pick<Kernel, 'applyIpsec' | 'espStates' | 'sysctl'>;
+type EspKernel = Pick<
+  Kernel,
+  'applyIpsec' | 'espStates' | 'nft' | 'nftTable' | 'removeNftTable' | 'sysctl'
+>;
 
 interface Components {
   readonly kernel: EspKernel;
@@ -66,6 +72,7 @@ interface Components {
  */
 export class Esp {
   readonly #components: Components;
+  readonly #guard: TableWriter;
   readonly #syncing = new Coalescer(() => this.#sync());
   /** Undefined where the kernel cannot encrypt at all. */
   #record: EspRecord | undefined;
@@ -78,6 +85,7 @@ export class Esp {
 
   constructor(components: Components) {
     this.#components = components;
+    this.#guard = new TableWriter(components, { netns: HOST });
   }
 
   /** What the managers are to tell the others of this node; empty when its kernel cannot encrypt. */
@@ -146,6 +154,12 @@ export class Esp {
     }
     this.#isNeeded = true;
     await this.#syncing.run();
+    if (this.#self) await this.#guard.set(guardRules(this.#self));
+  }
+
+  /** As `TableWriter.repair`. */
+  repairRules(): Promise<string | undefined> {
+    return this.#guard.repair();
   }
 
   /** The node left its swarm, and has no encrypted network any more. */
@@ -154,6 +168,7 @@ export class Esp {
     this.#told = undefined;
     this.#self = undefined;
     if (!this.#record?.port) return;
+    await this.#guard.set();
     await clearIpsec(this.#components.kernel, this.#record.port);
     await this.#renew(0);
   }
@@ -240,8 +255,9 @@ export class Esp {
   }
 }
 
-/** Removes all states and policies of ours; `port` is that of the policies. */
+/** Removes all states, policies and rules of ours; `port` is that of the policies. */
 export async function clearIpsec(kernel: EspKernel, port: number): Promise<void> {
+  await kernel.removeNftTable(HOST, `inet ${TABLE}`);
   const families = [{}, { isIpv6: true }];
   await kernel.applyIpsec([
     ...families.flatMap((family): IpsecOp[] => [

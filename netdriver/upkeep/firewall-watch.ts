@@ -1,6 +1,7 @@
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import { HOST, isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
+import type { Esp } from '../overlay/esp.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { outerPort } from '../overlay/plan.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
@@ -16,6 +17,7 @@ interface Components extends NamespaceWatchComponents {
   readonly gossip: GossipApi;
   readonly firewall: HostFirewall;
   readonly overlays: Overlays;
+  readonly esp: Esp;
   readonly sandboxes: () => Iterable<Sandbox>;
 }
 
@@ -41,7 +43,7 @@ export class FirewallWatch extends NamespaceWatch {
   }
 
   #guarded(): Guarded[] {
-    const { firewall, overlays, sandboxes } = this.#components;
+    const { esp, firewall, overlays, sandboxes } = this.#components;
     const host = async () => {
       const repairs = await firewall.repair();
       this.#judgeOthers();
@@ -49,6 +51,7 @@ export class FirewallWatch extends NamespaceWatch {
     };
     return [
       { namespaces: [HOST], repair: host },
+      table(HOST, () => esp.repairRules()),
       ...overlays
         .list()
         .flatMap(({ balancer, devices }) => [

@@ -106,7 +106,9 @@ test(`${CHANGES} keys are changed under load, and no datagram is lost`, async (t
   assert.ok(a.kernel.espStates().length <= 6, `${a.kernel.espStates().length} states`);
 });
 
-test('what comes in clear for an encrypted network is dropped', async () => {
+test('what comes in clear for an encrypted network is dropped', takesNothingInClear);
+
+async function takesNothingInClear(): Promise<void> {
   assert.ok(b);
   const heard: string[] = [];
   const { fd } = b.kernel.openSocket(netnsOf(1), { protocol: 'udp', address: '0.0.0.0', port: 83 });
@@ -130,7 +132,7 @@ test('what comes in clear for an encrypted network is dropped', async () => {
   assert.deepEqual([...new Set(heard)], ['4097 on 4789']);
   socket.close();
   listener.close();
-});
+}
 
 test('nothing leaves in clear when the kernel lost its states, until all know new keys', async () => {
   assert.ok(a);
@@ -163,6 +165,33 @@ test('policies that another program removed are back soon', async () => {
   assert.match(await ask(kernel, netnsOf(0), '10.0.2.4', 80), /everybody knows/);
 });
 
+test('so are the rules', async () => {
+  assert.ok(a);
+  const { driver, kernel } = a;
+  inside(kernel, '', 'nft', 'flush', 'ruleset');
+  await eventually(() => assert.ok(kernel.nftTable('', 'inet swarm')));
+  assert.deepEqual(driver.warnings(), []);
+});
+
+test('without policies, and a daemon to put them back, nothing leaves or comes in clear', async () => {
+  assert.ok(b);
+  const { driver, kernel } = b;
+  const state = driver.sandbox(containers[1]?.containerId ?? '');
+  assert.ok(state);
+  await driver.stop();
+  inside(kernel, '', 'ip', 'xfrm', 'policy', 'flush');
+  const capture = new Capture(kernel.netnsPath(''));
+  await assert.rejects(ask(kernel, netnsOf(1), '10.0.2.3', 80, 1000));
+  const port = Buffer.from([4790 >> 8, 4790 & 0xff]);
+  // Of UDP, behind the headers of Ethernet and IP.
+  assert.ok(!capture.end().some((packet) => packet.subarray(36, 38).equals(port)));
+  await takesNothingInClear();
+  b.driver = b.renew();
+  await b.driver.start([state]);
+  await b.driver.joinSwarm(b.identity);
+  await tellAll();
+});
+
 test('a restart of the daemon interrupts nothing, and the last network leaves nothing', async () => {
   assert.ok(a);
   const { driver, kernel } = a;
@@ -178,4 +207,5 @@ test('a restart of the daemon interrupts nothing, and the last network leaves no
   assert.deepEqual(kernel.espStates(), states);
   await a.driver.leaveSwarm();
   assert.deepEqual(kernel.espStates(), []);
+  assert.equal(kernel.nftTable('', 'inet swarm'), undefined);
 });
