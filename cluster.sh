@@ -249,7 +249,16 @@ stop_host() {
   local name=$1 pid; pid=$(cat "$DIR/hosts/$name/pid" 2>/dev/null || true)
   alive "$pid" && kill -9 "$pid" 2>/dev/null || true
   alive "$(host_pid "$name")" && kill -9 "$(host_pid "$name")" 2>/dev/null || true
+  thaw_cgroups "/$LAB-lab/$name"
   wait_for "$name to end" is_off "$name"
+}
+
+# With version 1 of control groups, the processes of a paused container die only when they are thawed.
+thaw_cgroups() {
+  local state
+  for state in "/sys/fs/cgroup/freezer$1"/*/freezer.state; do
+    [ ! -f "$state" ] || echo THAWED 2>/dev/null >"$state" || true
+  done
 }
 
 is_off() { no_processes "$(netns_of "$1")" && ! alive "$(host_pid "$1")"; }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { LAB_NAME, Lab, lines, noLab, script } from './lab.ts';
+import { image, LAB_NAME, Lab, lines, noLab, script } from './lab.ts';
 
 /** `cluster.sh` itself: the first five minutes, and that it leaves no trace. */
 const skip = noLab;
@@ -112,6 +112,9 @@ test('down leaves nothing, whatever was killed before', { skip }, async () => {
     Number(readFileSync(`/var/tmp/${LAB_NAME}-lab/hosts/${host}/${file}`, 'utf8'));
   await script('kill', 'worker-1');
   assert.match((await script('kill', 'worker-1')).stderr, /not running .*cluster\.sh restart/);
+  const onWorker = (...args: string[]) => script('exec', 'worker-2', 'swarmctl', ...args);
+  await onWorker('run', '-d', '--name', 'paused', image('whoami'));
+  assert.equal((await onWorker('pause', 'paused')).code, 0);
   await script('freeze', 'worker-2');
   process.kill(pid('worker-3', 'pid'), 'SIGKILL');
   process.kill(pid('manager', 'init'), 'SIGKILL');
