@@ -19,12 +19,15 @@ import {
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
 import { certificateTrouble, REJOIN_HINT } from './certificate-trouble.ts';
+import { KnownMembers } from './known-members.ts';
 import { ManagerKeeper } from './manager-keeper.ts';
 import { describeNode } from './node-description.ts';
 import { gossipKey, type NodeRecord, swarmDir, tasksDir, writeNodeRecord } from './node-files.ts';
 import { WorkQueue } from './work-queue.ts';
 
 const DESCRIBE_AFTER_MS = 500;
+/** Until then managers are waited for: what this node remembers may be old. */
+const RECALL_AFTER_MS = 2_000;
 
 export interface MembershipComponents extends Pacing {
   readonly clock: Clock;
@@ -62,6 +65,8 @@ export class Membership {
   readonly #keeper: ManagerKeeper;
   /** What the managers say of this node is applied one after the other. */
   readonly #queue: WorkQueue;
+  readonly #members: KnownMembers;
+  #recalling: Timer | undefined;
   #record: NodeRecord;
   #agent: AgentApi | undefined;
   #unsubscribe: (() => void)[] = [];
@@ -78,6 +83,7 @@ export class Membership {
     this.#record = init.record;
     this.securityConfig = init.securityConfig;
     this.#queue = new WorkQueue(components);
+    this.#members = new KnownMembers(init);
     const { clock, random, logger, netdriver: gossip, yieldTurn, onProposed } = components;
     const { securityConfig, keys, onChange } = init;
     this.#keeper = new ManagerKeeper(
@@ -124,13 +130,14 @@ export class Membership {
 
   /** Starts everything; resolves without waiting for the first session. */
   async start(): Promise<void> {
-    const { engine, logger, random } = this.#components;
+    const { clock, engine, logger, random } = this.#components;
     const err = this.#certificateTrouble();
     if (err) logger.error({ err }, 'this node cannot talk to the others');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
     this.#components.netdriver.onEspNonce(() => this.describeAgain());
     this.#components.netdriver.onHostRoutes(() => this.describeAgain());
     await this.#joinGossip();
+    this.#recalling = clock.setTimer(RECALL_AFTER_MS, () => this.#queue.add(() => this.#recall()));
     await this.securityConfig.start();
     await this.#keeper.start(this.#init.managerMode);
     this.#agent = await this.#createAgent();
@@ -187,6 +194,7 @@ export class Membership {
   async #halt(): Promise<void> {
     for (const unsubscribe of this.#unsubscribe.splice(0)) unsubscribe();
     this.#describing?.cancel();
+    this.#recalling?.cancel();
     this.#components.engine.setSwarmAttacher(undefined);
     await Promise.all([this.#queue.close(), this.#keeper.close()]);
   }
@@ -201,6 +209,14 @@ export class Membership {
       dataPathAddr: this.#record.dataPathAddr,
       dataPathPort: this.#record.dataPathPort,
     });
+  }
+
+  async #recall(): Promise<void> {
+    const { logger, netdriver } = this.#components;
+    const members = await this.#members.load();
+    if (!members || this.session) return;
+    logger.info('no manager has answered yet: going on with the nodes that were known last');
+    await netdriver.setPeers(members.gossipPeers, members.grantKeys, []);
   }
 
   async #createAgent(): Promise<AgentApi> {
@@ -256,6 +272,7 @@ export class Membership {
     else if (node.certificate?.status?.state === IssuanceState.ROTATE) {
       this.#queue.add(async () => this.securityConfig.requestRenewal());
     }
+    this.#queue.add(() => this.#members.save(this.session ?? state));
     this.#init.onChange();
   }
 

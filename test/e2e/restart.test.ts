@@ -143,6 +143,27 @@ test('kill -9 of the only manager: every object is there again', { skip }, async
   await converges(async () => assert.equal((await tasks()).length, 4));
 });
 
+test('nodes that start while no manager answers find each other', { skip }, async () => {
+  const on = (host: string) => `far-${host}`;
+  await lab.swarmctl('manager', 'network', 'create', '-d', 'overlay', '--attachable', 'far');
+  const workers = ['worker-1', 'worker-2'];
+  for (const host of workers) {
+    const options = ['--name', on(host), '--network', 'far', '--restart', 'always'];
+    await lab.swarmctl(host, 'run', '-d', ...options, image('whoami'));
+  }
+  await lab.verb('kill', 'manager');
+  await lab.verb('poweroff', 'worker-2');
+  for (const host of workers) await lab.verb('restart', host);
+  for (const [from = '', to = ''] of [workers, workers.toReversed()]) {
+    const ask = ['wget', '-qO-', `http://${on(to)}/`];
+    await converges(() => lab.swarmctl(from, 'exec', on(from), 'timeout', '2', ...ask));
+  }
+  await serves('worker-2');
+  await lab.verb('restart', 'manager');
+  for (const host of workers) await lab.swarmctl(host, 'rm', '-f', on(host));
+  await converges(() => lab.swarmctl('manager', 'network', 'rm', 'far'));
+});
+
 /** By name, the networks of containers that somebody started on worker-2 by hand. */
 const STANDALONE: Record<string, readonly string[]> = {
   'on-bridge': ['bridge'],
