@@ -116,7 +116,9 @@ export class OverlayDevices {
       return [{ kind: 'namespace', netns, what: `that of the overlay ${this.#network.name}` }];
     }
     const links = this.#kernel.links(netns);
-    const ports = links.filter(({ kind }) => kind === 'veth');
+    const ports = links.filter(
+      ({ kind, name }) => kind === 'veth' && !this.#security.isReleased(name),
+    );
     const missing = vxlanOps(this.#network, netns, port).filter(
       ({ name }) => !links.some((link) => link.name === name),
     );

@@ -35,6 +35,8 @@ export class PortSecurity {
   readonly #endpoints = new Map<string, LocalEndpoint>();
   /** By its name, whom a port is held to. */
   readonly #ports = new Map<string, LocalEndpoint>();
+  /** Names of ports that `release` took down. They stay while connections of their container are closing. */
+  readonly #released = new Set<string>();
   readonly #writing: Coalescer;
   readonly #droppedFrames: DroppedFrames;
 
@@ -58,6 +60,7 @@ export class PortSecurity {
     this.#endpoints.set(endpoint.id, endpoint);
     const port = this.#portOf(endpoint);
     if (port === undefined) return;
+    this.#released.delete(port);
     if (endpoint.speaksForOthers) this.#ports.delete(port);
     else this.#ports.set(port, endpoint);
   }
@@ -70,8 +73,15 @@ export class PortSecurity {
       this.#init.netns,
       ports.map((name) => ({ op: 'set-link', name, up: false })),
     );
-    for (const name of ports) this.#ports.delete(name);
+    for (const name of ports) {
+      this.#ports.delete(name);
+      this.#released.add(name);
+    }
     this.#writeSoon();
+  }
+
+  isReleased(port: string): boolean {
+    return this.#released.has(port);
   }
 
   /** Resolves with what others had changed. Who sent what was dropped meanwhile is in the log. */

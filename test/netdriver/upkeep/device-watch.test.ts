@@ -120,6 +120,14 @@ describe('what others change in the kernel', () => {
     await twoSeconds(node);
     assert.deepEqual(node.repairs, []);
   });
+
+  test('nor for those of one whose namespace outlives it', async (t) => {
+    const node = await start();
+    t.mock.method(node.kernel, 'removeNetns', () => {});
+    await node.driver.removeSandbox(sandboxConfig('web.0').containerId);
+    await twoSeconds(node);
+    assert.deepEqual(node.repairs, []);
+  });
 });
 
 /** In steps: what is repaired takes many turns of the event loop, and no time of this clock. */
