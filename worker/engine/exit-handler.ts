@@ -210,7 +210,10 @@ export class ExitHandler {
 
   async #startFailed(entry: ContainerEntry, error: unknown): Promise<void> {
     const { logger, table } = this.#parts;
-    logger.warn({ id: entry.id, reason: errorMessage(error) }, 'restarting a container failed');
+    const facts = { id: entry.id, reason: errorMessage(error) };
+    // After each boot some wait for a moment, and without managers they ask every other second.
+    if (isWaiting(error)) logger.debug(facts, 'a container waits to be started again');
+    else logger.warn(facts, 'restarting a container failed');
     const { restartCount, state } = entry.record;
     if (entry.removed || state.status !== 'restarting' || this.#stopping.signal.aborted) return;
     if (isWaiting(error)) return this.startLater(entry, 0, WAIT_MAX_MS);
