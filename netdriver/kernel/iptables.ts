@@ -53,7 +53,9 @@ export class Iptables {
       ...Object.entries(NFT_TABLES).flatMap(([name, variant]) =>
         nft.tables(netns).includes(name) ? [variant] : [],
       ),
-      ...(namespaces.inside(netns, hasLegacyFilter) ? ['iptables-legacy'] : []),
+      ...(['ip', 'ip6'] as const)
+        .filter((family) => namespaces.inside(netns, () => hasLegacyFilter(family)))
+        .map((family) => `${family}tables-legacy`),
     ];
     const changes: string[] = [];
     // Whoever takes our rules away again may leave the tables as the last look saw them.

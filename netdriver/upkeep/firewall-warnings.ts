@@ -1,3 +1,4 @@
+import { ipv6TwinOf, ordinalsOf } from '../../common/twin-address.ts';
 import { formatIp, ipOf, parseIp } from '../base/ipv4.ts';
 import type { HostBridge } from '../bridge/host-rules.ts';
 import type { Device } from '../kernel/packet.ts';
@@ -38,21 +39,27 @@ export function needsOf({ bridges, links, routes, ipv6, swarm }: HostFacts): Nee
     return link ? { device: { name: link.name, index: link.index } } : {};
   };
   const { device: outside } = named(routes.find(({ to }) => to === '0.0.0.0/0')?.dev);
-  const input = outside ? { input: outside } : {};
   const common = { protocol: 'tcp', isTranslated: false } as const;
-  const crossings = bridges.flatMap((bridge): Need[] => {
+  const { device: outsideByIpv6 } = named(ipv6WayOf(ipv6.routes, bridges));
+  const crossingsOf = (bridge: HostBridge, subnet: string, way: Device | undefined): Need[] => {
     const { device } = named(bridge.device);
-    if (!device || bridge.internal || !bridge.subnet) return [];
-    const container = formatIp(parseIp(ipOf(bridge.subnet)) + 2);
+    if (!device || bridge.internal) return [];
+    const container = firstContainerIn(subnet);
     const need = { what: 'containers', hook: 'forward', value: `"${bridge.device}"` } as const;
-    const crossing = { ...common, destinationPort: SOME_PORT };
+    const family = subnet.includes(':') ? { isIpv6: true } : {};
+    const crossing = { ...common, ...family, destinationPort: SOME_PORT };
     const sent = { ...crossing, source: container, input: device };
     const received = { ...crossing, destination: container, output: device, isTranslated: true };
     return [
-      { ...need, key: 'iifname', packet: { ...sent, ...(outside ? { output: outside } : {}) } },
-      { ...need, key: 'oifname', packet: { ...received, ...input } },
+      { ...need, key: 'iifname', packet: { ...sent, ...(way ? { output: way } : {}) } },
+      { ...need, key: 'oifname', packet: { ...received, ...(way ? { input: way } : {}) } },
     ];
-  });
+  };
+  const crossings = bridges.flatMap((bridge) => [
+    ...(bridge.subnet ? crossingsOf(bridge, bridge.subnet, outside) : []),
+    // The gateway bridge has IPv6 on most hosts. One that is on no such network may well drop all of it.
+    ...(bridge.ipv6 && outsideByIpv6 ? crossingsOf(bridge, bridge.ipv6, outsideByIpv6) : []),
+  ]);
   if (!swarm) return crossings;
   const { isIpv6 = false } = swarm;
   const way = isIpv6 ? named(ipv6.routes.find(({ to }) => to === '::/0')?.dev).device : outside;
@@ -76,6 +83,18 @@ export function needsOf({ bridges, links, routes, ipv6, swarm }: HostFacts): Nee
   return [...crossings, ...arrivals, arrival('udp', swarm.esp), esp];
 }
 
+/** The device of the default route, or of any network beside ours. */
+function ipv6WayOf(routes: readonly Route[], bridges: readonly HostBridge[]): string | undefined {
+  const ours = ['lo', ...bridges.map(({ device }) => device)];
+  const others = routes.filter(({ dev }) => !ours.includes(dev));
+  return (others.find(({ to }) => to === '::/0') ?? others[0])?.dev;
+}
+
+function firstContainerIn(subnet: string): string {
+  if (!subnet.includes(':')) return formatIp(parseIp(ipOf(subnet)) + 2);
+  return ipv6TwinOf('0.0.0.2', { ipv4: ordinalsOf(subnet), ipv6: subnet });
+}
+
 /**
  * One warning for each chain, with the commands that let pass what it drops. `blockades` has the chains
  * that drop each of the needs.
@@ -94,7 +113,7 @@ export function firewallWarnings(
     const keys = [...new Set(missing.map(({ key }) => key))];
     const commands = keys.map((key) => {
       const values = missing.filter((need) => need.key === key).map(({ value }) => value);
-      return `nft insert rule ${chain} ${key} '{ ${values.join(', ')} }' accept`;
+      return `nft insert rule ${chain} ${key} '{ ${[...new Set(values)].join(', ')} }' accept`;
     });
     const whose = missing[0]?.what === 'nodes' ? 'what other nodes send' : 'packets of containers';
     return (

@@ -88,4 +88,24 @@ describe('what others do to IPv6 on a node is repaired', { skip: noRoot }, () =>
       await eventually(works);
     });
   }
+
+  test('a policy that drops what is forwarded, in both kinds of tables', async () => {
+    for (const program of ['ip6tables-nft', 'ip6tables-legacy']) {
+      for (const change of ['-P FORWARD DROP', '-F FORWARD', '-P FORWARD ACCEPT']) {
+        inside(host.kernel, '', program, ...change.split(' '));
+        await eventually(works);
+      }
+    }
+  });
+
+  test('a chain of others that drops it is named, with the rules that help', async () => {
+    const chain = 'chain forward { type filter hook forward priority 0; policy drop; }';
+    inside(host.kernel, '', 'nft', `table ip6 wall { ${chain}; }`);
+    await eventually(() => assert.equal(host.driver.warnings().length, 1));
+    const [warning = ''] = host.driver.warnings();
+    assert.match(warning, /^Chain forward of the nftables table ip6 wall drops/);
+    inside(host.kernel, '', 'sh', '-c', warning.replace(/^.*Let them pass: /, ''));
+    await eventually(works);
+    await eventually(() => assert.deepEqual(host.driver.warnings(), []));
+  });
 });

@@ -58,6 +58,23 @@ test('nodes that reach each other by IPv6 come by the way of that family', () =>
   );
 });
 
+test('containers need IPv6 too, where the host is on such a network', () => {
+  const bridges = [{ ...bridge('swarm0'), ipv6: 'fd00:1::/64' }];
+  const needsWith = (...devices: string[]) => {
+    const routes = devices.map((dev) => ({ to: 'fd00::/64', via: undefined, dev, table: 254 }));
+    return needsOf({ ...facts, bridges, ipv6: { routes } });
+  };
+  assert.ok(needsWith('lo', 'swarm0').every(({ packet }) => !packet.isIpv6));
+  const needs = needsWith('swarm0', 'eth0').filter(({ what }) => what === 'containers');
+  const sent = needs.find(({ packet }) => packet.isIpv6)?.packet;
+  assert.deepEqual([sent?.source, sent?.output?.name], ['fd00:1::2', 'eth0']);
+  const [warning] = firewallWarnings(
+    needs,
+    needs.map(() => ['inet filter forward']),
+  );
+  assert.match(warning ?? '', /iifname '\{ "swarm0" \}' accept/);
+});
+
 test('a chain has one warning with all its rules', () => {
   const needs = needsOf(facts);
   assert.deepEqual(firewallWarnings(needs, []), []);
