@@ -189,6 +189,7 @@ async function create(
   ]);
   const { wish, body } = await readCreateRequest(await readJson(request), nodeName, {
     ownId: call.own.id,
+    containers: candidates.flatMap(({ facts }) => facts?.containers ?? []),
     locate: (ref) => components.locator.container(call, ref),
     everywhere: (ref) => nameEverywhere(ref, networks, candidates),
   });

@@ -1,7 +1,7 @@
 import { JsonReader } from '../../common/json-reader.ts';
 import type { HostConfig } from '../../worker/index.ts';
 import { containerCreateFromApi } from '../api/convert/container-create.ts';
-import { cpusOf, hostPorts, REPLACED } from './facts.ts';
+import { type ContainerFacts, cpusOf, hostPorts, replacedBy } from './facts.ts';
 import type { Found } from './names.ts';
 import type { Wish } from './placement.ts';
 import { labelsOfRules, parseRule, type Rule, rulesOfLabels, splitRules } from './rules.ts';
@@ -13,6 +13,8 @@ export interface Surroundings {
   readonly everywhere: (network: string) => string | undefined;
   /** The id of the manager that is asked. */
   readonly ownId: string;
+  /** Of all nodes. */
+  readonly containers: readonly ContainerFacts[];
 }
 
 export interface CreateRequest {
@@ -49,7 +51,7 @@ export async function readCreateRequest(
       ports: hostPorts(host),
       volumes: names.volumes,
       networks: names.networks,
-      replaced: Labels?.[REPLACED] ?? '',
+      replaced: replacedBy(Labels ?? {}, surroundings.containers),
     },
     body: changed(json, {
       Env: env,

@@ -45,8 +45,27 @@ export interface ContainerFacts {
 }
 
 export const PROJECT = 'com.docker.compose.project';
-/** The id of the container whose place a new one takes; Compose stops it between create and start. */
-export const REPLACED = 'com.docker.compose.replace';
+const REPLACED = 'com.docker.compose.replace';
+/** What a container of Compose has in common with the one that takes its place. */
+const PLACE_IN_PROJECT = ['project', 'service', 'container-number', 'oneoff'].map(
+  (name) => `com.docker.compose.${name}`,
+);
+
+/**
+ * The id of the container whose place a new one takes, or ''; Compose stops it between create and start.
+ * Older versions say its id, newer ones a name that no engine knows: `db-1`.
+ */
+export function replacedBy(
+  labels: Readonly<Record<string, string>>,
+  containers: readonly ContainerFacts[],
+): string {
+  if (!labels[REPLACED]) return '';
+  const same = containers.filter((one) =>
+    PLACE_IN_PROJECT.every((name) => labels[PROJECT] && one.labels[name] === labels[name]),
+  );
+  // One that an earlier attempt has left behind holds no port.
+  return (same.find(({ status }) => status === 'running') ?? same[0])?.id ?? labels[REPLACED];
+}
 
 export async function nodeFacts(node: SwarmNodeApi): Promise<NodeFacts> {
   const { engine, netdriver } = node;

@@ -4,11 +4,12 @@ import { JsonReader } from '../../../common/json-reader.ts';
 import { readCreateRequest } from '../../../swarmd/cluster-api/create-request.ts';
 import { choose, readReference } from '../../../swarmd/cluster-api/names.ts';
 import { parseRule } from '../../../swarmd/cluster-api/rules.ts';
-import { node } from './facts.ts';
+import { container, node } from './facts.ts';
 
 const [a, b] = [node('a'), node('b')];
 const surroundings = {
   ownId: a.id,
+  containers: [],
   locate: async (ref: string) => ({ node: b, id: `id-of-${ref}`, name: ref }),
   everywhere: (network: string) => (network === 'overlay' ? 'id-of-overlay' : undefined),
 };
@@ -105,4 +106,25 @@ test('what is no rule is refused', () => {
   for (const text of ['node', 'node=a', 'node==', '==a', 'node==/(/']) {
     assert.throws(() => parseRule(text), { code: 'SWM_INVALID_ARGUMENT' }, text);
   }
+});
+
+test('the container that Compose replaces is found without its id', async () => {
+  const labels = (project: string, number: string) => ({
+    'com.docker.compose.project': project,
+    'com.docker.compose.service': 'db',
+    'com.docker.compose.container-number': number,
+  });
+  const containers = [
+    container('other', { labels: labels('blog', '1') }),
+    container('second', { labels: labels('shop', '2') }),
+    container('left', { labels: labels('shop', '1'), status: 'created' }),
+    container('old', { labels: labels('shop', '1') }),
+  ];
+  const replaced = async (Labels: object) => {
+    const json = new JsonReader({ Image: 'alpine', Labels });
+    return (await readCreateRequest(json, '', { ...surroundings, containers })).wish.replaced;
+  };
+  const own = labels('shop', '1');
+  assert.equal(await replaced({ ...own, 'com.docker.compose.replace': 'db-1' }), 'id-old');
+  assert.equal(await replaced(own), '');
 });
