@@ -132,7 +132,13 @@ class NodeNames {
 
   stay(where: string, nodeId: string): void {
     const holdsFor = (values: readonly string[]) => values.includes(nodeId);
-    this.rules.push({ key: 'node', text: `node==${where}`, isSoft: false, holdsFor });
+    this.rules.push({
+      key: 'node',
+      text: `node==${where}`,
+      value: nodeId,
+      isSoft: false,
+      holdsFor,
+    });
   }
 
   /** Containers share something on one node only. */

@@ -1,5 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
-import { imageCalled, spellings } from './called-image.ts';
+import { imageCalled, isCalled, spellings } from './called-image.ts';
 import type { ContainerFacts, NodeFacts } from './facts.ts';
 import type { ClusterNode } from './nodes.ts';
 import { reasonsByNode } from './reasons.ts';
@@ -30,6 +30,8 @@ export interface Candidate {
 }
 
 const ENDED = ['exited', 'dead'];
+/** So much of an id do lists show. */
+const SHORT_ID = 12;
 
 /**
  * The node that a container goes to: of those where it can run, one that fulfils the most wishes, has the
@@ -78,7 +80,7 @@ function scoreOf(
 ): number[] {
   const soft = [
     ...wish.constraints.filter((rule) => rule.isSoft && !meetsConstraint(rule, node, facts)),
-    ...wish.affinities.filter((rule) => rule.isSoft && !meetsAffinity(rule, facts)),
+    ...wish.affinities.filter((rule) => rule.isSoft && !meetsAffinity(rule, node, facts)),
   ];
   const hasImage = facts.images.some(({ id }) => id === imageId);
   const isSuccessor = facts.containers.some(({ id }) => id === wish.replaced);
@@ -103,7 +105,7 @@ function misfit(
     .filter(hard)
     .find((rule) => !meetsConstraint(rule, node, facts));
   if (constraint) return `constraint ${constraint.text}`;
-  const affinity = wish.affinities.filter(hard).find((rule) => !meetsAffinity(rule, facts));
+  const affinity = wish.affinities.filter(hard).find((rule) => !meetsAffinity(rule, node, facts));
   if (affinity) return `affinity ${affinity.text}`;
   const volume = wish.volumes.find((name) => volumes.get(name)?.includes(node.id) === false);
   if (volume !== undefined) return `volume ${volume} is on another node`;
@@ -156,18 +158,23 @@ export function meetsConstraint(rule: Rule, node: ClusterNode, { system }: NodeF
   return rule.holdsFor([node.labels[rule.key] ?? system[rule.key] ?? '']);
 }
 
-function meetsAffinity(rule: Rule, facts: NodeFacts): boolean {
+/** Patterns are for names: `db*` must not fit an id that happens to begin so. */
+function meetsAffinity(rule: Rule, node: ClusterNode, facts: NodeFacts): boolean {
+  const { value } = rule;
   if (rule.key === 'image') {
-    return rule.holdsFor(
-      // Without a tag, any image of the repository is meant.
-      facts.images.flatMap(({ id, names }) => [
-        id,
-        ...names.flatMap((name) => [name, name.replace(/[:@][^/]*$/, '')]).flatMap(spellings),
-      ]),
-    );
+    const isHere = facts.images.some((image) => isCalled(image, value));
+    // Without a tag, any image of the repository is meant.
+    const names = facts.images
+      .flatMap((image) => image.names)
+      .flatMap((name) => [name, name.replace(/[:@][^/]*$/, '')]);
+    return rule.holdsFor(isHere ? [value] : names.flatMap(spellings));
   }
   if (rule.key === 'container') {
-    return rule.holdsFor(facts.containers.flatMap(({ id, name }) => [id, name]));
+    const isHere = facts.containers.some(
+      ({ id, name }) =>
+        value === `${node.name}/${name}` || (value.length >= SHORT_ID && id.startsWith(value)),
+    );
+    return rule.holdsFor(isHere ? [value] : facts.containers.map(({ name }) => name));
   }
   return rule.holdsFor(facts.containers.map(({ labels }) => labels[rule.key] ?? ''));
 }

@@ -4,6 +4,8 @@ import { badRequest } from '../api/http/errors.ts';
 export interface Rule {
   readonly key: string;
   readonly text: string;
+  /** What it compares with, as it was written. */
+  readonly value: string;
   /** Counts when there is a choice, and excludes no node. */
   readonly isSoft: boolean;
   /** Whether something with these names, or this value, is as the rule wants it. */
@@ -33,16 +35,18 @@ export function parseRule(text: string): Rule {
   return {
     key,
     text,
+    value,
     isSoft: soft === '~',
     holdsFor: (values) => values.some((one) => pattern.test(one)) === isEqual,
   };
 }
 
 function patternOf(value: string, text: string): RegExp {
-  const [, expression] = /^\/(.*)\/$/.exec(value) ?? [];
+  // `(?i)` is how Go, and so first Swarm, says that case does not count.
+  const [, anyCase, expression] = /^\/(\(\?i\))?(.*)\/$/.exec(value) ?? [];
   const escaped = value.replace(/[.+?^${}()|[\]\\]/g, '\\$&').replaceAll('*', '.*');
   try {
-    return new RegExp(expression ?? `^${escaped}$`);
+    return new RegExp(expression ?? `^${escaped}$`, anyCase ? 'i' : '');
   } catch {
     throw badRequest(`"${text}" is no rule: ${value} is no regular expression`);
   }

@@ -126,3 +126,17 @@ test('the volumes of a project are together', () => {
   assert.equal(placedVolume('shop_db', ''), 'a');
   assert.equal(placedVolume('other', ''), 'b');
 });
+
+test('rules name things as lists show them, and patterns fit no ids', () => {
+  const containers = [container('x', { id: 'db'.repeat(32) })];
+  const images = [imageFacts('ab', {})];
+  const candidates = [{ node: node('a'), facts: facts({ containers, images }) }, ...nodes.slice(1)];
+  const affinity = (text: string) => placed({ affinities: [parseRule(text)] }, candidates);
+  assert.equal(affinity('container==dbdbdbdbdbdb'), 'a');
+  assert.equal(affinity('container==a/x'), 'a');
+  assert.equal(affinity('image==abababababab'), 'a');
+  for (const text of ['container==b/x', 'container==db*', 'container==a*']) {
+    assert.throws(() => affinity(text), /no node fits/, text);
+  }
+  assert.equal(placed({ constraints: [parseRule('storage==/(?i)SSD/')] }), 'a');
+});
