@@ -4,7 +4,14 @@ import { containerCreateFromApi } from '../api/convert/container-create.ts';
 import { type ContainerFacts, cpusOf, hostPorts, replacedBy } from './facts.ts';
 import type { Found } from './names.ts';
 import type { Wish } from './placement.ts';
-import { labelsOfRules, parseRule, type Rule, rulesOfLabels, splitRules } from './rules.ts';
+import {
+  labelsOfRules,
+  parseRule,
+  type Rule,
+  refuseRescheduling,
+  rulesOfLabels,
+  splitRules,
+} from './rules.ts';
 
 /** What the cluster knows of names in a request. */
 export interface Surroundings {
@@ -30,6 +37,7 @@ export async function readCreateRequest(
   surroundings: Surroundings,
 ): Promise<CreateRequest> {
   const { Env, HostConfig: host = {}, Image, Labels } = containerCreateFromApi(json);
+  refuseRescheduling(Env ?? [], Labels ?? {});
   const { env, rules } = splitRules(Env ?? []);
   const labelled = rulesOfLabels(Labels ?? {});
   const all = {

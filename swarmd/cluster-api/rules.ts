@@ -94,3 +94,20 @@ function listOf(labels: Readonly<Record<string, string>>, name: string): string[
   }
   throw badRequest(`the label ${name} is a list in JSON, such as ["node==worker-1"], not ${text}`);
 }
+
+/** First Swarm could start the containers of a lost node elsewhere. Who asks for it must not rely on it. */
+export function refuseRescheduling(
+  env: readonly string[],
+  labels: Readonly<Record<string, string>>,
+): void {
+  const policies = [
+    ...env.flatMap((entry) => /^reschedule:(.*)$/.exec(entry)?.[1] ?? []),
+    ...listOf(labels, `${LABEL}reschedule-policies`),
+  ];
+  const policy = policies.find((one) => one !== 'off');
+  if (policy === undefined) return;
+  throw badRequest(
+    `reschedule:${policy} is not supported: a container stays on its node. ` +
+      'Use "service create" for what is to go on elsewhere when a node is lost',
+  );
+}

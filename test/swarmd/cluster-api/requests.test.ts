@@ -128,3 +128,13 @@ test('the container that Compose replaces is found without its id', async () => 
   assert.equal(await replaced({ ...own, 'com.docker.compose.replace': 'db-1' }), 'id-old');
   assert.equal(await replaced(own), '');
 });
+
+test('nobody is left to believe that a container would follow to another node', async () => {
+  const read = (body: object) =>
+    readCreateRequest(new JsonReader({ Image: 'alpine', ...body }), '', surroundings);
+  const Labels = { 'com.docker.swarm.reschedule-policies': '["on-node-failure"]' };
+  for (const body of [{ Env: ['reschedule:on-node-failure'] }, { Labels }]) {
+    await assert.rejects(read(body), /on-node-failure is not supported.*"service create"/);
+  }
+  await read({ Env: ['reschedule:off'] });
+});
