@@ -26,7 +26,7 @@ import { namesToFilter, nodesCalled } from './names.ts';
 import { swarmNetwork } from './networks.ts';
 import { passOn } from './pass-on.ts';
 import { splitPath, withFilters, withQuery } from './paths.ts';
-import { type Candidate, placeWithVolumes } from './placement.ts';
+import { type Candidate, placeWithVolumes, refuseAmbiguous } from './placement.ts';
 import { bringVolumes } from './volumes.ts';
 
 /** How long a new container keeps the next one waiting, should its node not answer. */
@@ -194,6 +194,7 @@ async function create(
     everywhere: (ref) => nameEverywhere(ref, networks, candidates),
   });
   refuseTaken(name, candidates);
+  refuseAmbiguous(wish, candidates);
   const node = placeWithVolumes(wish, candidates);
   await bringVolumes(call, { names: wish.volumes, node, candidates });
   await bringImage(call, { reference: wish.image, node, candidates });

@@ -1,6 +1,7 @@
 import { SwarmError } from '../../common/errors.ts';
 import { imageCalled, isCalled, spellings } from './called-image.ts';
 import type { ContainerFacts, NodeFacts } from './facts.ts';
+import { choose } from './names.ts';
 import type { ClusterNode } from './nodes.ts';
 import { reasonsByNode } from './reasons.ts';
 import type { Rule } from './rules.ts';
@@ -100,6 +101,17 @@ function misfit(
   volumes: ReadonlyMap<string, readonly string[]>,
 ): string | undefined {
   if (node.availability !== 'active') return `its availability is ${node.availability}`;
+  const staying = active(facts).filter(({ id }) => id !== wish.replaced);
+  return unwanted(wish, node, facts, volumes) ?? lack(wish, node, staying);
+}
+
+/** Why the request does not mean this node, however much room it has. */
+function unwanted(
+  wish: Wish,
+  node: ClusterNode,
+  facts: NodeFacts,
+  volumes: ReadonlyMap<string, readonly string[]>,
+): string | undefined {
   const hard = ({ isSoft }: Rule) => !isSoft;
   const constraint = wish.constraints
     .filter(hard)
@@ -110,9 +122,25 @@ function misfit(
   const volume = wish.volumes.find((name) => volumes.get(name)?.includes(node.id) === false);
   if (volume !== undefined) return `volume ${volume} is on another node`;
   const network = wish.networks.find((name) => !facts.networks.includes(name));
-  if (network !== undefined) return `it has no network ${network}`;
-  const staying = active(facts).filter(({ id }) => id !== wish.replaced);
-  return lack(wish, node, staying);
+  return network === undefined ? undefined : `it has no network ${network}`;
+}
+
+/**
+ * Throws SWM_CONFLICT when several nodes have a volume or a network of the name, and nothing in the request
+ * tells which is meant: they have other data, and other neighbours.
+ */
+export function refuseAmbiguous(wish: Wish, candidates: readonly Candidate[]): void {
+  const volumes = volumePlaces(wish, candidates);
+  const [volume] = volumes.keys();
+  const name = volume ?? wish.networks[0];
+  const meant = candidates.filter(
+    ({ facts, node }) => facts && unwanted(wish, node, facts, volumes) === undefined,
+  );
+  const isSuccessor = ({ facts }: Candidate) =>
+    facts?.containers.some(({ id }) => id === wish.replaced);
+  if (name === undefined || meant.some(isSuccessor)) return;
+  const found = meant.map(({ node }) => ({ node, name, id: name }));
+  choose(volume === undefined ? 'network' : 'volume', name, found);
 }
 
 function lack(

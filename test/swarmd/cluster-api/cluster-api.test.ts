@@ -154,3 +154,20 @@ test('a tag counts for a service while nobody has the digest that its spec names
   assert.deepEqual(services(newer), [['web']]);
   assert.deepEqual(services(newer, image('old', [], [digest])), [[], ['web']]);
 });
+
+test('a volume that two nodes have is not chosen by chance', async (t) => {
+  const cluster = await testCluster(t);
+  for (const { node } of [cluster.manager, cluster.worker]) {
+    await node.engine.volumes.create({ name: 'data' });
+  }
+  const using = (volume: string, ...Env: string[]) => {
+    const body = { Image: 'alpine', Env, HostConfig: { Binds: [`${volume}:/data`] } };
+    return call(cluster, 'POST', '/containers/create', body);
+  };
+  const { json, status } = await using('data');
+  const message = 'volume data is on 2 nodes: say host1/data or host2/data';
+  assert.deepEqual([status, json.message], [409, message]);
+  assert.equal((await using('host2/data')).status, 201);
+  assert.equal((await using('data', 'constraint:node==host1')).status, 201);
+  assert.equal((await using('new')).status, 201);
+});
