@@ -14,6 +14,7 @@ import { bringImage } from './called-image.ts';
 import { candidatesOf } from './candidates.ts';
 import { type Away, ClusterCall } from './cluster-call.ts';
 import { readCreateRequest } from './create-request.ts';
+import { refuseIngressPorts } from './ingress-ports.ts';
 import {
   type ContainerSummary,
   inspectedInCluster,
@@ -194,6 +195,7 @@ async function create(
     everywhere: (ref) => nameEverywhere(ref, networks, candidates),
   });
   refuseTaken(name, candidates);
+  call.manager.readLocal((tx) => refuseIngressPorts(tx, wish.ports));
   refuseAmbiguous(wish, candidates);
   const node = placeWithVolumes(wish, candidates);
   await bringVolumes(call, { names: wish.volumes, node, candidates });

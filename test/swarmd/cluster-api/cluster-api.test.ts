@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { test } from 'node:test';
+import { Endpoint, type Service } from '../../../proto/gen/swarm/objects.ts';
 import { type ImageSummary, mergeImages } from '../../../swarmd/cluster-api/merge-images.ts';
 import { serviceSpec } from '../../manager/control/fixture.ts';
 import { call, create } from './calls.ts';
@@ -170,4 +171,20 @@ test('a volume that two nodes have is not chosen by chance', async (t) => {
   assert.equal((await using('host2/data')).status, 201);
   assert.equal((await using('data', 'constraint:node==host1')).status, 201);
   assert.equal((await using('new')).status, 201);
+});
+
+test('a port that a service has on every node is refused before anything is made', async (t) => {
+  const cluster = await testCluster(t);
+  const { control, store } = cluster.manager.control;
+  const { id } = await control.createService(serviceSpec('web'));
+  const endpoint = Endpoint.fromPartial({ ports: [{ publishedPort: 8080, targetPort: 80 }] });
+  await store.update((tx) =>
+    tx.update('service', { ...(tx.get('service', id) as Service), endpoint }),
+  );
+  const publishing = (port: string) => {
+    const HostConfig = { PortBindings: { [port]: [{ HostPort: '8080' }] } };
+    return call(cluster, 'POST', '/containers/create', { Image: 'alpine', HostConfig });
+  };
+  assert.match((await publishing('80/tcp')).json.message, /service web has port 8080\/tcp on all/);
+  assert.equal((await publishing('80/udp')).status, 201);
 });
