@@ -44,6 +44,9 @@ export interface ContainerFacts {
   readonly ports: readonly string[];
 }
 
+/** Those of `NodeFacts.system`. */
+export const SYSTEM_KEYS = ['kernelversion', 'operatingsystem', 'ostype', 'storagedriver'];
+
 export const PROJECT = 'com.docker.compose.project';
 const REPLACED = 'com.docker.compose.replace';
 /** What a container of Compose has in common with the one that takes its place. */

@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { clientSignal, progressReply } from '../api/http/stream-reply.ts';
-import type { ClusterCall } from './cluster-call.ts';
+import type { Away, ClusterCall } from './cluster-call.ts';
 import { jsonLines } from './json-lines.ts';
 import type { ClusterNode } from './nodes.ts';
 import { withQuery } from './paths.ts';
@@ -17,6 +17,13 @@ interface ProgressLine {
   readonly error?: string;
 }
 
+interface Targets {
+  readonly path: string;
+  readonly nodes: readonly ClusterNode[];
+  /** Those that are meant too. */
+  readonly away: readonly Away[];
+}
+
 /**
  * Has several nodes do the same with the same body, at the pace of the slowest, and answers with how far
  * each is. A node that fails is named; all is well as long as one succeeds.
@@ -25,7 +32,7 @@ export function fanOut(
   call: ClusterCall,
   request: FastifyRequest,
   reply: FastifyReply,
-  { path, nodes }: { readonly path: string; readonly nodes: readonly ClusterNode[] },
+  { path, nodes, away }: Targets,
 ): Promise<void> {
   const signal = clientSignal(reply);
   const auth = request.headers['x-registry-auth'];
@@ -63,7 +70,8 @@ export function fanOut(
       const reason = isOne ? failures[0]?.reason : reasonsByNode(failures);
       throw new SwarmError('SWM_NOT_FOUND', reason || 'there is no node to do it');
     }
-    if (failures.length > 0) emit({ status: `Failed on ${reasonsByNode(failures)}` });
+    const without = [...failures, ...away.map(({ node, reason }) => ({ node: node.name, reason }))];
+    if (without.length > 0) emit({ status: `Failed on ${reasonsByNode(without)}` });
   });
 }
 

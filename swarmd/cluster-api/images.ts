@@ -1,13 +1,14 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { idIn } from '../../worker/index.ts';
-import { badRequest, conflict, notFound } from '../api/http/errors.ts';
+import { badRequest, conflict } from '../api/http/errors.ts';
 import { Query } from '../api/http/query.ts';
 import { type ClusterRouteComponents, contentOf, markAway } from './call-route.ts';
 import { imageCalled } from './called-image.ts';
 import { candidatesOf } from './candidates.ts';
 import { type Answer, ClusterCall } from './cluster-call.ts';
+import { SYSTEM_KEYS } from './facts.ts';
 import { fanOut } from './fan-out.ts';
-import { unlessAway } from './locator.ts';
+import { missing } from './locator.ts';
 import { type ImageSummary, mergeImages } from './merge-images.ts';
 import type { ClusterNode } from './nodes.ts';
 import { passOn } from './pass-on.ts';
@@ -55,7 +56,7 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
   for (const path of ['/images/create', '/images/load']) {
     app.post(path, async (request, reply) => {
       const call = new ClusterCall(components, request);
-      return fanOut(call, request, reply, { path, nodes: await chosenNodes(call, request) });
+      return fanOut(call, request, reply, { path, ...(await chosenNodes(call, request)) });
     });
   }
 
@@ -119,7 +120,15 @@ async function chosenNodes(call: ClusterCall, request: FastifyRequest) {
   const nodes = candidates
     .filter(({ node, facts }) => facts && rules.every((rule) => meetsConstraint(rule, node, facts)))
     .map(({ node }) => node);
-  if (nodes.length > 0) return nodes;
+  // Of what a node tells itself nothing is known while it is away.
+  const mayMeet = (node: ClusterNode) =>
+    rules.every(
+      (rule) => SYSTEM_KEYS.includes(rule.key) || meetsConstraint(rule, node, { system: {} }),
+    );
+  const away = candidates
+    .filter(({ node, facts }) => !facts && mayMeet(node))
+    .map(({ node, error = 'it is away' }) => ({ node, reason: error }));
+  if (nodes.length > 0) return { nodes, away };
   throw badRequest(`no node that answers meets ${rules.map(({ text }) => text).join(', ')}`);
 }
 
@@ -151,5 +160,5 @@ async function holders(call: ClusterCall, name: string): Promise<[Answer, ...Ans
   const { answers, away } = await call.askAll({ path: `/images/${name}/json` });
   const [first, ...others] = answers.filter(({ status }) => status === 200);
   if (first) return [first, ...others];
-  throw notFound(`No such image: ${name}${unlessAway(away)}`);
+  throw missing(`No such image: ${name}`, { answers, away });
 }

@@ -1,7 +1,8 @@
+import { SwarmError } from '../../common/errors.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from '../api/http/errors.ts';
-import type { Away, ClusterCall } from './cluster-call.ts';
+import type { Answers, ClusterCall } from './cluster-call.ts';
 import { choose, type Found, FULL_ID, readReference } from './names.ts';
 
 const MAX_PLACES = 20_000;
@@ -25,7 +26,7 @@ export class Locator {
     const found = answers.filter(({ status }) => status === 200).map(foundIn);
     const one = choose('container', name, found);
     if (one) return this.#remember(one);
-    throw notFound(`No such container: ${text}${unlessAway(away)}`);
+    throw missing(`No such container: ${text}`, { answers, away });
   }
 
   async exec(call: ClusterCall, id: string): Promise<Found> {
@@ -49,10 +50,15 @@ export class Locator {
   }
 }
 
-/** Who may have what was not found. */
-export function unlessAway(away: readonly Away[]): string {
-  if (away.length === 0) return '';
-  return ` (not known: ${away.map(({ node, reason }) => `${node.name}, ${reason}`).join('; ')})`;
+/**
+ * The error for what no node has shown, with those that may have it. When none has answered it is not
+ * "not found": `rm --force` takes that for done.
+ */
+export function missing(message: string, { answers, away }: Answers): SwarmError {
+  const reasons = away.map(({ reason }) => reason).join('; ');
+  if (answers.length === 0) return new SwarmError('SWM_UNAVAILABLE', reasons);
+  const unknown = away.map(({ node, reason }) => `${node.name}, ${reason}`).join('; ');
+  return notFound(away.length > 0 ? `${message} (not known: ${unknown})` : message);
 }
 
 function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found {

@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { badRequest, conflict, notFound } from '../api/http/errors.ts';
+import { badRequest, conflict } from '../api/http/errors.ts';
 import { Filters } from '../api/http/filters.ts';
 import { readJson } from '../api/http/json-body.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
@@ -9,6 +9,7 @@ import { NETWORK_FILTERS } from '../api/routes/networks.ts';
 import { type ClusterRouteComponents, contentOf, markAway } from './call-route.ts';
 import { type Answer, ClusterCall } from './cluster-call.ts';
 import { changed } from './create-request.ts';
+import { missing } from './locator.ts';
 import { FULL_ID, namesToFilter, readReference } from './names.ts';
 import type { ClusterNode } from './nodes.ts';
 import { passOn } from './pass-on.ts';
@@ -123,12 +124,12 @@ async function holdersOf(
   const text = request.params['*'];
   const { name, nodes } = await readNetwork(own, call, text);
   const path = withQuery(request, `/networks/${encodeURIComponent(name)}`);
-  const { answers } = await call.askAll({ path }, nodes);
+  const { answers, away } = await call.askAll({ path }, nodes);
   const found = answers
     .filter(({ status }) => status === 200)
     .sort((a, b) => Number(b.node === call.own) - Number(a.node === call.own));
   const [first, ...others] = found;
-  if (!first) throw notFound(`network ${text} not found`);
+  if (!first) throw missing(`network ${text} not found`, { answers, away });
   const { Id } = first.json as Network;
   const ids = new Set(found.map(({ json }) => (json as Network).Id));
   if (ids.size > 1 && !PREDEFINED.includes(name)) {

@@ -181,7 +181,11 @@ function volumePlaces(wish: Wish, candidates: readonly Candidate[]): Map<string,
   return new Map(places.filter(([, ids]) => ids.length > 0));
 }
 
-export function meetsConstraint(rule: Rule, node: ClusterNode, { system }: NodeFacts): boolean {
+export function meetsConstraint(
+  rule: Rule,
+  node: ClusterNode,
+  { system }: Pick<NodeFacts, 'system'>,
+): boolean {
   if (rule.key === 'node') return rule.holdsFor([node.name, node.id]);
   return rule.holdsFor([node.labels[rule.key] ?? system[rule.key] ?? '']);
 }

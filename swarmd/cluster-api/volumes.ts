@@ -1,5 +1,4 @@
 import type { FastifyInstance } from 'fastify';
-import { notFound } from '../api/http/errors.ts';
 import { Filters } from '../api/http/filters.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { VOLUME_FILTERS } from '../api/routes/volumes.ts';
@@ -8,7 +7,7 @@ import { candidatesOf } from './candidates.ts';
 import { ClusterCall } from './cluster-call.ts';
 import { changed } from './create-request.ts';
 import { PROJECT } from './facts.ts';
-import { unlessAway } from './locator.ts';
+import { missing } from './locator.ts';
 import { choose, type Found, namesToFilter, readReference } from './names.ts';
 import type { ClusterNode } from './nodes.ts';
 import { passOn } from './pass-on.ts';
@@ -107,5 +106,5 @@ async function find(call: ClusterCall, text: string): Promise<Found> {
     .map(({ node }) => ({ node, name, id: name }));
   const one = choose('volume', name, found);
   if (one) return one;
-  throw notFound(`get ${text}: no such volume${unlessAway(away)}`);
+  throw missing(`get ${text}: no such volume`, { answers, away });
 }

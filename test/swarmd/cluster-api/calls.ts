@@ -9,8 +9,8 @@ export async function call(cluster: TestCluster, method: string, path: string, b
   request.end(body && JSON.stringify(body));
   const response = await answered(request);
   const text = await textOf(response);
-  const json = text.startsWith('{') || text.startsWith('[') ? JSON.parse(text) : undefined;
-  return { status: response.statusCode, headers: response.headers, json };
+  const json = /^[{[].*\s*$/.test(text) ? JSON.parse(text) : undefined;
+  return { status: response.statusCode, headers: response.headers, json, text };
 }
 
 /** Env may have rules. */

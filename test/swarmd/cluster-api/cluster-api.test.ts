@@ -188,3 +188,17 @@ test('a port that a service has on every node is refused before anything is made
   assert.match((await publishing('80/tcp')).json.message, /service web has port 8080\/tcp on all/);
   assert.equal((await publishing('80/udp')).status, 201);
 });
+
+test('what is on a node that is away is not said to be gone, and a pull names the node', async (t) => {
+  const cluster = await testCluster(t);
+  cluster.cut();
+  for (const path of ['containers/host2/a?force=1', 'volumes/host2/a', 'networks/host2/a']) {
+    const { json, status } = await call(cluster, 'DELETE', `/${path}`);
+    assert.deepEqual([status, json.message], [503, 'node host2 is not reached: the cable is out']);
+  }
+  const pull = async (query: string) =>
+    (await call(cluster, 'POST', `/images/create?fromImage=redis&tag=1${query}`)).text;
+  assert.match(await pull(''), /Failed on host2: .*the cable is out/);
+  assert.match(await pull('&constraint=ostype==linux'), /Failed on host2/);
+  assert.doesNotMatch(await pull('&constraint=node==host1'), /host2/);
+});
