@@ -1,12 +1,15 @@
-import { errorMessage } from '../../common/errors.ts';
+import { SwarmError } from '../../common/errors.ts';
 import { familiarNames } from '../../worker/index.ts';
-import { notFound } from '../api/http/errors.ts';
+import { httpErrorOf, notFound } from '../api/http/errors.ts';
 import { contentOf } from './call-route.ts';
 import type { ClusterCall } from './cluster-call.ts';
 import type { ImageFacts } from './facts.ts';
 import { COPY_PATH } from './image-copy.ts';
 import type { ClusterNode } from './nodes.ts';
 import type { Candidate } from './placement.ts';
+
+/** What registries answer to who has no login. */
+const REFUSED = [401, 403, 404];
 
 /** An image, and one of the nodes that have it. */
 export interface HeldImage {
@@ -52,8 +55,9 @@ export function spellings(name: string): string[] {
 }
 
 /**
- * Sees to it that a node has what the reference means, when another one has it. Throws SWM_NOT_FOUND as
- * for an image that is nowhere: clients ask the registry then, with their login.
+ * Sees to it that a node has what the reference means, when another one has it. Where a login is
+ * lacking, it throws SWM_NOT_FOUND as for an image that is nowhere: clients ask the registry then, with
+ * theirs. Not for other failures: clients would hide the reason, and might get another image of the name.
  */
 export async function bringImage(
   call: ClusterCall,
@@ -78,8 +82,15 @@ export async function bringImage(
     await ask(`${COPY_PATH}?${query}`);
     if (tag) await ask(`/images/${name}/tag?${new URLSearchParams(tag)}`);
   } catch (error) {
-    const missing = `No such image: ${reference} on ${node.name}`;
-    throw notFound(`${missing}, which did not get it from ${holder.name}: ${errorMessage(error)}`);
+    const { message, status } = httpErrorOf(error);
+    const how = `from ${holder.name}: ${message}`;
+    if (REFUSED.includes(status)) {
+      throw notFound(`No such image: ${reference} on ${node.name}, which did not get it ${how}`);
+    }
+    throw new SwarmError(
+      'SWM_UNAVAILABLE',
+      `${node.name} did not get the image ${reference} ${how}`,
+    );
   }
 }
 

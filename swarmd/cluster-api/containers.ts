@@ -198,8 +198,8 @@ async function create(
   call.manager.readLocal((tx) => refuseIngressPorts(tx, wish.ports));
   refuseAmbiguous(wish, candidates);
   const node = placeWithVolumes(wish, candidates);
-  await bringVolumes(call, { names: wish.volumes, node, candidates });
   await bringImage(call, { reference: wish.image, node, candidates });
+  await bringVolumes(call, { names: wish.volumes, node, candidates });
   const asked = new URLSearchParams({ name, platform: query.string('platform') });
   await passOn(call, request, reply, { node, path: `/containers/create?${asked}`, body });
 }

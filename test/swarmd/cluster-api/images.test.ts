@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { imageCalled, nameToFetch } from '../../../swarmd/cluster-api/called-image.ts';
 import { call, create } from './calls.ts';
-import { testCluster } from './cluster.ts';
+import { DISK_BYTES, testCluster } from './cluster.ts';
 import { facts, imageFacts, node } from './facts.ts';
 
 test('an image that one node has comes along with a container to another', async (t) => {
@@ -105,4 +105,15 @@ test('a service gets the image that its tag stands for now', async (t) => {
     asked.map(({ mock }) => mock.callCount()),
     [0, 1],
   );
+});
+
+test('a node without room for an image says so, and sends nobody to a registry', async (t) => {
+  const cluster = await testCluster(t);
+  const { images } = cluster.manager.node.engine;
+  images.made('big:latest');
+  Object.assign(await images.inspect('big'), { size: DISK_BYTES + 1 });
+  const body = { Image: 'big', Env: ['constraint:node==host2'] };
+  const { json, status } = await call(cluster, 'POST', '/containers/create', body);
+  assert.equal(status, 503);
+  assert.match(json.message, /^host2 did not get the image big from host1: the disk is too full/);
 });
