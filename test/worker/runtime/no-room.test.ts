@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
+import { type LoadComponents, loadArchive } from '../../../worker/runtime/image/load.ts';
 import { noRoomFor } from '../../../worker/runtime/image/no-room.ts';
 import { withRetries } from '../../../worker/runtime/image/retries.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
@@ -19,4 +21,15 @@ test('a full disk ends a download at once, and the reason says what to do', asyn
   assert.match(message, /^no space left on the disk of this node for app:v1: make room/);
   const other = new Error('reset');
   assert.equal(noRoomFor('app:v1', other), other);
+});
+
+test('so does that of a load', async () => {
+  const full = new Error('2 UNKNOWN: write /a/meta.db: no space left on device');
+  const client = { leases: {}, call: () => Promise.reject(full) };
+  const components = { client, now: () => 0 } as unknown as LoadComponents;
+  const loading = loadArchive(components, Readable.from([]), { leaseId: 'a' });
+  await assert.rejects(
+    loading,
+    /no space left on the disk of this node for the archive: make room/,
+  );
 });

@@ -4,6 +4,7 @@ import { withLease } from '../containerd/lease.ts';
 import { type ArchiveContent, readArchive } from './archive-reader.ts';
 import type { Assembler } from './assemble.ts';
 import type { ContentStore } from './content.ts';
+import { noRoomFor } from './no-room.ts';
 import { selectManifest } from './platform.ts';
 import { canonicalName, familiarReference, parseReference } from './reference.ts';
 import type { ImageStore, StoredImage } from './store.ts';
@@ -41,7 +42,7 @@ export async function loadArchive(
   init: { leaseId: string },
 ): Promise<string[]> {
   const { client, content, now } = components;
-  return withLease(client, init.leaseId, now(), async (lease) => {
+  const loading = withLease(client, init.leaseId, now(), async (lease) => {
     const archive = await readArchive(content, tar, lease);
     const docker = documentOf<DockerImage[]>(archive, 'manifest.json') ?? [];
     const index = documentOf<Index>(archive, 'index.json');
@@ -55,6 +56,7 @@ export async function loadArchive(
       hint: 'Make it with docker save; the tar of a root file system is for import.',
     });
   });
+  return loading.catch((error: unknown) => Promise.reject(noRoomFor('the archive', error)));
 }
 
 class Loader {
