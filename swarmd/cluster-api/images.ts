@@ -15,6 +15,7 @@ import { passOn } from './pass-on.ts';
 import { splitPath, withQuery } from './paths.ts';
 import { meetsConstraint } from './placement.ts';
 import { pruneImages } from './prune-images.ts';
+import { removeImage } from './remove-image.ts';
 import { parseRule } from './rules.ts';
 import { serviceImages } from './service-images.ts';
 
@@ -93,25 +94,9 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
   app.delete<ByWildcard>('/images/*', async (request) => {
     const call = new ClusterCall(components, request);
     const name = request.params['*'];
-    const path = withQuery(request, `/images/${name}`);
-    const removed: object[] = [];
-    for (const nodes of await inOrderOfRemoval(call, name)) {
-      const { answers } = await call.askAll({ method: 'DELETE', path, isSlow: true }, nodes);
-      removed.push(...answers.flatMap((answer) => contentOf<object[]>(answer)));
-    }
-    return [...new Map(removed.map((one) => [JSON.stringify(one), one])).values()];
+    const having = await holders(call, name);
+    return removeImage(call, { name, query: withQuery(request, ''), having });
   });
-}
-
-/** Those with containers of the image come first: what they refuse must not have happened elsewhere. */
-async function inOrderOfRemoval(call: ClusterCall, name: string): Promise<ClusterNode[][]> {
-  const [having, candidates] = await Promise.all([holders(call, name), candidatesOf(call)]);
-  const uses = ({ json, node }: Answer) =>
-    candidates
-      .find((one) => one.node === node)
-      ?.facts?.containers.some(({ imageId }) => imageId === (json as ImageSummary).Id) === true;
-  const nodes = (are: boolean) => having.filter((one) => uses(one) === are).map((one) => one.node);
-  return [nodes(true), nodes(false)];
 }
 
 async function chosenNodes(call: ClusterCall, request: FastifyRequest) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { imageCalled, nameToFetch } from '../../../swarmd/cluster-api/called-image.ts';
+import { copiesWithoutTag } from '../../../swarmd/cluster-api/remove-image.ts';
 import { call, create } from './calls.ts';
 import { DISK_BYTES, testCluster } from './cluster.ts';
 import { facts, imageFacts, node } from './facts.ts';
@@ -116,4 +117,29 @@ test('a node without room for an image says so, and sends nobody to a registry',
   const { json, status } = await call(cluster, 'POST', '/containers/create', body);
   assert.equal(status, 503);
   assert.match(json.message, /^host2 did not get the image big from host1: the disk is too full/);
+});
+
+test('the copies that tasks have brought go with the last tag, unless a service names them', async (t) => {
+  const cluster = await testCluster(t);
+  const digest = `app@sha256:${'3'.repeat(64)}`;
+  const id = `sha256:${'4'.repeat(64)}`;
+  cluster.manager.node.engine.images.made('app:latest', { id });
+  const { images } = cluster.worker.node.engine;
+  images.made(digest, { id });
+  const asked = t.mock.method(images, 'remove', async () => [{ Deleted: id }]);
+  const { json } = await call(cluster, 'DELETE', '/images/app');
+  assert.deepEqual(
+    asked.mock.calls.map((one) => one.arguments.at(0)),
+    [digest],
+  );
+  assert.deepEqual(json, [{ Untagged: 'app' }], 'these engines keep what they are to remove');
+
+  const having = (name: string, ...names: string[]) => {
+    return { node: node(name), facts: facts({ images: [{ ...imageFacts('aa', {}), names }] }) };
+  };
+  const both = [having('a', 'app:latest'), having('b', digest)];
+  assert.equal(copiesWithoutTag('app', both, []).length, 1);
+  assert.deepEqual(copiesWithoutTag('app', both, [digest]), []);
+  assert.deepEqual(copiesWithoutTag('app', [...both, having('c', 'app:v1')], []), []);
+  assert.deepEqual(copiesWithoutTag('other', both, []), []);
 });
