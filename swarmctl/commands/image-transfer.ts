@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
+import { apiFor, CONSTRAINT_HELP } from '../images/pull.ts';
 import { parseImage, repositoryOf, versionOf } from '../images/reference.ts';
 import { collect } from '../options/parse.ts';
 import { progressTarget, showProgress } from '../output/json-progress.ts';
@@ -16,8 +17,9 @@ export function register(parent: Command, context: Context): void {
     .command('load')
     .description('Load images from an archive that `save` made')
     .option('-i, --input <file>', 'instead of standard input')
+    .option('--constraint <rule>', CONSTRAINT_HELP, collect, [])
     .option('-q, --quiet', 'no progress')
-    .action((flags: { input?: string; quiet?: boolean }) => load(context, flags));
+    .action((flags: LoadFlags) => load(context, flags));
   parent
     .command('save')
     .description('Write images to an archive')
@@ -37,18 +39,26 @@ export function register(parent: Command, context: Context): void {
     );
 }
 
+interface LoadFlags {
+  constraint: string[];
+  input?: string;
+  quiet?: boolean;
+}
+
 interface ImportFlags {
   change: string[];
   message?: string;
   platform?: string;
 }
 
-async function load(context: Context, flags: { input?: string; quiet?: boolean }): Promise<void> {
+async function load(context: Context, flags: LoadFlags): Promise<void> {
   if (!flags.input && context.input.isTTY) {
     throw new CliError('requested load from stdin, but stdin is a terminal: use -i FILE');
   }
   const tar = flags.input ? await readable(flags.input) : context.input;
-  const answer = await context.api.upload('POST', '/images/load', tar, {
+  const api = await apiFor(context, flags.constraint);
+  const answer = await api.upload('POST', '/images/load', tar, {
+    constraint: flags.constraint,
     quiet: flags.quiet ? 1 : 0,
   });
   await showProgress(answer, progressTarget(context));

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { CliError } from '../cli-error.ts';
 import { type Context, forEachName, print } from '../context.ts';
-import { pullImage } from '../images/pull.ts';
+import { CONSTRAINT_HELP, pullImage } from '../images/pull.ts';
 import {
   canonicalName,
   imagePath,
@@ -10,6 +10,7 @@ import {
   versionOf,
 } from '../images/reference.ts';
 import { registryAuth } from '../images/registry-auth.ts';
+import { collect } from '../options/parse.ts';
 import { progressTarget, showProgress } from '../output/json-progress.ts';
 
 export interface Removed {
@@ -25,20 +26,31 @@ export function register(parent: Command, context: Context): void {
   addTag(parent, context);
 }
 
+interface PullFlags {
+  constraint: string[];
+  platform?: string;
+  quiet?: boolean;
+}
+
 function addPull(parent: Command, context: Context): void {
   parent
     .command('pull')
     .description('Download an image from a registry')
     .argument('<name[:tag|@digest]>')
     .option('--platform <os/arch>', 'platform of the image')
+    .option('--constraint <rule>', CONSTRAINT_HELP, collect, [])
     .option('-q, --quiet', 'no progress')
-    .action(async (name: string, flags: { platform?: string; quiet?: boolean }) => {
+    .action(async (name: string, flags: PullFlags) => {
       const image = parseImage(name);
       if (!image.tag && !image.digest && !flags.quiet) {
         print(context, `Using default tag: ${versionOf(image)}`);
       }
       const progress = flags.quiet ? undefined : progressTarget(context);
-      await pullImage(context, image, { platform: flags.platform, progress });
+      await pullImage(context, image, {
+        constraint: flags.constraint,
+        platform: flags.platform,
+        progress,
+      });
       print(context, canonicalName(image));
     });
 }

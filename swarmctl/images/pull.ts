@@ -1,3 +1,4 @@
+import type { ApiClient } from '../client.ts';
 import type { Context } from '../context.ts';
 import { type ProgressTarget, showProgress } from '../output/json-progress.ts';
 import { type ImageReference, repositoryOf, versionOf } from './reference.ts';
@@ -5,8 +6,20 @@ import { registryAuth } from './registry-auth.ts';
 
 export interface PullOptions {
   readonly platform?: string | undefined;
+  /** Rules that the nodes meet which are to pull it. */
+  readonly constraint?: readonly string[];
   /** Where progress goes; undefined for nowhere. */
   readonly progress: ProgressTarget | undefined;
+}
+
+export const CONSTRAINT_HELP = 'on all nodes that meet it, such as node==worker-* or storage!=disk';
+
+/** One engine would ignore constraints. */
+export async function apiFor(
+  { api }: Context,
+  constraints: readonly string[] = [],
+): Promise<ApiClient> {
+  return constraints.length > 0 ? api.ofCluster() : api;
 }
 
 /** Has the node pull an image, and shows how it gets on. */
@@ -16,11 +29,13 @@ export async function pullImage(
   options: PullOptions,
 ): Promise<void> {
   const auth = await registryAuth(repositoryOf(image), context.env);
-  const answer = await context.api.stream('POST', '/images/create', {
+  const api = await apiFor(context, options.constraint);
+  const answer = await api.stream('POST', '/images/create', {
     query: {
       fromImage: repositoryOf(image),
       tag: versionOf(image),
       platform: options.platform,
+      constraint: options.constraint,
     },
     headers: { 'X-Registry-Auth': auth },
   });

@@ -83,7 +83,8 @@ export class FakeEngine {
   }
 
   get #socketPath(): string {
-    return join(this.#dir, 'engine.sock');
+    // So it also answers what is asked of the cluster beside it.
+    return join(this.#dir, 'cluster.sock');
   }
 
   async #reply(request: IncomingMessage, body: Buffer): Promise<Reply> {

@@ -84,6 +84,17 @@ testCases('images', [
     stdout: `host:5000/a@${DIGEST}\n`,
   },
   {
+    args: ['pull', '-q', '--constraint', 'node==a', 'host:5000/a:1'],
+    routes: { 'POST /images/create': lines({ status: 'Pulling from a', id: 'x' }) },
+    asked: ['POST /images/create?fromImage=host:5000/a&tag=1&constraint=node==a'],
+    stdout: 'host:5000/a:1\n',
+  },
+  {
+    args: ['load', '--constraint', 'node==a'],
+    routes: { 'POST /images/load': lines() },
+    asked: ['POST /images/load?constraint=node==a&quiet=0'],
+  },
+  {
     args: ['pull', 'nope'],
     routes: {
       'POST /images/create': { status: 404, json: { message: 'manifest for nope not found' } },
