@@ -4,7 +4,7 @@ import type { Context } from '../context.ts';
 import { ago, ellipsis, naturalCompare } from '../output/human.ts';
 import { type Column, printList } from '../output/list.ts';
 import { placesOf } from '../output/ports.ts';
-import { arrivalOf, nodeName, sourceOf, withNodeName } from '../service/preparing.ts';
+import { arrivalNote, arrivalOf, nodeName } from '../service/preparing.ts';
 
 export interface TaskListFlags {
   readonly format?: string;
@@ -39,7 +39,7 @@ export async function printTasks(
       task,
       name: taskName(task, names.service),
       node: names.node(task.NodeID ?? ''),
-      arrival: withNodeName(arrivalOf(task), names.node),
+      arrival: arrivalNote(task, names.node),
     }))
     .sort((a, b) => naturalCompare(a.name, b.name) || newestFirst(a.task, b.task));
   const rows = sorted.map((row, i) => ({
@@ -94,7 +94,7 @@ async function nameLookup(context: Context, tasks: readonly TaskObject[]): Promi
   const nodes = new Map<string, string>();
   const different = (ids: readonly (string | undefined)[]) =>
     [...new Set(ids)].filter((id): id is string => Boolean(id));
-  const nodeIds = tasks.flatMap((task) => [task.NodeID, sourceOf(task)]);
+  const nodeIds = tasks.flatMap((task) => [task.NodeID, arrivalOf(task)?.from]);
   await Promise.all([
     ...different(tasks.map(({ ServiceID }) => ServiceID)).map(async (id) => {
       const service = await orGone(context.api.get<ServiceObject>(`/services/${id}`));

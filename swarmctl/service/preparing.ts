@@ -1,3 +1,4 @@
+import { arrivalIn, arrivalText, type ImageArrival } from '../../common/image-arrival.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../api-types.ts';
 import { naturalCompare } from '../output/human.ts';
 
@@ -5,21 +6,16 @@ import { naturalCompare } from '../output/human.ts';
 const LINES_MAX = 10;
 /** What is no terminal keeps every line. */
 const LOGGED_EVERY_MS = 30_000;
-const NODE_ID = /[a-z0-9]{25}/;
 
-/** `(212 of 480 MB, from <node id>)` while the image of the task comes, or nothing. */
-export function arrivalOf({ Status }: TaskObject): string {
-  const [, arrival = ''] = /^preparing (\(.*\))$/.exec(Status.Message) ?? [];
-  return Status.State === 'preparing' ? arrival : '';
+/** While the image of the task comes. */
+export function arrivalOf({ Status }: TaskObject): ImageArrival | undefined {
+  return Status.State === 'preparing' ? arrivalIn(Status.Message) : undefined;
 }
 
-/** The node that the image comes from; undefined for the registry. */
-export function sourceOf(task: TaskObject): string | undefined {
-  return NODE_ID.exec(arrivalOf(task))?.[0];
-}
-
-export function withNodeName(arrival: string, nameOf: (nodeId: string) => string): string {
-  return arrival.replace(NODE_ID, nameOf);
+/** `(212 of 480 MB, from worker-2)`, or nothing. */
+export function arrivalNote(task: TaskObject, nameOf: (nodeId: string) => string): string {
+  const arrival = arrivalOf(task);
+  return arrival ? `(${arrivalText(arrival, nameOf)})` : '';
 }
 
 export function nodeName({ ID, Spec, Description }: NodeObject): string {
@@ -60,10 +56,10 @@ function preparingLines(
   const names = new Map(nodes.map((node) => [node.ID, nodeName(node)]));
   const nameOf = (nodeId: string) => names.get(nodeId) ?? nodeId;
   const lines = tasks
-    .filter((task) => arrivalOf(task) !== '')
+    .filter((task) => arrivalOf(task) !== undefined)
     .map((task) => {
       const name = task.Slot ? `${Spec.Name}.${task.Slot}` : Spec.Name;
-      const arrival = withNodeName(arrivalOf(task), nameOf);
+      const arrival = arrivalNote(task, nameOf);
       return `  ${name} on ${nameOf(task.NodeID ?? '')}: preparing ${arrival}`;
     })
     .sort(naturalCompare);

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Clock, sleep } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { preparingMessage } from '../../common/image-arrival.ts';
 import type { Logger } from '../../common/logger.ts';
 import { Trigger } from '../../common/trigger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
@@ -120,7 +121,7 @@ export class TaskManager {
     const now = this.#components.clock.monotonic();
     if (signal.aborted || now - this.#toldAt < PROGRESS_MS) return;
     this.#toldAt = now;
-    this.#status = { ...this.#status, message: `preparing (${progress})` };
+    this.#status = { ...this.#status, message: preparingMessage(progress) };
     this.#components.report(this.#task.id, this.#status);
   }
 

@@ -1,3 +1,4 @@
+import { arrivalIn, arrivalText, type ImageArrival } from '../../../common/image-arrival.ts';
 import type { Commit, ReadTx } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -5,13 +6,12 @@ import type { ApiEvent } from './event-hub.ts';
 
 /** However many nodes an image comes to, there is one event for its service in so long. */
 const INTERVAL_MS = 10_000;
-const NODE_ID = /[a-z0-9]{25}/;
 
 interface Arrival {
   readonly task: Task;
   /** Of one. */
   readonly share: number;
-  readonly text: string;
+  readonly image: ImageArrival;
 }
 
 /** Tells how far the images are that the tasks of a service wait for: that of the slowest task. */
@@ -41,7 +41,7 @@ function event(tx: ReadTx, serviceId: string, now: number): ApiEvent[] {
   const attributes = {
     name: serviceAnnotations?.name ?? '',
     node: nameOf(nodeId),
-    progress: slowest.text.replace(NODE_ID, nameOf),
+    progress: arrivalText(slowest.image, nameOf),
     tasks: String(arrivals.length),
   };
   const what = { type: 'service', action: 'prepare', id: serviceId } as const;
@@ -50,7 +50,6 @@ function event(tx: ReadTx, serviceId: string, now: number): ApiEvent[] {
 
 function arrivalOf(task: Task): Arrival | undefined {
   const { message = '', state } = task.status ?? {};
-  const [, text, current, total] = /^preparing \(((\d+) of (\d+) MB, .*)\)$/.exec(message) ?? [];
-  if (state !== TaskState.PREPARING || !text) return undefined;
-  return { task, share: Number(current) / Math.max(Number(total), 1), text };
+  const image = state === TaskState.PREPARING ? arrivalIn(message) : undefined;
+  return image && { task, share: image.current / Math.max(image.total, 1), image };
 }

@@ -2,6 +2,7 @@ import { unlessAborted } from '../../../common/abort.ts';
 import { durationMs } from '../../../common/duration.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
+import { arrivalText } from '../../../common/image-arrival.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
@@ -192,12 +193,6 @@ export class ContainerController implements Controller {
     if (container) return container;
     throw new SwarmError('SWM_NOT_FOUND', `the container of task ${this.#task.id} is gone`);
   }
-}
-
-/** `212 of 480 MB, from <node id>` */
-export function arrivalText({ current, from, total }: Arrival): string {
-  const [here, all] = [current, total].map((bytes) => Math.round(bytes / 1e6));
-  return `${here} of ${all} MB, from ${from ?? 'the registry'}`;
 }
 
 function isAlive({ state }: Container): boolean {
