@@ -75,7 +75,7 @@ export async function bringImage(
   if (own.some((one) => one.id === image.id && isCalled(one, reference))) return;
   try {
     const { name, tag } = nameToFetch(image, reference);
-    const query = new URLSearchParams({ reference: name, bytes: String(image.bytes) });
+    const query = new URLSearchParams({ reference: name });
     const ask = async (path: string) => {
       contentOf(await call.ask(node, { method: 'POST', path, isSlow: true }));
     };

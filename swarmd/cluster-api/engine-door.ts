@@ -33,8 +33,9 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     time: Date.now(),
   }),
   [TRACER_PATH]: ({ netdriver }, query) => answerTracer(netdriver.tracer, query),
-  [COPY_PATH]: async (_, query, { keepImage }) => {
-    await keepImage(imageWanted(query));
+  [COPY_PATH]: async ({ engine }, query, { keepImage }) => {
+    const image = imageWanted(query);
+    await (query.has('bytes') ? keepImage(image) : engine.images.pull(image.reference, {}));
     return {};
   },
 };

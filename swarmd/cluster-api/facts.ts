@@ -27,8 +27,6 @@ export interface ImageFacts {
   readonly taggedAt: Readonly<Record<string, number>>;
   /** The digest by which other nodes get it. */
   readonly manifest: string;
-  /** What its layers take unpacked. */
-  readonly bytes: number;
 }
 
 export interface ContainerFacts {
@@ -80,7 +78,6 @@ export async function nodeFacts(node: SwarmNodeApi): Promise<NodeFacts> {
       names: [...image.repoTags, ...image.repoDigests],
       taggedAt: image.taggedAt,
       manifest: image.manifest.digest,
-      bytes: image.size,
     })),
     volumes: await Promise.all(
       engine.volumes.list().map(async ({ name, labels }) => ({

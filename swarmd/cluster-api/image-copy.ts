@@ -3,7 +3,10 @@ import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { Engines } from './engines.ts';
 
-/** Answers when the image is there. */
+/**
+ * Answers when the image is there. With `bytes` it is a spare copy, which leaves room on the disk; without,
+ * a container needs it, and it takes what there is, as for a task.
+ */
 export const COPY_PATH = '/cluster/image-copy';
 
 /** An image that no registry has, of which a node is to keep a copy. */

@@ -29,5 +29,5 @@ export function container(name: string, init: Partial<ContainerFacts> = {}): Con
 /** `byte` makes its id; `taggedAt` has its tags. */
 export function imageFacts(byte: string, taggedAt: Record<string, number>): ImageFacts {
   const id = `sha256:${byte.repeat(32)}`;
-  return { id, names: Object.keys(taggedAt), taggedAt, manifest: `${id}-manifest`, bytes: 1 };
+  return { id, names: Object.keys(taggedAt), taggedAt, manifest: `${id}-manifest` };
 }

@@ -112,11 +112,14 @@ test('a node without room for an image says so, and sends nobody to a registry',
   const cluster = await testCluster(t);
   const { images } = cluster.manager.node.engine;
   images.made('big:latest');
+  // More than a spare copy may take: for a container, it is tried all the same.
   Object.assign(await images.inspect('big'), { size: DISK_BYTES + 1 });
   const body = { Image: 'big', Env: ['constraint:node==host2'] };
+  const full = () => Promise.reject(new SwarmError('SWM_RESOURCE_EXHAUSTED', 'no space left'));
+  t.mock.method(cluster.worker.node.engine.images, 'pull', full);
   const { json, status } = await call(cluster, 'POST', '/containers/create', body);
   assert.equal(status, 503);
-  assert.match(json.message, /^host2 did not get the image big from host1: the disk is too full/);
+  assert.match(json.message, /^host2 did not get the image big from host1: no space left/);
 });
 
 test('the copies that tasks have brought go with the last tag, unless a service names them', async (t) => {
