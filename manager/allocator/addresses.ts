@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ipv4TwinOf, ipv6TwinOf, ordinalsOf } from '../../common/twin-address.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
-import { taskName } from '../store/task-name.ts';
+import { describeTask } from '../store/task-name.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { AddressesExhausted, addressTaken, invalidRequest } from './errors.ts';
 import {
@@ -102,12 +102,7 @@ export function takeRequested(
 export function holderOf(tx: ReadTx, networkId: string, ip: string): string | undefined {
   const address = { networkId, ip };
   const [task] = tx.find('task', { address });
-  const runtime = task?.spec?.runtime;
-  if (task && runtime?.$case === 'attachment') {
-    const host = tx.get('node', task.nodeId)?.description?.hostname || task.nodeId;
-    return `container ${runtime.attachment.containerId.slice(0, 12)} on node ${host}`;
-  }
-  if (task) return `task ${taskName(task)}`;
+  if (task) return describeTask(tx, task);
   const [service] = tx.find('service', { address });
   if (service) return `service ${service.spec?.annotations?.name} (${service.id})`;
   const [node] = tx.find('node', { address });

@@ -6,6 +6,7 @@ import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { allocateNetwork } from '../allocator/network.ts';
 import { findIngress, isIngress } from '../allocator/networks.ts';
+import { describeTask } from '../store/task-name.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type ControlContext, requireObject, writeObject, writeOnce } from './control-context.ts';
 import { PREDEFINED_LABEL, validateNetwork } from './validate-network.ts';
@@ -62,8 +63,8 @@ function refuseIngressInUse(tx: ReadTx): void {
 }
 
 function refuseInUse(tx: ReadTx, network: Network): void {
-  const inUse = (by: string) =>
-    new SwarmError('SWM_FAILED_PRECONDITION', `network ${network.id} is in use by ${by}`);
+  const inUse = (by: string, init = {}) =>
+    new SwarmError('SWM_FAILED_PRECONDITION', `network ${network.id} is in use by ${by}`, init);
   const by = { networkId: network.id };
   const [service] = tx.find('service', by);
   if (service) throw inUse(`service ${service.id}`);
@@ -73,5 +74,7 @@ function refuseInUse(tx: ReadTx, network: Network): void {
       ({ desiredState, status }) =>
         desiredState <= TaskState.RUNNING && (status?.state ?? TaskState.NEW) <= TaskState.RUNNING,
     );
-  if (task) throw inUse(`task ${task.id}`);
+  if (!task) return;
+  const hint = `That is ${describeTask(tx, task)}: stop it, or disconnect it.`;
+  throw inUse(`task ${task.id}`, task.serviceId ? {} : { hint });
 }

@@ -94,6 +94,7 @@ test('a container is attached by a task of its own, until its node detaches it',
   assert.deepEqual(task?.spec?.networks[0]?.aliases, ['db']);
   await assert.rejects(control.removeNetwork(net.id), {
     message: `network ${net.id} is in use by task ${id}`,
+    hint: 'That is container c1 on node node1: stop it, or disconnect it.',
   });
   await assert.rejects(detachNetwork(context, 'node2', id), { code: 'SWM_PERMISSION_DENIED' });
   await detachNetwork(context, 'node1', id);
