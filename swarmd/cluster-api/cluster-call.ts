@@ -14,6 +14,8 @@ import { type ClusterNode, clusterNodes, SilentNode } from './nodes.ts';
 
 /** Whoever has not answered by then is left out, and named. */
 const ANSWER_MS = 2_000;
+/** For a node that gossip does not hear: the managers take longer to give it up, but it may be back. */
+const UNHEARD_MS = 200;
 
 export interface ClusterComponents {
   readonly node: SwarmNodeApi;
@@ -85,10 +87,10 @@ export class ClusterCall {
   }
 
   /** Throws `SilentNode` when the node is not reached, or does not answer in time. */
-  async ask(node: ClusterNode, question: Question): Promise<Answer> {
+  async ask(node: ClusterNode, question: Question, patienceMs = ANSWER_MS): Promise<Answer> {
     if (!question.isForDown) requireUp(node);
     const late = () => new SilentNode(node);
-    const ms = question.isSlow ? Number.POSITIVE_INFINITY : ANSWER_MS;
+    const ms = question.isSlow ? Number.POSITIVE_INFINITY : patienceMs;
     return within(this.#components.clock, { ms, late }, (signal) =>
       this.#ask(node, question, signal),
     );
@@ -97,9 +99,12 @@ export class ClusterCall {
   /** All at once; those that are away delay nobody for long. */
   async askAll(question: Question, nodes = this.nodes): Promise<Answers> {
     const away: Away[] = [];
+    const members = this.#components.node.netdriver.members();
+    const unheard = new Set(members.flatMap(({ alive, nodeId }) => (alive ? [] : [nodeId])));
+    const patience = ({ id }: ClusterNode) => (unheard.has(id) ? UNHEARD_MS : ANSWER_MS);
     const answers = await Promise.all(
       nodes.map((node) =>
-        this.#askSound(node, question).catch((error: unknown) => {
+        this.#askSound(node, question, patience(node)).catch((error: unknown) => {
           away.push({ node, reason: errorMessage(error) });
           return undefined;
         }),
@@ -119,8 +124,8 @@ export class ClusterCall {
   }
 
   /** Rejects also for a node that failed: it must not spoil the answers of the others. */
-  async #askSound(node: ClusterNode, question: Question): Promise<Answer> {
-    const answer = await this.ask(node, question);
+  async #askSound(node: ClusterNode, question: Question, patienceMs: number): Promise<Answer> {
+    const answer = await this.ask(node, question, patienceMs);
     if (answer.status < 500) return answer;
     const { message = 'it failed' } = (answer.json ?? {}) as { message?: string };
     throw new Error(`node ${node.name}: ${message}`);

@@ -17,6 +17,8 @@ export interface VolumeFacts {
   readonly project: string;
   /** Nobody has used it yet. */
   readonly isBlank: boolean;
+  /** It is mounted from a file server: nodes that have it have the same data. */
+  readonly isShared?: boolean;
 }
 
 export interface ImageFacts {
@@ -44,6 +46,8 @@ export interface ContainerFacts {
 
 /** Those of `NodeFacts.system`. */
 export const SYSTEM_KEYS = ['kernelversion', 'operatingsystem', 'ostype', 'storagedriver'];
+
+const NETWORK_FILE_SYSTEMS = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph'];
 
 export const PROJECT = 'com.docker.compose.project';
 const REPLACED = 'com.docker.compose.replace';
@@ -80,11 +84,12 @@ export async function nodeFacts(node: SwarmNodeApi): Promise<NodeFacts> {
       manifest: image.manifest.digest,
     })),
     volumes: await Promise.all(
-      engine.volumes.list().map(async ({ name, labels }) => ({
+      engine.volumes.list().map(async ({ name, labels, options }) => ({
         name,
         project: labels[PROJECT] ?? '',
         // It may be removed meanwhile.
         isBlank: await engine.volumes.isBlank(name).catch(() => false),
+        isShared: NETWORK_FILE_SYSTEMS.includes(options['type'] ?? ''),
       })),
     ),
     networks: netdriver.localNetworks().map(({ name }) => name),

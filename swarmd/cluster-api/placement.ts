@@ -131,7 +131,10 @@ function unwanted(
  */
 export function refuseAmbiguous(wish: Wish, candidates: readonly Candidate[]): void {
   const volumes = volumePlaces(wish, candidates);
-  const [volume] = volumes.keys();
+  const all = candidates.flatMap(({ facts }) => facts?.volumes ?? []);
+  const volume = [...volumes.keys()].find((name) =>
+    all.some((one) => one.name === name && !one.isShared),
+  );
   const name = volume ?? wish.networks[0];
   const meant = candidates.filter(
     ({ facts, node }) => facts && unwanted(wish, node, facts, volumes) === undefined,

@@ -57,6 +57,10 @@ export class FakeNetDriver {
     this.networks.splice(at, 1);
   }
 
+  members(): ReturnType<NetDriverApi['members']> {
+    return [];
+  }
+
   asNetDriver(): NetDriverApi {
     return this as unknown as NetDriverApi;
   }

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { Endpoint, type Service } from '../../../proto/gen/swarm/objects.ts';
 import { type ImageSummary, mergeImages } from '../../../swarmd/cluster-api/merge-images.ts';
 import { serviceSpec } from '../../manager/control/fixture.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 import { call, create } from './calls.ts';
-import { testCluster } from './cluster.ts';
+import { testCluster, WORKER_ID } from './cluster.ts';
 
 test('containers of two nodes are one list, each is reached by any of its names', async (t) => {
   const cluster = await testCluster(t);
@@ -74,6 +75,18 @@ test('a node that is away is named, and spoils no answer', async (t) => {
   assert.match(lost.json.message, /^No such container: two \(not known: host2/);
   const refused = await create(cluster, 'new', 'constraint:node==host2');
   assert.match(refused.json.message, /^no node fits\. host1: constraint node==host2; host2: /);
+});
+
+test('one that gossip does not hear is not waited for', async (t) => {
+  const clock = new VirtualClock();
+  const cluster = await testCluster(t, clock);
+  const members = [{ nodeId: WORKER_ID, alive: false }];
+  t.mock.method(cluster.manager.node.netdriver, 'members', () => members);
+  const tried = cluster.freeze();
+  const list = call(cluster, 'GET', '/containers/json');
+  await tried;
+  await clock.advance(200);
+  assert.match(String((await list).headers['warning']), /node host2 does not answer/);
 });
 
 test('what concerns the swarm is answered as by the manager itself', async (t) => {
@@ -171,6 +184,10 @@ test('a volume that two nodes have is not chosen by chance', async (t) => {
   assert.equal((await using('host2/data')).status, 201);
   assert.equal((await using('data', 'constraint:node==host1')).status, 201);
   assert.equal((await using('new')).status, 201);
+  for (const { node } of [cluster.manager, cluster.worker]) {
+    await node.engine.volumes.create({ name: 'home', options: { type: 'nfs', device: ':/home' } });
+  }
+  assert.equal((await using('home')).status, 201);
 });
 
 test('a port that a service has on every node is refused before anything is made', async (t) => {

@@ -20,6 +20,8 @@ export interface TestCluster {
   readonly api: ClusterApi;
   /** From now on the worker is not reached, though the managers think it is up. */
   cut(): void;
+  /** The same, and nothing says so: connections to it are never made. Resolves when one is tried. */
+  freeze(): Promise<void>;
 }
 
 /** Of the worker. */
@@ -27,7 +29,7 @@ export const DISK_BYTES = 1e9;
 export const WORKER_ID = 'nodebbbbbbbbbbbbbbbbbbbbb';
 
 /** A manager `host1` and a worker `host2` with the API of the cluster, and loopback between them. */
-export async function testCluster(t: TestContext): Promise<TestCluster> {
+export async function testCluster(t: TestContext, clock = systemClock): Promise<TestCluster> {
   const [manager, worker] = [await apiBench(), await apiBench({ swarm: false })];
   await addNode(manager.control, WORKER_ID, 'host2', NodeRole.WORKER);
   await Promise.all([manager.app.ready(), worker.app.ready()]);
@@ -48,10 +50,12 @@ export async function testCluster(t: TestContext): Promise<TestCluster> {
   await once(server, 'listening');
   const { port } = server.address() as { port: number };
   let isCut = false;
+  let onFrozenDial: (() => void) | undefined;
   const links = new MemberLinks();
   const open = new Set<Socket>();
   links.follow({
     async dialLink() {
+      if (onFrozenDial) return new Promise(onFrozenDial);
       if (isCut) throw new Error('the cable is out');
       const socket = connect({ port, host: '127.0.0.1' });
       open.add(socket);
@@ -64,7 +68,7 @@ export async function testCluster(t: TestContext): Promise<TestCluster> {
     {
       node: manager.node,
       links,
-      clock: systemClock,
+      clock,
       logger: silentLogger,
       route: (request, response) => manager.app.routing(request, response),
       keepImage: async () => undefined,
@@ -76,10 +80,15 @@ export async function testCluster(t: TestContext): Promise<TestCluster> {
     isCut = true;
     for (const socket of open) socket.destroy();
   };
+  const freeze = () =>
+    new Promise<void>((resolve) => {
+      cut();
+      onFrozenDial = () => resolve();
+    });
   onEnd(t, async () => {
     await api.stop();
     cut();
     server.close();
   });
-  return { api, manager, worker, socketPath, cut };
+  return { api, manager, worker, socketPath, cut, freeze };
 }
