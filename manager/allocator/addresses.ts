@@ -72,11 +72,11 @@ export function hasFreeAddress(tx: ReadTx, network: Network): boolean {
   return poolsOf(network).some((pool) => nextFree(tx, network.id, pool) !== undefined);
 }
 
-/** The IPv4 address of the endpoint that has this address, of whichever family. */
-export function ipv4AddressOf(network: Network, address: string): string | undefined {
-  const ip = parseIp(address);
-  const ipv4 = ip?.family === 6 ? ipv4Of(poolsOf(network), address) : ip;
-  return ipv4 && formatIp(ipv4);
+/** What is held by who asked for this address, of whichever family: the IPv4 one where there is one. */
+export function heldAddressOf(network: Network, requested: string): string | undefined {
+  const asked = askedIp(requested);
+  const held = asked && heldIp(poolsOf(network), asked);
+  return held && formatIp(held);
 }
 
 /** The address that was asked for, of one family or, when they belong together, of both. */
@@ -147,12 +147,11 @@ function checkedRequest(
   requested: string,
   holderId: string,
 ): string[] {
-  const asked = parseIp(requested.split('/')[0] as string);
+  const asked = askedIp(requested);
   if (!asked) {
     throw invalidRequest(`invalid address ${requested} for network ${networkName(network)}`);
   }
-  const isPlain = pools.some(({ subnet }) => subnet.family === asked.family);
-  const ip = isPlain ? asked : ipv4Of(pools, formatIp(asked));
+  const ip = heldIp(pools, asked);
   const text = formatIp(ip ?? asked);
   const pool = pools.find(({ subnet }) => ip && contains(subnet, ip));
   if (!ip || !pool) {
@@ -178,6 +177,15 @@ function checkedRequest(
   const holder = holderOf(tx, network.id, text);
   if (holder && own?.id !== holderId) throw addressTaken(text, network, holder);
   return withTwin(pool, text);
+}
+
+function askedIp(requested: string): Ip | undefined {
+  return parseIp(requested.split('/')[0] as string);
+}
+
+function heldIp(pools: readonly Pool[], asked: Ip): Ip | undefined {
+  const isPlain = pools.some(({ subnet }) => subnet.family === asked.family);
+  return isPlain ? asked : ipv4Of(pools, formatIp(asked));
 }
 
 function ipv4Of(pools: readonly Pool[], twin: string): Ip | undefined {

@@ -7,7 +7,7 @@ import {
   EndpointSpec_ResolutionMode as ResolutionMode,
 } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { ipv4AddressOf, takeAddresses, takeRequested } from './addresses.ts';
+import { heldAddressOf, takeAddresses, takeRequested } from './addresses.ts';
 import { findIngress, findNetwork, isAllocated, isOverlay } from './networks.ts';
 import { allocatePorts, hasIngressPorts } from './ports.ts';
 
@@ -72,7 +72,7 @@ export function isServiceAllocated(tx: ReadTx, service: Service): boolean {
     networks.every((network) => {
       const addr = held.get(network.id);
       const address = chosen.get(network.id);
-      return address ? addr?.split('/')[0] === ipv4AddressOf(network, address) : Boolean(addr);
+      return address ? addr?.split('/')[0] === heldAddressOf(network, address) : Boolean(addr);
     })
   );
 }

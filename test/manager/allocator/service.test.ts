@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isServiceAllocated } from '../../../manager/allocator/service.ts';
+import { allocateService, isServiceAllocated } from '../../../manager/allocator/service.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec_ResolutionMode as Mode } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -46,6 +46,26 @@ test('a service that should have another virtual address is not allocated yet', 
     return w.store.view((tx) => isServiceAllocated(tx, wanted));
   };
   assert.deepEqual(['10.0.1.2', '10.0.1.9'].map(allocatedWith), [true, false]);
+});
+
+test('a service that got the address it asked for is allocated, however that was written', async () => {
+  const w = await world();
+  const ipam = (subnet: string) => ({ ipv6Enabled: true, ipam: { configs: [{ subnet }] } });
+  await w.network('both', ipam('fd00:1::/64'));
+  await w.network('alone', { ...ipam('fd00:2::/64'), ipv4Disabled: true });
+  for (const [target, address] of [
+    ['net', '10.0.1.9/24'],
+    ['both', 'fd00:1::9'],
+    ['alone', 'fd00:2::9'],
+    ['alone', 'FD00:2:0::9/64'],
+  ] as const) {
+    const network = { target, driverAttachmentOpts: { 'swarm.virtual-ip': address } };
+    const wanted = Service.fromPartial({ id: 'a', spec: { task: { networks: [network] } } });
+    const isDone = await w.store.update((tx) =>
+      isServiceAllocated(tx, allocateService(tx, wanted)),
+    );
+    assert.ok(isDone, `${address}: else the allocator writes the service again, for ever`);
+  }
 });
 
 test('an update keeps what is still needed and frees the rest', async () => {
