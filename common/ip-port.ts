@@ -14,3 +14,8 @@ export function hostOf(address: string): string {
   const end = address.lastIndexOf(':');
   return (end < 0 ? address : address.slice(0, end)).replace(/^\[|\]$/g, '');
 }
+
+/** The other way round. */
+export function withPort(ip: string, port: number): string {
+  return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
+}

@@ -1,7 +1,8 @@
-import { isIP, isIPv4 } from 'node:net';
+import { isIP, isIPv4, isIPv6 } from 'node:net';
 import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import { PortConfig_PublishMode as Mode, type PortConfig } from '../proto/gen/swarm/types.ts';
 import { isDeviceName } from './network-options.ts';
+import { canonicalIpv6 } from './twin-address.ts';
 
 /** Published by every node, and not only by those with a task. */
 export function isIngressPort({ publishMode }: Pick<PortConfig, 'publishMode'>): boolean {
@@ -24,7 +25,7 @@ export function publishedOn(port: PortConfig, places: readonly string[] | undefi
     return { ...port, publishMode: isIngress ? Mode.INGRESS : Mode.HOST, on: undefined };
   }
   const publishMode = isIngress ? Mode.INGRESS_ON : Mode.HOST_ON;
-  return { ...port, publishMode, on: { names: [...places] } };
+  return { ...port, publishMode, on: { names: places.map(canonicalPlace) } };
 }
 
 /** As the nodes tell each other of an ingress port. */
@@ -36,9 +37,18 @@ export function toGossipPort(port: PortConfig): GossipPort {
   return { name, protocol, targetPort, publishedPort, ...wishes };
 }
 
-/** An IPv4 address that a node may have, or the name of an interface: one with a letter. */
+/** An address has one text, so that places can be compared. What is no address stays as it is. */
+export function canonicalPlace(name: string): string {
+  return isIPv6(name) && !name.includes('%') ? canonicalIpv6(name) : name;
+}
+
+/** Of IPv6: nobody's, IPv4 in disguise, those of one link, from which nothing is forwarded, and groups. */
+const NO_PLACE = /^::$|^::ffff:|^fe[89ab].:|^ff..:|%/;
+
+/** An address that a node may have and lead on from, or the name of an interface: one with a letter. */
 export function isPlace(name: string): boolean {
   if (isIPv4(name)) return name !== '0.0.0.0';
+  if (isIPv6(name)) return name === canonicalPlace(name) && !NO_PLACE.test(name);
   return isDeviceName(name) && /[a-z]/i.test(name);
 }
 
@@ -46,6 +56,10 @@ export function isPlace(name: string): boolean {
 export function mayMeet(one: PortConfig, other: PortConfig): boolean {
   const [some, others] = [placesOf(one), placesOf(other)];
   if (!some || !others) return true;
-  const isAddress = (name: string) => isIP(name) !== 0;
   return some.some((a) => others.some((b) => a === b || isAddress(a) !== isAddress(b)));
+}
+
+/** And not an interface. */
+export function isAddress(place: string): boolean {
+  return isIP(place) !== 0;
 }

@@ -106,7 +106,10 @@ function validateProxied({ protocol, publishMode, targetPort }: PortConfig) {
 function validatePlace(place: string, targetPort: number): void {
   if (isPlace(place)) return;
   const what = `port ${targetPort} cannot be published on "${place}"`;
-  throw invalid(`${what}: this is no IPv4 address of a node, and no interface`);
+  throw invalid(
+    `${what}: this is no address of a node, and no interface`,
+    'Name one that is not link-local, or none for all addresses of both families.',
+  );
 }
 
 function validateNetworkTargets(spec: ServiceSpec): void {

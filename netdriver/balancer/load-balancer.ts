@@ -116,7 +116,7 @@ export class LoadBalancer {
     const virtual = [
       ...plan.services.map(({ vip }) => vip),
       ...(plan.ipv6?.services ?? []).map(({ vip }) => vip),
-      ...plan.ports.flatMap(({ on }) => (on ? [on.address] : [])),
+      ...[...plan.ports, ...(plan.ipv6?.ports ?? [])].flatMap(({ on }) => (on ? [on.address] : [])),
     ];
     const wanted = new Set(
       virtual.map((ip) => `${this.#deviceOf(ip)} ${ip}/${ip.includes(':') ? 128 : 32}`),

@@ -1,6 +1,6 @@
 import { runsOf } from '../../common/runs.ts';
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
-import { hostSideOf } from '../base/host-side.ts';
+import { hostSideOf, hostSideTwinOf } from '../base/host-side.ts';
 import { parseIp } from '../base/ipv4.ts';
 import { protocolName } from '../kernel/protocol.ts';
 import type { EndpointRow } from '../records/endpoint.ts';
@@ -53,10 +53,9 @@ export function ipv6PlanOf(
     return twin ? [{ vip: twin, backends: twinsOf(backends) }] : [];
   });
   const able = new Set(rows.filter((row) => row.record.ipv6).map((row) => row.record.endpointIp));
-  // Those on some addresses alone are asked by IPv4.
-  const everywhere = plan.ports.filter(({ on }) => !on);
-  const ports = everywhere.map((port) => ({
+  const ports = plan.ports.map(({ on, ...port }) => ({
     ...port,
+    ...(on ? { on: { ...on, address: hostSideTwinOf(on.address) } } : {}),
     backends: awakened(twinsOf(port.backends.filter(({ ip }) => able.has(ip)))),
   }));
   return { ...plan, address, services, ports };

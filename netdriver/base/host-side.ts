@@ -1,7 +1,12 @@
+import { ipv4TwinOf, ipv6TwinOf } from '../../common/twin-address.ts';
 import { bounds, contains, formatIp, isIp, parseCidr, parseIp } from './ipv4.ts';
 
 /** Addresses that nobody has, since they were never given out (RFC 1112). */
 export const HOST_SIDE = '240.0.0.0/4';
+/** The same of IPv6, from the block that no router passes on (RFC 6666). */
+export const HOST_SIDE_IPV6 = '100::f000:0/100';
+
+const PAIR = { ipv4: HOST_SIDE, ipv6: HOST_SIDE_IPV6 };
 
 /**
  * An address of the ingress network as the host names it on the way to the ingress sandbox: the host
@@ -12,6 +17,12 @@ export function hostSideOf(ip: string): string {
   return formatIp(first + (parseIp(ip) % (last - first + 1)));
 }
 
+/** Where clients by IPv6 are led, of a service for which those by IPv4 are led to `hostSide`. */
+export function hostSideTwinOf(hostSide: string): string {
+  return ipv6TwinOf(hostSide, PAIR);
+}
+
 export function isHostSide(ip: string): boolean {
+  if (ip.includes(':')) return ipv4TwinOf(ip, PAIR) !== undefined;
   return isIp(ip) && contains(HOST_SIDE, ip);
 }

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { isPlace } from '../../common/published-ports.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { TABLE } from '../base/names.ts';
@@ -79,18 +80,23 @@ export class HostFirewall {
   }
 
   /** An address, or those that the interface of this name has now. */
-  addressesAt(place: string, { addresses } = this.#kernel.state(HOST)): readonly string[] {
+  addressesAt(place: string, { addresses, ipv6 } = this.#kernel.state(HOST)): readonly string[] {
     if (!isDevice(place)) return [place];
-    return addresses.filter(({ dev }) => dev === place).map(({ address }) => ipOf(address));
+    return [...addresses, ...ipv6.addresses]
+      .filter(({ dev }) => dev === place)
+      .map(({ address }) => ipOf(address))
+      .filter(isPlace);
   }
 
-  /** The ports with addresses in the place of interfaces. */
+  /** The ports with addresses in the place of interfaces; none leads from one family to the other. */
   resolved(ports: readonly HostPort[]): readonly HostPort[] {
-    if (!ports.some(isOnDevice)) return ports;
+    if (!ports.some(isOnDevice)) return ports.filter(isOfOneFamily);
     const state = this.#kernel.state(HOST);
-    return ports.flatMap((port) =>
-      this.addressesAt(port.hostIp, state).map((hostIp) => ({ ...port, hostIp })),
-    );
+    return ports
+      .flatMap((port) =>
+        this.addressesAt(port.hostIp, state).map((hostIp) => ({ ...port, hostIp })),
+      )
+      .filter(isOfOneFamily);
   }
 
   /** Puts back what others changed of our table, and our rules in those of iptables. */
@@ -195,6 +201,10 @@ export class HostFirewall {
 
 function isDevice(place: string): boolean {
   return place !== '' && isIP(place) === 0;
+}
+
+function isOfOneFamily({ hostIp, targetIp }: HostPort): boolean {
+  return hostIp === '' || isIP(hostIp) === isIP(targetIp);
 }
 
 function isOnDevice({ hostIp }: HostPort): boolean {

@@ -1,6 +1,6 @@
-import { HOST_SIDE } from '../base/host-side.ts';
+import { HOST_SIDE, HOST_SIDE_IPV6 } from '../base/host-side.ts';
 import { TABLE } from '../base/names.ts';
-import { device, FAMILIES, type Family, rule, subnet } from '../kernel/rule-text.ts';
+import { device, FAMILIES, type Family, type RuleText, rule } from '../kernel/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/ruleset.ts';
 import type { L4Protocol } from '../kernel/types.ts';
 import { portRules } from './port-rules.ts';
@@ -71,7 +71,7 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
           rule`fib daddr type local jump published`,
         ],
       },
-      ...(refusesLoopback ? { loopback: LOOPBACK_REFUSAL } : {}),
+      ...(refusesLoopback ? { loopback: loopbackRefusal(published.matches) } : {}),
       forward: forwardChain(bridges, family),
       postrouting: postroutingChain(bridges, family),
     },
@@ -82,10 +82,12 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
  * Answers to who asked `::1` get that address back inside the bridge already, and the kernel takes none
  * for it that come in through a device. So there the client hears at once that it must ask 127.0.0.1.
  */
-const LOOPBACK_REFUSAL: NftChain = {
-  hook: rule`type filter hook output priority filter; policy accept;`,
-  rules: [rule`ip6 daddr ::1 ct state new meta l4proto . th dport @published reject`],
-};
+function loopbackRefusal(published: readonly RuleText[]): NftChain {
+  return {
+    hook: rule`type filter hook output priority filter; policy accept;`,
+    rules: published.map((match) => rule`ip6 daddr ::1 ct state new ${match} reject`),
+  };
+}
 
 /** What of the state concerns a family, with the subnets of that family. */
 export function partOf({ bridges, ports }: HostState, family: Family): HostState {
@@ -100,6 +102,8 @@ export function partOf({ bridges, ports }: HostState, family: Family): HostState
 
 /** A container is reached from outside its bridge only through a published port. */
 function forwardChain(bridges: readonly HostBridge[], family: Family): NftChain {
+  const { ip, subnet } = FAMILIES[family];
+  const hostSide = subnet(family === 'ip' ? HOST_SIDE : HOST_SIDE_IPV6);
   const internal = bridges.filter((bridge) => bridge.internal).map((b) => device(b.device));
   const all = bridges.map((bridge) => device(bridge.device));
   return {
@@ -109,9 +113,7 @@ function forwardChain(bridges: readonly HostBridge[], family: Family): NftChain 
       ...internal.map((name) => rule`iifname ${name} oifname != ${name} drop`),
       ...all.map((name) => rule`oifname ${name} iifname != ${name} ct status & dnat == 0 drop`),
       // The ingress sandbox is on a bridge with containers.
-      ...(family === 'ip'
-        ? [rule`oifname @bridges ip daddr ${subnet(HOST_SIDE)} ct status & dnat == 0 drop`]
-        : []),
+      rule`oifname @bridges ${ip} daddr ${hostSide} ct status & dnat == 0 drop`,
     ],
   };
 }

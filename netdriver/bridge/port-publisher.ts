@@ -1,5 +1,7 @@
+import { isIP } from 'node:net';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
-import { isIp } from '../base/ipv4.ts';
+import { withPort } from '../../common/ip-port.ts';
+import { isPlace } from '../../common/published-ports.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
 import type { PortBinding } from '../types.ts';
 import type { HostFirewall } from './host-firewall.ts';
@@ -45,8 +47,7 @@ export class PortPublisher {
   }
 
   /**
-   * Leads the owner's ports to an address, and those on every address to an IPv6 address too if there is
-   * one; '' leads them nowhere, still reserved.
+   * Leads the owner's ports to its address of each family; '' leads them nowhere, still reserved.
    */
   async publish(id: string, targetIp: string, targetIpv6 = ''): Promise<void> {
     const bindings = this.#owners.get(id)?.bindings ?? [];
@@ -58,10 +59,10 @@ export class PortPublisher {
         targetIp: target,
         targetPort: binding.containerPort,
       }));
-    const everywhere = bindings.filter(({ hostIp }) => hostIp === '' || hostIp === '::');
+    const ofIpv6 = bindings.filter(({ hostIp }) => hostIp !== '0.0.0.0');
     await this.#firewall.setPorts(id, [
       ...leadTo(targetIp, bindings),
-      ...leadTo(targetIpv6, everywhere),
+      ...leadTo(targetIpv6, ofIpv6),
     ]);
   }
 
@@ -115,17 +116,17 @@ export class PortPublisher {
 
   #reserve(binding: PortBinding): PortReservation {
     const { protocol, hostIp, hostPort } = binding;
-    if (!isAnywhere(hostIp) && !isIp(hostIp)) {
+    if (!isAnywhere(hostIp) && !(isIP(hostIp) && isPlace(hostIp))) {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
-        `cannot publish port ${hostPort} on ${hostIp}: ports are published on IPv4 addresses`,
+        `cannot publish port ${hostPort} on ${hostIp}: name an address of this host that is not link-local`,
       );
     }
     try {
       const address = isAnywhere(hostIp) ? '' : hostIp;
       return this.#kernel.reservePort(HOST, protocol, address, hostPort);
     } catch (error) {
-      const where = `${hostIp || '0.0.0.0'}:${hostPort}`;
+      const where = withPort(hostIp || '0.0.0.0', hostPort);
       if (isKernelError(error, 'EADDRINUSE')) {
         const who = this.#holderOf(binding);
         throw new SwarmError(

@@ -6,6 +6,7 @@ import {
   port,
   portRange,
   protocol,
+  type RuleText,
   rule,
   word,
 } from '../kernel/rule-text.ts';
@@ -20,11 +21,11 @@ export const MAPS = [
   { name: 'published_ranges', isAt: false, isRange: true },
 ] as const;
 
-/** What leads published ports of the host to their targets: a rule for each of the maps. */
+/** What leads published ports of the host to their targets: a rule for each of the maps, and what it matches. */
 export function portRules(
   ports: readonly HostPort[],
   family: Family,
-): Pick<Ruleset, 'maps'> & NftChain {
+): Pick<Ruleset, 'maps'> & NftChain & { readonly matches: readonly RuleText[] } {
   const { address, ip, type } = FAMILIES[family];
   const runs = portRuns(ports);
   const filled = MAPS.map(({ name, isAt, isRange }) => {
@@ -43,7 +44,7 @@ export function portRules(
     const key = rule`inet_proto . inet_service`;
     const value = isRange ? rule`${type}; flags interval` : rule`${type} . inet_service`;
     const selector = isRange ? PORT_IN_RANGES : rule`meta l4proto . th dport`;
-    const asked = rule`${selector} map @${word(name)}`;
+    const asked = isAt ? rule`${ip} daddr . ${selector}` : selector;
     return {
       name,
       map: {
@@ -52,12 +53,15 @@ export function portRules(
       },
       // To look for a range takes longer, and there are seldom any.
       isAsked: !isRange || elements.length > 0,
-      rule: isAt ? rule`dnat ${ip} to ${ip} daddr . ${asked}` : rule`dnat ${ip} to ${asked}`,
+      rule: rule`dnat ${ip} to ${asked} map @${word(name)}`,
+      match: rule`${asked} @${word(name)}`,
     };
   });
+  const used = filled.filter(({ isAsked }) => isAsked);
   return {
     maps: Object.fromEntries(filled.map(({ name, map }) => [name, map])),
-    rules: filled.filter(({ isAsked }) => isAsked).map((map) => map.rule),
+    rules: used.map((map) => map.rule),
+    matches: used.map(({ match }) => match),
   };
 }
 

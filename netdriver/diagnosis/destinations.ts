@@ -68,7 +68,8 @@ export function entryOf(
   const { kernel, overlays } = components;
   const ingress = overlays.ingress;
   const plan = address.includes(':') ? ingress?.plan?.ipv6 : ingress?.plan;
-  const devices = kernel.state(HOST).addresses.filter((one) => ipOf(one.address) === address);
+  const { addresses, ipv6 } = kernel.state(HOST);
+  const devices = [...addresses, ...ipv6.addresses].filter((one) => ipOf(one.address) === address);
   const places = [address, ...devices.map(({ dev }) => dev)];
   const published = plan?.ports.find(
     ({ last, on, port: first, ...one }) =>

@@ -1,7 +1,8 @@
 import { errorMessage } from '../../common/errors.ts';
+import { withPort } from '../../common/ip-port.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { PublishedPort } from '../balancer/types.ts';
-import { isHostSide } from '../base/host-side.ts';
+import { hostSideTwinOf, isHostSide } from '../base/host-side.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
 import { twinOf } from '../base/twins.ts';
@@ -84,11 +85,12 @@ export class IngressGate {
   async publish(ports: readonly PublishedPort[]): Promise<void> {
     if (!this.#endpoint) return;
     const own = this.#ownAddresses;
+    const bothOf = (hostSide: string) => [hostSide, hostSideTwinOf(hostSide)].slice(0, own.length);
     await this.#lead(
       ports.flatMap(({ protocol, port, last = port, on }) =>
         (on?.places ?? ['']).flatMap((hostIp) =>
           portsBetween(port, last).flatMap((number) =>
-            (on ? [on.address] : own).map((targetIp) => {
+            (on ? bothOf(on.address) : own).map((targetIp) => {
               return { protocol, hostIp, hostPort: number, targetIp, targetPort: number };
             }),
           ),
@@ -144,15 +146,28 @@ export class IngressGate {
 
   /** The host's way to the addresses of services in the sandbox. */
   #routes<Op extends 'set-route' | 'del-route'>(op: Op) {
-    const via = ipOf(this.#endpoint?.address ?? '');
+    const [ipv4 = '', ipv6 = ''] = this.#ownAddresses;
     const targets = new Set(this.#ports.map(({ targetIp }) => targetIp));
-    return [...targets].filter(isHostSide).map((ip) => ({ op, to: `${ip}/32`, via }));
+    return [...targets]
+      .filter(isHostSide)
+      .map((ip) =>
+        ip.includes(':') ? { op, to: `${ip}/128`, via: ipv6 } : { op, to: `${ip}/32`, via: ipv4 },
+      );
   }
 
   /** The kernel remembers what was published while nobody has told this life yet. */
   async #publishedBefore(): Promise<HostPort[]> {
+    const own = this.#ownAddresses;
+    const ports = await this.#portsIn(`ip ${TABLE}`);
+    const twins = own.length > 1 ? await this.#portsIn(`ip6 ${TABLE}`) : [];
+    return [...ports, ...twins].flatMap((port) => {
+      if (port.targetIp === own[0]) return own.map((targetIp) => ({ ...port, targetIp }));
+      return isHostSide(port.targetIp) ? [port] : [];
+    });
+  }
+
+  async #portsIn(table: string): Promise<HostPort[]> {
     const { kernel } = this.#components;
-    const table = `ip ${TABLE}`;
     const present = kernel.nftTable(HOST, table)?.maps ?? new Map();
     const ports: HostPort[] = [];
     for (const { name, isAt } of MAPS.filter((map) => present.get(map.name))) {
@@ -166,11 +181,7 @@ export class IngressGate {
         }
       }
     }
-    const own = this.#ownAddresses;
-    return ports.flatMap((port) => {
-      if (port.targetIp === own[0]) return own.map((targetIp) => ({ ...port, targetIp }));
-      return isHostSide(port.targetIp) ? [port] : [];
-    });
+    return ports;
   }
 
   #releaseExcept(wanted: ReadonlySet<string>): void {
@@ -217,5 +228,5 @@ function portsBetween(first: number, last: number): number[] {
 
 /** As messages name it: `80/tcp`, `10.0.0.5:80/tcp`. */
 function keyOf({ protocol, hostIp, hostPort }: HostPort): string {
-  return `${hostIp && `${hostIp}:`}${hostPort}/${protocol}`;
+  return `${hostIp ? withPort(hostIp, hostPort) : hostPort}/${protocol}`;
 }

@@ -7,6 +7,7 @@ import {
   type PublishedPort,
   type RelayPlan,
 } from '../balancer/types.ts';
+import { hostSideTwinOf } from '../base/host-side.ts';
 import type { Flow, RelaySockets } from '../kernel/relay-sockets.ts';
 import type { Netns } from '../kernel/types.ts';
 import { proxyHeader } from './header.ts';
@@ -169,8 +170,11 @@ function turnsOf(ports: readonly PublishedPort[], scheduler: RelayPlan['schedule
   for (const published of ports.filter(needsRelay)) {
     const turns = new Turns(published, scheduler);
     const { last = published.port, on } = published;
+    const addresses = on ? [on.address, hostSideTwinOf(on.address)] : [''];
     for (let number = published.port; number <= last; number++) {
-      all.set(number, (all.get(number) ?? new Map()).set(on?.address ?? '', turns));
+      const byAddress = all.get(number) ?? new Map<string, Turns>();
+      for (const address of addresses) byAddress.set(address, turns);
+      all.set(number, byAddress);
     }
   }
   return all;

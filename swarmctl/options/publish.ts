@@ -1,4 +1,4 @@
-import { isIPv4 } from 'node:net';
+import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import { isDeviceName } from '../../common/network-options.ts';
 import { parseFields } from './parse.ts';
@@ -44,9 +44,11 @@ function parseLong(text: string): PortConfig {
 }
 
 function parseShort(text: string): PortConfig[] {
-  const match = /^(?:(?:([\d.]+):)?(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(text);
+  const match =
+    /^(?:(?:([\d.]+|\[[\da-fA-F:]+\]):)?(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(text);
   if (!match) throw invalid(text, 'use [[IP:]PUBLISHED:]TARGET[/PROTOCOL]');
-  const [, address, outside, inside = '', transport = 'tcp'] = match;
+  const [, written, outside, inside = '', transport = 'tcp'] = match;
+  const address = written?.replace(/^\[(.*)\]$/, '$1');
   const targets = range(inside, text);
   const published = outside === undefined ? undefined : range(outside, text);
   if (published && published.length !== targets.length) {
@@ -57,7 +59,9 @@ function parseShort(text: string): PortConfig[] {
     TargetPort: target,
     ...(published ? { PublishedPort: published[i] as number } : {}),
     PublishMode: 'ingress',
-    ...(address && address !== '0.0.0.0' ? { HostAddresses: [ip(address, text)] } : {}),
+    ...(address && address !== '0.0.0.0' && address !== '::'
+      ? { HostAddresses: [ip(address, text)] }
+      : {}),
   }));
 }
 
@@ -85,8 +89,8 @@ function device(text: string, whole: string): string {
 }
 
 function ip(text: string, whole: string): string {
-  if (isIPv4(text)) return text;
-  throw invalid(whole, `"${text}" is not an IPv4 address`);
+  if (isIP(text)) return text;
+  throw invalid(whole, `"${text}" is not an IP address`);
 }
 
 function proxyProtocol(text: string, whole: string): number {

@@ -3,7 +3,7 @@ import type { EndpointPort } from '../api-types.ts';
 
 /** Where nodes publish a service's port, as lists show it. */
 export function placesOf({ HostAddresses }: EndpointPort): readonly string[] {
-  return HostAddresses ?? ['*'];
+  return HostAddresses?.map((place) => (place.includes(':') ? `[${place}]` : place)) ?? ['*'];
 }
 
 export interface ContainerPort {

@@ -321,7 +321,7 @@ describe('a bridge of IPv6 alone, beside one of IPv4', { skip: noRoot }, () => {
   test('whoever is on both has a way out for each family, until it leaves one', async () => {
     await connect(mixed, 'four');
     const netns = containerNetns(mixed.containerId);
-    assert.equal(await ask(host.kernel, netns, lab.clientIp, 80), `client ::ffff:${host.ip}`);
+    assert.equal(await ask(host.kernel, netns, lab.clientIp, 80), `client ${host.ip}`);
     assert.equal(await ask(host.kernel, netns, lab.clientIpv6, 80), `client ${host.ipv6}`);
     for (const address of [host.ip, host.ipv6]) {
       assert.match(await ask(lab.client, '', address, 8081), /^mixed /);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { hostSideOf } from '../../netdriver/base/host-side.ts';
+import { hostSideOf, hostSideTwinOf } from '../../netdriver/base/host-side.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, ingressNetwork, sandboxConfig } from './support/builders.ts';
@@ -23,8 +23,8 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
       await driver.setNodeAttachments([attachment(ingressNetwork, `10.0.0.${index + 1}/24`)]);
     }
     await second.kernel.apply('', [{ op: 'add-address', dev: 'up0', address: `${SHARED}/24` }]);
-    await run('web', 10, [first.ip, '127.0.0.1']);
-    await run('shop', 11, [SHARED]);
+    await run('web', 10, [first.ip, '127.0.0.1', first.ipv6]);
+    await run('shop', 11, [SHARED, second.ipv6]);
   });
   after(() => lab.remove());
 
@@ -44,8 +44,8 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     const endpoint = endpointConfig(task.containerName, ingressNetwork, address, service);
     await first.driver.connect(task.containerId, endpoint);
     await first.driver.enableService(task.containerId);
-    await greet(first.kernel, task.containerId.slice(0, 12), 80, name);
-    await greetUdp(first.kernel, task.containerId.slice(0, 12), 80, name);
+    await greet(first.kernel, task.containerId.slice(0, 12), 80, name, '::');
+    await greetUdp(first.kernel, task.containerId.slice(0, 12), 80, name, '::');
   }
 
   const refused = (asked: Promise<unknown>) => assert.rejects(asked, /ECONNREFUSED/);
@@ -60,6 +60,18 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     assert.match(await ask(first.kernel, '', '127.0.0.1', 80), /^web /);
     assert.match(await ask(second.kernel, '', '127.0.0.1', 80), /^web /);
     assert.match(await ask(second.kernel, '', SHARED, 80), /^shop /);
+  });
+
+  test('and so on addresses of IPv6', async () => {
+    for (const [name, { ipv6 }] of Object.entries({ web: first, shop: second })) {
+      const answer = `${name} ${lab.clientIpv6}`;
+      await eventually(async () => assert.equal(await ask(lab.client, '', ipv6, 80), answer));
+      assert.equal(String(await askUdp(lab.client, '', ipv6, 80)), answer);
+    }
+    await refused(ask(first.kernel, '', '::1', 80));
+    const task = sandboxConfig('web.1.task').containerId.slice(0, 12);
+    const web = hostSideTwinOf(hostSideOf('10.0.0.110'));
+    await assert.rejects(ask(first.kernel, task, web, 80, SILENCE_MS), /did not answer/);
   });
 
   test('other addresses do not answer', async () => {
@@ -105,6 +117,11 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     }
     await refused(ask(second.kernel, '', second.ip, 81));
     await second.kernel.deleteLinks('', ['up1']);
+    await run('both', 14, ['up0'], 83);
+    await eventually(async () =>
+      assert.match(await ask(lab.client, '', second.ipv6, 83), /^both /),
+    );
+    await first.driver.removeSandbox(sandboxConfig('both.1.task').containerId);
   });
 
   test('tasks have ports of their own node on some addresses', async () => {
@@ -116,8 +133,9 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
       task.containerId,
       endpointConfig('agent', ingressNetwork, '10.0.0.13/24'),
     );
-    await greet(second.kernel, task.containerId.slice(0, 12), 80, 'agent');
+    await greet(second.kernel, task.containerId.slice(0, 12), 80, 'agent', '::');
     assert.match(await ask(lab.client, '', second.ip, 82), /^agent /);
+    assert.match(await ask(lab.client, '', second.ipv6, 82), /^agent /);
     await refused(ask(second.kernel, '', '127.0.0.1', 82));
     assert.throws(() => second.kernel.reservePort('', 'tcp', second.ip, 82), /EADDRINUSE/);
     await second.driver.removeSandbox(task.containerId);
@@ -135,6 +153,7 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     await first.driver.start(state);
     assert.equal(await ask(lab.client, '', first.ip, 80), `web ${lab.clientIp}`);
     assert.equal(await ask(lab.client, '', SHARED, 80), `shop ${lab.clientIp}`);
+    assert.equal(await ask(lab.client, '', first.ipv6, 80), `web ${lab.clientIpv6}`);
     await first.driver.joinSwarm(first.identity);
     assert.equal(await ask(lab.client, '', first.ip, 80), `web ${lab.clientIp}`);
   });
@@ -154,6 +173,7 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
       await host.driver.leaveSwarm();
       assert.deepEqual(remains(host), { netns: [], links: [], nft: '' });
       assert.doesNotMatch(inside(host.kernel, '', 'ip', 'route'), /via/);
+      assert.doesNotMatch(inside(host.kernel, '', 'ip', '-6', 'route'), /via/);
     }
   });
 });

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net';
 import { checkAlias } from '../../common/container-names.ts';
 import { SwarmError } from '../../common/errors.ts';
-import type { LocalNetwork, PortBinding } from '../../netdriver/index.ts';
+import { canonicalPlace } from '../../common/published-ports.ts';
+import type { LocalNetwork, NetworkConfig, PortBinding } from '../../netdriver/index.ts';
 import { parseLink } from './links.ts';
 import { sharedWith } from './shared-namespaces.ts';
 import type { ContainerConfig, EndpointSettings, HostConfig } from './types.ts';
@@ -123,7 +124,7 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     const hosts = bindings && bindings.length > 0 ? bindings : [{}];
     for (const { HostIp = '', HostPort = '', IfPresent } of hosts) {
       // Without address: every one, of both families.
-      const hostIp = HostIp === '0.0.0.0' ? '' : HostIp;
+      const hostIp = HostIp === '0.0.0.0' ? '' : canonicalPlace(HostIp);
       const binding = { protocol, containerPort: port, ...parseHostPort(HostPort), hostIp };
       bound.push(IfPresent ? { ...binding, ifPresent: true } : binding);
     }
@@ -135,6 +136,22 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     if (!known) bound.push({ protocol, containerPort: port, hostPort: 0, hostIp: '' });
   }
   return bound;
+}
+
+/** Nothing leads clients of IPv6 to a container whose way outside has IPv4 alone. Throws SWM_INVALID_ARGUMENT. */
+export function checkIpv6Ports(
+  ports: readonly PortBinding[],
+  networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'name' | 'subnets'>[],
+): void {
+  const port = ports.find(({ hostIp }) => hostIp !== '::' && isIP(hostIp) === 6);
+  const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
+  const [first] = bridges;
+  if (!port || !first || bridges.some(({ subnets }) => subnets.some(({ ipv6 }) => ipv6))) return;
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `cannot publish port ${port.containerPort} on ${port.hostIp}: network ${first.name} has no IPv6`,
+    { hint: 'Use an overlay, or a bridge that was made with --ipv6; or name an IPv4 address.' },
+  );
 }
 
 function parsePort(spec: string): { port: number; protocol: PortBinding['protocol'] } {

@@ -17,7 +17,7 @@ import type {
 import { capabilities, capabilitiesIn } from '../runtime/oci/capabilities.ts';
 import type { ContainerEntry } from './container.ts';
 import { isLinkedTo, linkedHosts, parseLink } from './links.ts';
-import { checkTakesContainers, portBindings, sandboxMode } from './network-plan.ts';
+import { checkIpv6Ports, checkTakesContainers, portBindings, sandboxMode } from './network-plan.ts';
 import type { ContainerRecord, SwarmAttachment } from './record.ts';
 import { sharedNamespace, sharedWith } from './shared-namespaces.ts';
 import type { SwarmAttachments } from './swarm-attachments.ts';
@@ -82,7 +82,12 @@ export class Sandboxes {
     const undo = new UndoStack({ logger: this.#logger });
     try {
       undo.push(() => this.close(entry));
-      const created = await this.#netdriver.createSandbox(this.#config(record, mode));
+      const config = this.#config(record, mode);
+      checkIpv6Ports(
+        config.ports,
+        endpoints.map(({ network }) => network),
+      );
+      const created = await this.#netdriver.createSandbox(config);
       for (const endpoint of endpoints) await this.#netdriver.connect(record.id, endpoint);
       const info = this.#netdriver.sandbox(record.id)?.info ?? created;
       await this.writeFiles(record, info);

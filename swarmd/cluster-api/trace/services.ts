@@ -1,4 +1,4 @@
-import { isIngressPort, placesOf } from '../../../common/published-ports.ts';
+import { isAddress, isIngressPort, placesOf } from '../../../common/published-ports.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
@@ -54,7 +54,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       const { publishedPort: published, targetPort: target } = port;
       if (!protocol) return [];
       const addresses = placesOf(port);
-      const isOnInterfaces = addresses?.some((one) => !/^[\d.]+$/.test(one));
+      const isOnInterfaces = addresses?.some((one) => !isAddress(one));
       const at = isOnInterfaces ? { isOnInterfaces } : addresses && { addresses };
       if (published > 0) return [{ protocol, published, target, isOfHost, ...at }];
       return chosenFor(port, tx.find('task', { serviceId: id })).map((one) => ({
@@ -173,7 +173,8 @@ export function publishedAs(
 export function nowhere(name: string, addresses: readonly string[]): Trouble {
   return {
     what: `Service ${name} publishes the port at ${addresses.join(', ')} alone, where no node is reached.`,
-    advice: 'See whether a node that is ready has the address, and ask by IPv4.',
+    advice:
+      'See whether a node that is ready has the address, and ask by its family: -6 is for IPv6.',
   };
 }
 

@@ -186,7 +186,7 @@ test('clients that do not know of the addresses of a port leave them as they are
   assert.deepEqual(await updated(on()), [INGRESS, undefined]);
   await assert.rejects(updated(on(['0.0.0.0'])), {
     message:
-      'port 80 cannot be published on "0.0.0.0": this is no IPv4 address of a node, and no interface',
+      'port 80 cannot be published on "0.0.0.0": this is no address of a node, and no interface',
   });
 });
 

@@ -35,7 +35,7 @@ export async function greet(
     // Its namespace may go before the client has said goodbye.
     socket.unref();
     socket.on('error', () => {});
-    socket.end(`${name} ${socket.remoteAddress}`);
+    socket.end(`${name} ${plain(socket.remoteAddress)}`);
   });
   server.unref();
   await new Promise<void>((resolve) => server.listen({ fd }, resolve));
@@ -137,7 +137,7 @@ export async function greetUdp(
   const { fd } = kernel.openSocket(netns, { protocol: 'udp', address, port });
   const socket = createSocket(udpOf(address));
   socket.on('message', (_, from) =>
-    socket.send(`${name} ${from.address}`, from.port, from.address),
+    socket.send(`${name} ${plain(from.address)}`, from.port, from.address),
   );
   await new Promise<void>((resolve) => socket.bind({ fd }, resolve));
   socket.unref();
@@ -356,4 +356,9 @@ export async function serveName(
   await new Promise<void>((resolve) => socket.bind({ fd }, resolve));
   socket.unref();
   return socket;
+}
+
+/** A server of both families sees clients of IPv4 behind a prefix. */
+function plain(address = ''): string {
+  return address.replace(/^::ffff:/, '');
 }

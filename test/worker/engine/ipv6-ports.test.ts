@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkIpv6Ports } from '../../../worker/engine/network-plan.ts';
+
+const ipv4 = { subnet: '172.17.0.0/16', gateway: '172.17.0.1' };
+const bridge = { name: 'bridge', driver: 'bridge', internal: false, subnets: [ipv4] } as const;
+const on = (hostIp: string) => [
+  { protocol: 'tcp', containerPort: 80, hostPort: 80, hostIp } as const,
+];
+
+test('a port on an address of IPv6 takes a way outside that has the family', () => {
+  assert.throws(() => checkIpv6Ports(on('::1'), [bridge]), /on ::1: network bridge has no IPv6/);
+  const ipv6 = { subnet: 'fd00::/64', gateway: 'fd00::1' };
+  checkIpv6Ports(on('::1'), [bridge, { ...bridge, subnets: [{ ...ipv4, ipv6 }] }]);
+  checkIpv6Ports(on('::1'), [{ ...bridge, driver: 'overlay' }]);
+  for (const other of ['', '::', '127.0.0.1', 'eth0']) checkIpv6Ports(on(other), [bridge]);
+});
