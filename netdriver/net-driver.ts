@@ -332,7 +332,9 @@ export class NetDriver implements NetDriverApi {
     this.#sandboxes.set(containerId, sandbox);
     try {
       const owner = `container ${containerName} (${containerId.slice(0, 12)})`;
-      sandbox.ports = this.#parts.ports.reserve(containerId, owner, state.info.ports);
+      sandbox.ports = this.#parts.ports.reserve(containerId, owner, state.info.ports, {
+        isAdopted: true,
+      });
       const endpoints = endpointsOf(state);
       // Who configures its network keeps what it was given by an earlier version.
       const follow = (endpoint: SandboxEndpoint) =>

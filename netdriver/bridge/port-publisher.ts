@@ -10,8 +10,12 @@ interface Owner {
   /** As messages name it: `container web (0123456789ab)`. */
   readonly name: string;
   readonly bindings: readonly PortBinding[];
-  readonly reservations: readonly PortReservation[];
+  readonly reservations: Map<PortBinding, readonly PortReservation[]>;
+  /** Its ports on every address are held for IPv4 alone. */
+  isOfIpv4: boolean;
 }
+
+const ALL_IPV4 = '0.0.0.0';
 
 /**
  * Ports of the host that lead into containers. A port is held by a listening socket from its
@@ -28,29 +32,36 @@ export class PortPublisher {
   }
 
   /** All or nothing; answers with the host ports filled in. Throws SWM_CONFLICT that names who. */
-  reserve(id: string, name: string, wanted: readonly PortBinding[]): readonly PortBinding[] {
-    const reservations: PortReservation[] = [];
-    const bindings: PortBinding[] = [];
+  reserve(
+    id: string,
+    name: string,
+    wanted: readonly PortBinding[],
+    { isAdopted = false } = {},
+  ): readonly PortBinding[] {
+    const reservations: Owner['reservations'] = new Map();
     try {
       for (const binding of wanted) {
-        const found = this.#reserveFirst(binding);
-        reservations.push(...found);
+        // An earlier life may have left the port to others by IPv6.
+        const isNarrow = isAdopted && isAnywhere(binding.hostIp);
+        const found = this.#reserveFirst(isNarrow ? { ...binding, hostIp: ALL_IPV4 } : binding);
         const { hostPortEnd: _, ...rest } = binding;
-        bindings.push({ ...rest, hostPort: found[0]?.port ?? binding.hostPort });
+        reservations.set({ ...rest, hostPort: found[0]?.port ?? binding.hostPort }, found);
       }
     } catch (error) {
-      for (const reservation of reservations) reservation.release();
+      releaseAll(reservations);
       throw error;
     }
-    if (bindings.length > 0) this.#owners.set(id, { name, bindings, reservations });
+    const bindings = [...reservations.keys()];
+    if (bindings.length > 0)
+      this.#owners.set(id, { name, bindings, reservations, isOfIpv4: isAdopted });
     return bindings;
   }
 
-  /**
-   * Leads the owner's ports to its address of each family; '' leads them nowhere, still reserved.
-   */
+  /** Leads the owner's ports to its address of each family; '' leads them nowhere, still reserved. */
   async publish(id: string, targetIp: string, targetIpv6 = ''): Promise<void> {
-    const bindings = this.#owners.get(id)?.bindings ?? [];
+    const owner = this.#owners.get(id);
+    const bindings = owner?.bindings ?? [];
+    if (owner && (targetIp || targetIpv6)) this.#holdFor(owner, { isOfIpv4: !targetIpv6 });
     const leadTo = (target: string, some: readonly PortBinding[]) =>
       (target ? some : []).map((binding) => ({
         protocol: binding.protocol,
@@ -59,7 +70,7 @@ export class PortPublisher {
         targetIp: target,
         targetPort: binding.containerPort,
       }));
-    const ofIpv6 = bindings.filter(({ hostIp }) => hostIp !== '0.0.0.0');
+    const ofIpv6 = bindings.filter(({ hostIp }) => hostIp !== ALL_IPV4);
     await this.#firewall.setPorts(id, [
       ...leadTo(targetIp, bindings),
       ...leadTo(targetIpv6, ofIpv6),
@@ -71,15 +82,38 @@ export class PortPublisher {
     if (!owner) return;
     await this.publish(id, '');
     this.#owners.delete(id);
-    for (const reservation of owner.reservations) reservation.release();
+    releaseAll(owner.reservations);
   }
 
   /** Forgets the sockets, for a daemon that goes and leaves its containers running. */
   stop(): void {
-    for (const owner of this.#owners.values()) {
-      for (const reservation of owner.reservations) reservation.release();
-    }
+    for (const owner of this.#owners.values()) releaseAll(owner.reservations);
     this.#owners.clear();
+  }
+
+  /** Who asks a socket of ours that no rule leads past waits for ever; without one it is refused, and asks by IPv4. */
+  #holdFor(owner: Owner, { isOfIpv4 }: Pick<Owner, 'isOfIpv4'>): void {
+    if (owner.isOfIpv4 === isOfIpv4) return;
+    owner.isOfIpv4 = isOfIpv4;
+    for (const [binding, held] of owner.reservations) {
+      if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
+      for (const reservation of held) reservation.release();
+      const both = isOfIpv4 ? undefined : this.#tryReserve(binding);
+      owner.reservations.set(
+        binding,
+        both ?? this.#tryReserve({ ...binding, hostIp: ALL_IPV4 }) ?? [],
+      );
+    }
+  }
+
+  /** The rules work without. */
+  #tryReserve(binding: PortBinding): PortReservation[] | undefined {
+    try {
+      return this.#reserveAll(binding);
+    } catch (error) {
+      if (isSwarmError(error, 'SWM_CONFLICT')) return undefined;
+      throw error;
+    }
   }
 
   /** The port, or the first of its range that is free on all of its addresses. */
@@ -123,7 +157,7 @@ export class PortPublisher {
       );
     }
     try {
-      const address = isAnywhere(hostIp) ? '' : hostIp;
+      const address = hostIp === '::' ? '' : hostIp;
       return this.#kernel.reservePort(HOST, protocol, address, hostPort);
     } catch (error) {
       const where = withPort(hostIp || '0.0.0.0', hostPort);
@@ -155,6 +189,10 @@ export class PortPublisher {
   }
 }
 
+function releaseAll(reservations: Owner['reservations']): void {
+  for (const reservation of [...reservations.values()].flat()) reservation.release();
+}
+
 function isAnywhere(hostIp: string): boolean {
-  return hostIp === '' || hostIp === '0.0.0.0' || hostIp === '::';
+  return hostIp === '' || hostIp === ALL_IPV4 || hostIp === '::';
 }

@@ -197,6 +197,19 @@ describe('a bridge of both families', { skip: noRoot }, () => {
     await assert.rejects(ask(lab.client, '', 'fd00:2::2', 80, IMPATIENCE_MS), /did not answer/);
   });
 
+  test('a port that leads nowhere by IPv6 refuses who comes by it, and is held once it does', async () => {
+    const old = sandboxConfig('old', { ports: [{ ...binding, hostPort: 8082 }] });
+    const named = (wanted: string) =>
+      host.driver.localNetworks().find(({ name }) => name === wanted)!;
+    await host.driver.createSandbox(old);
+    await host.driver.connect(old.containerId, endpointConfig('old', named('bridge')));
+    await assert.rejects(ask(host.kernel, '', '::1', 8082), /ECONNREFUSED/);
+    assert.throws(() => host.kernel.reservePort('', 'tcp', host.ip, 8082), /EADDRINUSE/);
+    await host.driver.connect(old.containerId, endpointConfig('old-lan', named('lan')));
+    assert.throws(() => host.kernel.reservePort('', 'tcp', host.ipv6, 8082), /EADDRINUSE/);
+    await host.driver.removeSandbox(old.containerId);
+  });
+
   test('where others filter inside bridges, who asks ::1 is refused at once', async () => {
     await host.kernel.apply('', [{ op: 'add-bridge', name: 'docker0' }]);
     host.kernel.setSysctls('', { 'net.bridge.bridge-nf-call-ip6tables': '1' });
