@@ -7,6 +7,7 @@ import { parseLink } from './links.ts';
 import { sharedWith } from './shared-namespaces.ts';
 import type { ContainerConfig, EndpointSettings, HostConfig } from './types.ts';
 
+const HOST_BINDING_OPTION = 'com.docker.network.bridge.host_binding_ipv4';
 const MAC_ADDRESS = /^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i;
 
 /** `joined` has the network of another container. */
@@ -123,8 +124,10 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     const { port, protocol } = parsePort(spec);
     const hosts = bindings && bindings.length > 0 ? bindings : [{}];
     for (const { HostIp = '', HostPort = '', IfPresent } of hosts) {
-      // Without address: every one, of both families.
-      const hostIp = HostIp === '0.0.0.0' ? '' : canonicalPlace(HostIp);
+      // Without address, and with `::`: every one, of both families.
+      const hostIp = canonicalPlace(HostIp);
+      const hasTwin = hosts.some((one) => one.HostIp === '::' && one.HostPort === HostPort);
+      if (hostIp === '0.0.0.0' && hasTwin) continue;
       const binding = { protocol, containerPort: port, ...parseHostPort(HostPort), hostIp };
       bound.push(IfPresent ? { ...binding, ifPresent: true } : binding);
     }
@@ -136,6 +139,18 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     if (!known) bound.push({ protocol, containerPort: port, hostPort: 0, hostIp: '' });
   }
   return bound;
+}
+
+/** Ports without an address have the one that their bridge names, if it does. */
+export function withDefaultAddress(
+  ports: readonly PortBinding[],
+  networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'options'>[],
+): readonly PortBinding[] {
+  const bridge = networks.find(({ driver, internal }) => driver === 'bridge' && !internal);
+  const named = bridge?.options[HOST_BINDING_OPTION];
+  // As Docker takes it: its default bridge says this, and means both families.
+  if (!named || named === '0.0.0.0') return ports;
+  return ports.map((port) => ({ ...port, hostIp: port.hostIp || canonicalPlace(named) }));
 }
 
 /** Nothing leads clients of IPv6 to a container whose way outside has IPv4 alone. Throws SWM_INVALID_ARGUMENT. */

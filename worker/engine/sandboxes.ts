@@ -17,7 +17,13 @@ import type {
 import { capabilities, capabilitiesIn } from '../runtime/oci/capabilities.ts';
 import type { ContainerEntry } from './container.ts';
 import { isLinkedTo, linkedHosts, parseLink } from './links.ts';
-import { checkIpv6Ports, checkTakesContainers, portBindings, sandboxMode } from './network-plan.ts';
+import {
+  checkIpv6Ports,
+  checkTakesContainers,
+  portBindings,
+  sandboxMode,
+  withDefaultAddress,
+} from './network-plan.ts';
 import type { ContainerRecord, SwarmAttachment } from './record.ts';
 import { sharedNamespace, sharedWith } from './shared-namespaces.ts';
 import type { SwarmAttachments } from './swarm-attachments.ts';
@@ -83,11 +89,10 @@ export class Sandboxes {
     try {
       undo.push(() => this.close(entry));
       const config = this.#config(record, mode);
-      checkIpv6Ports(
-        config.ports,
-        endpoints.map(({ network }) => network),
-      );
-      const created = await this.#netdriver.createSandbox(config);
+      const networks = endpoints.map(({ network }) => network);
+      const ports = withDefaultAddress(config.ports, networks);
+      checkIpv6Ports(ports, networks);
+      const created = await this.#netdriver.createSandbox({ ...config, ports });
       for (const endpoint of endpoints) await this.#netdriver.connect(record.id, endpoint);
       const info = this.#netdriver.sandbox(record.id)?.info ?? created;
       await this.writeFiles(record, info);

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkIpv6Ports } from '../../../worker/engine/network-plan.ts';
+import {
+  checkIpv6Ports,
+  portBindings,
+  withDefaultAddress,
+} from '../../../worker/engine/network-plan.ts';
 
 const ipv4 = { subnet: '172.17.0.0/16', gateway: '172.17.0.1' };
 const bridge = { name: 'bridge', driver: 'bridge', internal: false, subnets: [ipv4] } as const;
@@ -14,4 +18,18 @@ test('a port on an address of IPv6 takes a way outside that has the family', () 
   checkIpv6Ports(on('::1'), [bridge, { ...bridge, subnets: [{ ...ipv4, ipv6 }] }]);
   checkIpv6Ports(on('::1'), [{ ...bridge, driver: 'overlay' }]);
   for (const other of ['', '::', '127.0.0.1', 'eth0']) checkIpv6Ports(on(other), [bridge]);
+});
+
+test('a port that is named for each family is one port', () => {
+  const hosts = ['0.0.0.0', '::'].map((HostIp) => ({ HostIp, HostPort: '80' }));
+  assert.deepEqual(portBindings({} as never, { PortBindings: { '80/tcp': hosts } }), on('::'));
+});
+
+test('a bridge may say where ports without an address are published', () => {
+  const naming = (address: string) => [
+    { ...bridge, options: { 'com.docker.network.bridge.host_binding_ipv4': address } },
+  ];
+  assert.deepEqual(withDefaultAddress(on(''), naming('127.0.0.1')), on('127.0.0.1'));
+  assert.deepEqual(withDefaultAddress(on('10.9.0.1'), naming('127.0.0.1')), on('10.9.0.1'));
+  assert.deepEqual(withDefaultAddress(on(''), naming('0.0.0.0')), on(''));
 });

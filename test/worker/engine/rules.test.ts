@@ -236,7 +236,7 @@ describe('networks and ports', () => {
       PortBindings: { '80/tcp': [{ HostIp: '0.0.0.0', HostPort: '8080' }], '53/udp': null },
     };
     assert.deepEqual(portBindings(config, host), [
-      { protocol: 'tcp', containerPort: 80, hostPort: 8080, hostIp: '' },
+      { protocol: 'tcp', containerPort: 80, hostPort: 8080, hostIp: '0.0.0.0' },
       { protocol: 'udp', containerPort: 53, hostPort: 0, hostIp: '' },
       { protocol: 'tcp', containerPort: 81, hostPort: 0, hostIp: '' },
     ]);
