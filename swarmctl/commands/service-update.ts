@@ -41,6 +41,7 @@ interface UpdateFlags extends CommonFlags {
   placementPrefAdd: Preference[];
   placementPrefRm: Preference[];
   publishAdd: PortConfig[];
+  publishRm: PortConfig[];
   secretAdd: FileFlag[];
   ulimitAdd: Ulimit[];
   /** capAdd, capDrop, constraintAdd, constraintRm, envAdd, envRm, … as they are given. */
@@ -81,7 +82,7 @@ export function register(service: Command, context: Context): void {
     .option('--placement-pref-add <pref>', 'add a preference', collectParsed(parsePreference), [])
     .option('--placement-pref-rm <pref>', 'remove a preference', collectParsed(parsePreference), [])
     .option('--publish-add <port>', 'as --publish of service create', collectPublish, [])
-    .option('--publish-rm <port>', 'TARGET[/PROTOCOL] or PUBLISHED:TARGET', collect, [])
+    .option('--publish-rm <port>', 'TARGET[/PROTOCOL], or as for --publish-add', collectPublish, [])
     .option('--secret-add <secret>', 'add a secret', collectParsed(parseFile), [])
     .option('--secret-rm <name>', 'remove a secret', collect, [])
     .option('--ulimit-add <name=soft[:hard]>', 'add a ulimit', collectParsed(parseUlimit), [])
@@ -139,7 +140,7 @@ async function applyLists(
   spec: ServiceSpec,
   flags: UpdateFlags,
 ): Promise<ServiceSpec> {
-  const ports = removePorts(spec.EndpointSpec?.Ports ?? [], strings(flags, 'publishRm'));
+  const ports = removePorts(spec.EndpointSpec?.Ports ?? [], flags.publishRm);
   return {
     ...spec,
     Labels: changeMap(spec.Labels, toMap(strings(flags, 'labelAdd')), strings(flags, 'labelRm')),

@@ -22,14 +22,16 @@ export interface PortConfig {
  * protocol=…, name=…, mode=…, ip=…, iface=…, prefer=local, proxy-protocol=v2.
  */
 export function parsePublish(text: string): PortConfig[] {
-  return text.includes('=') ? [parseLong(text)] : parseShort(text);
+  return text.includes('=') ? parseLong(text) : parseShort(text);
 }
 
-function parseLong(text: string): PortConfig {
+function parseLong(text: string): PortConfig[] {
+  let inside: string | undefined;
+  let outside: string | undefined;
   const port: PortConfig = { Protocol: 'tcp', TargetPort: 0, PublishMode: 'ingress' };
   for (const [key, value] of parseFields(text)) {
-    if (key === 'target') port.TargetPort = portNumber(value, text);
-    else if (key === 'published') port.PublishedPort = portNumber(value, text);
+    if (key === 'target') inside = value;
+    else if (key === 'published') outside = value;
     else if (key === 'protocol') port.Protocol = protocol(value, text);
     else if (key === 'name') port.Name = value;
     else if (key === 'ip') addPlace(port, ip(value, text));
@@ -39,8 +41,8 @@ function parseLong(text: string): PortConfig {
     else if (key === 'mode' && /^(ingress|host)$/.test(value)) port.PublishMode = value;
     else throw invalid(text, `"${key}=${value}" is not understood`);
   }
-  if (port.TargetPort === 0) throw invalid(text, 'missing mandatory field "target"');
-  return port;
+  if (inside === undefined) throw invalid(text, 'missing mandatory field "target"');
+  return numbersOf(outside, inside, text).map((numbers) => ({ ...port, ...numbers }));
 }
 
 function parseShort(text: string): PortConfig[] {
@@ -49,15 +51,9 @@ function parseShort(text: string): PortConfig[] {
   if (!match) throw invalid(text, 'use [[IP:]PUBLISHED:]TARGET[/PROTOCOL]');
   const [, written, outside, inside = '', transport = 'tcp'] = match;
   const address = written?.replace(/^\[(.*)\]$/, '$1');
-  const targets = range(inside, text);
-  const published = outside === undefined ? undefined : range(outside, text);
-  if (published && published.length !== targets.length) {
-    throw invalid(text, 'the two ranges differ in length');
-  }
-  return targets.map((target, i) => ({
+  return numbersOf(outside, inside, text).map((numbers) => ({
     Protocol: protocol(transport, text),
-    TargetPort: target,
-    ...(published ? { PublishedPort: published[i] as number } : {}),
+    ...numbers,
     PublishMode: 'ingress',
     ...(address && address !== '0.0.0.0' && address !== '::'
       ? { HostAddresses: [ip(address, text)] }
@@ -65,8 +61,21 @@ function parseShort(text: string): PortConfig[] {
   }));
 }
 
+/** Of a port, or of each one of a range. */
+function numbersOf(outside: string | undefined, inside: string, text: string) {
+  const targets = range(inside, text);
+  const published = outside === undefined ? undefined : range(outside, text);
+  if (published && published.length !== targets.length) {
+    throw invalid(text, 'the two ranges differ in length');
+  }
+  return targets.map((target, i) => ({
+    TargetPort: target,
+    ...(published ? { PublishedPort: published[i] as number } : {}),
+  }));
+}
+
 function range(text: string, whole: string): number[] {
-  const [from = '', to = from] = text.split('-');
+  const [from = '', to = from] = text.split(/-(.*)/);
   const first = portNumber(from, whole);
   const last = portNumber(to, whole);
   if (last < first) throw invalid(whole, `the range ${text} runs backwards`);

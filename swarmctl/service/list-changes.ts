@@ -1,4 +1,5 @@
 import type { EndpointPort } from '../api-types.ts';
+import type { PortConfig } from '../options/publish.ts';
 
 /** `--X-add` and `--X-rm` of a list of values: no value twice. */
 export function changeList(
@@ -31,21 +32,18 @@ export function changeKeyed<T>(
   return [...(before ?? []).filter((item) => !replaced.has(key(item))), ...add];
 }
 
-/** `--publish-rm` names a port by its target, with or without the published port and protocol. */
+/** `--publish-rm` names a port as `--publish` does, with or without the published port. */
 export function removePorts(
   ports: readonly EndpointPort[],
-  remove: readonly string[],
+  remove: readonly PortConfig[],
 ): EndpointPort[] {
-  return ports.filter((port) => !remove.some((text) => names(text, port)));
+  return ports.filter((port) => !remove.some((named) => names(named, port)));
 }
 
-function names(text: string, port: EndpointPort): boolean {
-  const match = /^(?:(\d+):)?(\d+)(?:\/(\w+))?$/.exec(text);
-  if (!match) return false;
-  const [, published, target, protocol = 'tcp'] = match;
+function names({ Protocol, PublishedPort, TargetPort }: PortConfig, port: EndpointPort): boolean {
   return (
-    Number(target) === port.TargetPort &&
-    protocol === port.Protocol &&
-    (published === undefined || Number(published) === port.PublishedPort)
+    TargetPort === port.TargetPort &&
+    Protocol === port.Protocol &&
+    (PublishedPort === undefined || PublishedPort === port.PublishedPort)
   );
 }
