@@ -1,5 +1,10 @@
 import type { JsonReader } from '../../../common/json-reader.ts';
-import { isIngressPort, placesOf, publishedOn } from '../../../common/published-ports.ts';
+import {
+  isAddress,
+  isIngressPort,
+  placesOf,
+  publishedOn,
+} from '../../../common/published-ports.ts';
 import {
   type PortConfig,
   PortConfig_Protocol as Protocol,
@@ -7,7 +12,7 @@ import {
 } from '../../../proto/gen/swarm/types.ts';
 import { nonEmpty, nonZero, onlyTrue, optional, words } from './common.ts';
 
-const OPTIONS = 'ip=…, iface=…, prefer=local or proxy-protocol=v2';
+const OPTIONS = 'ip=…, iface=…, prefer=local, proxy-protocol=v2 or defaults';
 
 const protocols = words(
   { tcp: Protocol.TCP, udp: Protocol.UDP, sctp: Protocol.SCTP },
@@ -46,27 +51,30 @@ export function portFromApi(json: JsonReader): PortConfig {
 
 /**
  * A stack file has no fields that Docker does not know, but its client passes on the `mode` of a port as
- * it is written. So the options may follow there: `ingress,ip=10.0.0.5,prefer=local`.
+ * it is written. So the options may follow there: `ingress,ip=10.0.0.5,prefer=local`. Who names one
+ * knows of them all, and wants none of the others; `defaults` says only that.
  */
 function modeFromApi(json: JsonReader) {
   const [word = '', ...options] = json.string('PublishMode').split(',');
   const places: string[] = [];
-  let preferLocal: true | undefined;
-  let proxyProtocol: number | undefined;
+  const isComplete = options.length > 0;
+  let preferLocal = isComplete ? false : undefined;
+  let proxyProtocol = isComplete ? 0 : undefined;
   for (const option of options.map((text) => text.trim())) {
-    const [, place] = /^(?:ip|iface)=(.+)$/.exec(option) ?? [];
+    const [, kind, place] = /^(ip|iface)=(.+)$/.exec(option) ?? [];
     const [, version] = /^proxy-protocol=v([12])$/.exec(option) ?? [];
-    if (place) places.push(place);
+    if (place && isAddress(place) === (kind === 'ip')) places.push(place);
     else if (version) proxyProtocol = Number(version);
     else if (option === 'prefer=local') preferLocal = true;
-    else json.fail('PublishMode', `ingress or host, and behind it ${OPTIONS}`);
+    else if (option !== 'defaults')
+      json.fail('PublishMode', `ingress or host, and behind it ${OPTIONS}`);
   }
   const mode = word.trim().toLowerCase() || 'ingress';
   if (mode !== 'ingress' && mode !== 'host') json.fail('PublishMode', 'one of ingress, host');
   const publishMode = mode === 'host' ? PublishMode.HOST : PublishMode.INGRESS;
   return {
     publishMode,
-    places: places.length > 0 ? places : undefined,
+    places: isComplete ? places : undefined,
     preferLocal,
     proxyProtocol,
   };

@@ -70,11 +70,19 @@ test('the mode of a port may have options behind it, for stack files', () => {
     portOf({ PublishMode: 'ingress, ip=10.9.0.1,iface=eth1,prefer=local,proxy-protocol=v2' }),
     portOf({ HostAddresses: ['10.9.0.1', 'eth1'], PreferLocal: true, ProxyProtocol: 2 }),
   );
+  // What a file no longer says is taken back.
+  const none = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };
+  assert.deepEqual(portOf({ PublishMode: 'ingress,defaults' }), portOf(none));
+  assert.deepEqual(
+    portOf({ PublishMode: 'ingress,prefer=local' }),
+    portOf({ ...none, PreferLocal: true }),
+  );
   assert.throws(() => portOf({ ProxyProtocol: 3 }), /ProxyProtocol must be 1, 2, or 0 for none/);
   for (const PublishMode of [
     'ingress,proxy-protocol=v3',
     'mesh',
     'host,ip=',
+    'host,ip=localhost',
     'ingress,prefer=remote',
     'ingress,10.9.0.1',
   ]) {
