@@ -4,6 +4,8 @@ export const DEVICE_OPTION = 'com.docker.network.bridge.name';
 export const MTU_OPTION = 'com.docker.network.driver.mtu';
 /** Of a service's attachment to a network: the virtual address that it is to have there. */
 export const VIRTUAL_IP_OPTION = 'swarm.virtual-ip';
+/** How the balancers of an overlay choose a task: in turn, or by the client's address. */
+export const SCHEDULER_OPTION = 'swarm.balancer.scheduler';
 const ENCRYPTED_OPTION = 'encrypted';
 /** Its value; ESP has none, as Docker's. */
 const WIREGUARD = 'wireguard';
@@ -35,9 +37,10 @@ export function encryptionOf(options: Readonly<Record<string, string>>): Encrypt
 /** Throws SWM_INVALID_ARGUMENT for options of a network that no node could follow. */
 export function checkNetworkOptions(
   options: Readonly<Record<string, string>>,
-  { ipv6 = false } = {},
+  { ipv6 = false, driver = 'overlay' } = {},
 ): void {
   const { [DEVICE_OPTION]: device = '', [MTU_OPTION]: mtu = '' } = options;
+  checkOverlayOptions(options, driver);
   const encrypted = options[ENCRYPTED_OPTION] || 'true';
   if (encrypted !== 'true' && encrypted !== WIREGUARD) {
     throw invalid(
@@ -59,6 +62,20 @@ export function checkNetworkOptions(
       `invalid ${MTU_OPTION} ${JSON.stringify(mtu)}: must be between ${min} and ${MTU.max}${ipv6 ? ' for IPv6' : ''}`,
     );
   }
+}
+
+function checkOverlayOptions(options: Readonly<Record<string, string>>, driver: string): void {
+  const named = [ENCRYPTED_OPTION, SCHEDULER_OPTION].find((name) => name in options);
+  if (named && driver === 'bridge') {
+    throw invalid(
+      `the option ${named} means nothing to a bridge: say --driver overlay, or leave it out`,
+    );
+  }
+  const { [SCHEDULER_OPTION]: scheduler = 'rr' } = options;
+  if (scheduler === 'rr' || scheduler === 'sh') return;
+  throw invalid(
+    `invalid option ${SCHEDULER_OPTION}=${scheduler}: it is rr for tasks in turn, or sh for one task per client`,
+  );
 }
 
 function invalid(message: string): SwarmError {

@@ -28,7 +28,7 @@ export function validateNetwork(spec: NetworkSpec): void {
   }
   if (spec.ipv4Disabled) validateIpv6Alone(spec);
   if (driver === 'bridge') validateBridge(spec);
-  checkNetworkOptions(spec.driverConfig?.options ?? {}, { ipv6: spec.ipv6Enabled });
+  checkNetworkOptions(spec.driverConfig?.options ?? {}, { ipv6: spec.ipv6Enabled, driver });
   if (spec.ingress && spec.attachable) throw invalid('ingress network cannot be attachable');
   if (spec.configFrom) throw invalid('a swarm network cannot take its configuration from another');
 }

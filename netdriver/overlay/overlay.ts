@@ -1,3 +1,4 @@
+import { SCHEDULER_OPTION } from '../../common/network-options.ts';
 import { isOrdinal } from '../../common/twin-address.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
 import { ipv6PlanOf, planBalancer } from '../balancer/plan.ts';
@@ -18,8 +19,6 @@ import { type LocalEndpoint, overlayMtu } from './plan.ts';
  * published service would need a route back to each of them.
  */
 export const CLIENT_ADDRESS_NODES_MAX = 256;
-
-const SCHEDULER_OPTION = 'swarm.balancer.scheduler';
 
 export interface OverlayBalancer {
   readonly sandbox: LoadBalancer;

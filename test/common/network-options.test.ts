@@ -23,3 +23,12 @@ test('IPv6 needs larger packets than IPv4', () => {
   checkNetworkOptions(options);
   assert.throws(() => checkNetworkOptions(options, { ipv6: true }), /between 1280 and .* IPv6/);
 });
+
+test('what nobody would follow is refused: an unknown scheduler, and a bridge that is encrypted', () => {
+  const scheduler = (name: string) => ({ 'swarm.balancer.scheduler': name });
+  checkNetworkOptions(scheduler('sh'));
+  assert.throws(() => checkNetworkOptions(scheduler('lc')), /=lc: it is rr .*, or sh/);
+  for (const options of [scheduler('sh'), { encrypted: '' }]) {
+    assert.throws(() => checkNetworkOptions(options, { driver: 'bridge' }), /--driver overlay/);
+  }
+});
