@@ -154,6 +154,7 @@ function checkedRequest(
   const ip = heldIp(pools, asked);
   const text = formatIp(ip ?? asked);
   const pool = pools.find(({ subnet }) => ip && contains(subnet, ip));
+  if (!ip) refuseBeyondTwins(pools, asked);
   if (!ip || !pool) {
     const subnets = pools
       .flatMap(({ config, ipv6 }) => [config.subnet, ipv6 ?? []].flat())
@@ -179,6 +180,21 @@ function checkedRequest(
   return withTwin(pool, text);
 }
 
+/** Of an IPv6 subnet only so many addresses are given as its IPv4 subnet has. */
+function refuseBeyondTwins(pools: readonly Pool[], asked: Ip): void {
+  for (const { config, ipv6 = '', subnet } of pools) {
+    const twin = parseSubnet(ipv6);
+    if (!twin || !contains(twin, asked)) continue;
+    const most = ipv6TwinOf(formatIp({ family: 4, value: hosts(subnet).last }), {
+      ipv4: config.subnet,
+      ipv6,
+    });
+    throw invalidRequest(
+      `address ${formatIp(asked)} cannot be given: each of ${ipv6} goes with one of ${config.subnet}, so they end at ${most}`,
+    );
+  }
+}
+
 function askedIp(requested: string): Ip | undefined {
   return parseIp(requested.split('/')[0] as string);
 }
@@ -199,7 +215,7 @@ function ipv4Of(pools: readonly Pool[], twin: string): Ip | undefined {
 function poolOf(config: IPAMConfig, ipv6?: IPAMConfig): Pool | undefined {
   const subnet = parseSubnet(config.subnet);
   if (!subnet) return undefined;
-  const range = parseSubnet(config.range) ?? subnet;
+  const range = rangeOf(config, ipv6) ?? parseSubnet(config.range) ?? subnet;
   const usable = hosts(subnet);
   // What is withheld of the one family cannot be handed out in the other either.
   const twins = ipv6 ? withheldOf(ipv6) : [];
@@ -216,6 +232,21 @@ function poolOf(config: IPAMConfig, ipv6?: IPAMConfig): Pool | undefined {
     last: clamp(range.last, usable),
     withheld: new Set(withheld),
   };
+}
+
+/** The addresses that are in the ranges of both families; undefined when there are none. */
+export function rangeOf(
+  config: IPAMConfig,
+  ipv6?: IPAMConfig,
+): { first: bigint; last: bigint } | undefined {
+  const subnet = parseSubnet(config.subnet);
+  const own = parseSubnet(config.range) ?? subnet;
+  const [twin, range] = [parseSubnet(ipv6?.subnet ?? ''), parseSubnet(ipv6?.range ?? '')];
+  if (!subnet || !own || !twin || !range) return own;
+  const shift = subnet.first - twin.first;
+  const [first, last] = [range.first + shift, range.last + shift];
+  if (first > own.last || last < own.first) return undefined;
+  return { first: clamp(first, own), last: clamp(last, own) };
 }
 
 function withheldOf({ gateway, reserved }: IPAMConfig): string[] {

@@ -2,7 +2,7 @@ import { hasRoom, isOrdinal } from '../../common/twin-address.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { hosts } from './addresses.ts';
+import { hosts, rangeOf } from './addresses.ts';
 import { invalidRequest, poolOverlap } from './errors.ts';
 import {
   contains,
@@ -62,6 +62,7 @@ function allocateConfigs(tx: ReadTx, network: Network): IPAMConfig[] {
     }
   }
   checkPairs(configs);
+  checkRanges(configs);
   return configs;
 }
 
@@ -101,6 +102,17 @@ function checkPairs(configs: readonly IPAMConfig[]): void {
     const other = ipv4[index] ?? '';
     if (hasRoom({ ipv4: other, ipv6: subnet })) continue;
     throw invalidRequest(`invalid subnet ${subnet}: it has fewer addresses than ${other}`);
+  }
+}
+
+function checkRanges(configs: readonly IPAMConfig[]): void {
+  const ipv6 = configs.filter(({ family }) => family === IPFamily.IPV6);
+  for (const [index, own] of configs.filter((config) => !ipv6.includes(config)).entries()) {
+    if (rangeOf(own, ipv6[index])) continue;
+    throw invalidRequest(
+      `invalid ip-range ${ipv6[index]?.range}: none of its addresses is as far from the beginning of its ` +
+        `subnet as one of ${own.range || own.subnet}; choose one that is, or leave it out`,
+    );
   }
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { takeRequested } from '../../../manager/allocator/addresses.ts';
 import { VXLAN_IDS_OPTION } from '../../../manager/allocator/vni.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import { localStore } from '../../support/local-store.ts';
@@ -122,6 +123,20 @@ test('IPv6 gets a unique local /64 beside the IPv4 subnet', async () => {
   await assert.rejects(w.network('e', torn), /as many IPv6 as IPv4 subnets/);
   const narrow = { ipv6Enabled: true, ...ipam({ subnet: 'fd00:8::/124' }) };
   await assert.rejects(w.network('f', narrow), /it has fewer addresses than 10/);
+});
+
+test('the range of an IPv6 subnet counts for both families', async () => {
+  const w = world();
+  const ranged = (range: string) => ({
+    ipv6Enabled: true,
+    ...ipam({ subnet: 'fd00:5::/64', range }),
+  });
+  await assert.rejects(w.network('far', ranged('fd00:5::100/120')), /invalid ip-range fd00:5::100/);
+  const network = await w.network('near', ranged('fd00:5::80/121'));
+  const taken = (...wanted: string[]) =>
+    w.store.update((tx) => takeRequested(tx, network, wanted, 'holder'));
+  assert.deepEqual(await taken(), ['10.0.0.128/24', 'fd00:5::80/64']);
+  await assert.rejects(taken('fd00:5::1:5'), /so they end at fd00:5::fe$/);
 });
 
 test('a network of IPv6 alone has one subnet of it, which takes none of the IPv4 pools', async () => {
