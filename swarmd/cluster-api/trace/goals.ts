@@ -5,6 +5,7 @@ import type { ClusterRouteComponents } from '../call-route.ts';
 import type { ClusterCall } from '../cluster-call.ts';
 import type { Trouble } from '../network-troubles.ts';
 import type { ClusterNode } from '../nodes.ts';
+import { answeringAt } from './answering.ts';
 import {
   findContainer,
   findOverlay,
@@ -151,14 +152,6 @@ export class Goals {
     return ip ? { ...node, ip } : undefined;
   }
 
-  /** The node with the one of some addresses that it has. */
-  async #having(node: ClusterNode, addresses: readonly string[], { family }: Target) {
-    const station = await this.#components.tracing.ask(node, 'station', '').catch(() => undefined);
-    const own = station?.addresses ?? [node.ip];
-    const ip = addresses.find((one) => isIP(one) === family && own.includes(one));
-    return ip ? { ...node, ip } : undefined;
-  }
-
   async #onNode(target: Target, named: ClusterNode): Promise<Found<Goal>> {
     const { call } = this.#components;
     const node = await this.#reached(named, target);
@@ -213,16 +206,21 @@ export class Goals {
     target: Target,
     own?: ClusterNode,
   ): Promise<Found<Goal>> {
-    const { nodes } = this.#components.call;
+    const {
+      call: { nodes },
+      tracing,
+    } = this.#components;
     const port = publishedAs(service, target);
     if ('what' in port) return { trouble: port };
     const trouble = idleness(service);
     if (trouble) return { trouble };
     const holders = this.#holders(service).filter(({ id }) => id === (port.nodeId ?? id));
     const serving = port.isOfHost ? holders : nodes.filter(({ isUp }) => isUp);
-    const at = port.addresses;
+    const at = port.places;
+    const having = (one: ClusterNode) =>
+      answeringAt(tracing, one, { port, family: target.family, isOwn: one.id === own?.id });
     const reached = await Promise.all(
-      serving.map((one) => (at ? this.#having(one, at, target) : this.#reached(one, target))),
+      serving.map((one) => (at ? having(one) : this.#reached(one, target))),
     );
     const up = reached.filter((one) => one !== undefined);
     if (up.length === 0 && at) return { trouble: nowhere(service.name, at) };

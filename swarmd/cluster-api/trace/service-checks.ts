@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { isAddress } from '../../../common/published-ports.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import { UNUSED_PORT } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -35,7 +36,7 @@ export function portChecks(components: Components): Check[] {
       .map((service) => tracedService(tx, service))
       .flatMap(({ name, ports }) =>
         ports
-          .filter(({ isOnInterfaces, protocol }) => protocol === 'tcp' && !isOnInterfaces)
+          .filter(({ places = [], protocol }) => protocol === 'tcp' && places.every(isAddress))
           .map(({ published }) => ({ name, port: published, protocol: 'tcp' as const })),
       ),
   );

@@ -1,4 +1,4 @@
-import { isAddress, isIngressPort, placesOf } from '../../../common/published-ports.ts';
+import { isIngressPort, placesOf } from '../../../common/published-ports.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
@@ -14,9 +14,8 @@ export interface PublishedPort {
   readonly isOfHost: boolean;
   /** The one node that has this number, where each chooses its own. */
   readonly nodeId?: string;
-  /** The only ones that it is published on. Absent too with interfaces, whose addresses only the nodes know. */
-  readonly addresses?: readonly string[];
-  readonly isOnInterfaces?: boolean;
+  /** The only addresses and interfaces that it is published on. */
+  readonly places?: readonly string[];
 }
 
 /** A service as far as it matters to who wants to reach it. */
@@ -53,9 +52,8 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       const isOfHost = !isIngressPort(port);
       const { publishedPort: published, targetPort: target } = port;
       if (!protocol) return [];
-      const addresses = placesOf(port);
-      const isOnInterfaces = addresses?.some((one) => !isAddress(one));
-      const at = isOnInterfaces ? { isOnInterfaces } : addresses && { addresses };
+      const places = placesOf(port);
+      const at = places && { places };
       if (published > 0) return [{ protocol, published, target, isOfHost, ...at }];
       return chosenFor(port, tx.find('task', { serviceId: id })).map((one) => ({
         protocol,
@@ -174,7 +172,7 @@ export function nowhere(name: string, addresses: readonly string[]): Trouble {
   return {
     what: `Service ${name} publishes the port at ${addresses.join(', ')} alone, where no node is reached.`,
     advice:
-      'See whether a node that is ready has the address, and ask by its family: -6 is for IPv6.',
+      'See whether a node that is ready has that. Ask from the node itself for a loopback address, and with -6 for IPv6.',
   };
 }
 

@@ -7,7 +7,8 @@ import {
   PortConfig_PublishMode,
   TaskState,
 } from '../../../../proto/gen/swarm/types.ts';
-import { Goals } from '../../../../swarmd/cluster-api/trace/goals.ts';
+import type { Source } from '../../../../swarmd/cluster-api/trace/facts.ts';
+import { Goals, sourceOn } from '../../../../swarmd/cluster-api/trace/goals.ts';
 import {
   apart,
   publishedAs,
@@ -96,18 +97,26 @@ test('a port whose number the node chose is known by what its task reports', () 
   ]);
 });
 
-test('a port on chosen addresses is asked there, and not on every node', async () => {
-  const asked = async (address: string) => {
-    const service = { ...web, ports: [{ ...web.ports[0], addresses: [address] }] };
-    const nodes = ['1', '2'].map((id) => ({ id, name: id, ip: `192.0.2.${id}`, isUp: true }));
-    const tracing = { ask: async ({ id }: { id: string }) => ({ addresses: [`10.9.0.${id}`] }) };
-    const goals = new Goals({
-      call: { nodes, manager: { readLocal: () => service } },
-      tracing,
-    } as never);
-    const goal = await goals.fromHost(undefined, parseTarget('web', 'tcp'));
-    return 'trouble' in goal ? goal.trouble.what : String(goal.entries?.map(({ ip }) => ip));
+test('a port on chosen addresses or interfaces is asked there, and not on every node', async () => {
+  const nodes = ['1', '2'].map((id) => ({ id, name: id, ip: `192.0.2.${id}`, isUp: true }));
+  // Each has 10.9.0.N on its loopback device, and the second one 10.8.0.2 on eth1.
+  const ask = async ({ id }: { id: string }, method: string, _: string, at: never) => {
+    if (method === 'station') return { addresses: [`192.0.2.${id}`, `10.8.0.${id}`] };
+    const isOwn = at === `10.9.0.${id}` || at === '127.0.0.1';
+    if (method === 'destination') return { nextHop: { dev: isOwn ? 'lo' : 'eth0' } };
+    return { candidates: (at as { address: string }).address === '10.8.0.2' ? [{}] : [] };
+  };
+  const asked = async (place: string, from?: Source) => {
+    const service = { ...web, ports: [{ ...web.ports[0], places: [place] }] };
+    const call = { nodes, manager: { readLocal: () => service } };
+    const goals = new Goals({ call, tracing: { ask } } as never);
+    const goal = await goals.fromHost(from, parseTarget('web', 'tcp'));
+    if ('trouble' in goal) return goal.trouble.what;
+    return String(goal.entries?.map(({ ip }) => ip) ?? goal.addresses);
   };
   assert.equal(await asked('10.9.0.2'), '10.9.0.2');
   assert.match(await asked('10.9.0.3'), /at 10\.9\.0\.3 alone, where no node is reached/);
+  assert.equal(await asked('eth1'), '10.8.0.2');
+  assert.equal(await asked('127.0.0.1', sourceOn(nodes[0] as never)), '127.0.0.1');
+  assert.match(await asked('127.0.0.1'), /where no node is reached/);
 });
