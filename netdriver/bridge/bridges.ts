@@ -364,6 +364,6 @@ function endpointOf(
   };
 }
 
-function mtuOf(network: NetworkConfig): number {
+export function mtuOf(network: NetworkConfig): number {
   return Number(network.options[MTU_OPTION]) || DEFAULT_MTU;
 }

@@ -16,7 +16,7 @@ import {
   type OverlayAttachment,
 } from './balancer-endpoint.ts';
 import type { Overlay } from './overlay.ts';
-import { configureOps } from './plan.ts';
+import { configureOps, overlayMtu } from './plan.ts';
 
 interface Components {
   readonly clock: Clock;
@@ -68,7 +68,10 @@ export class Balancers {
     const { sandbox, endpoint } = balancer;
     const gate = network.ingress ? this.#components.gate.ops : [];
     const ends = [endpoint, ...balancerLegs(network, endpoint)];
-    const devices = ends.flatMap((end) => configureOps(network, end));
+    const devices = ends.flatMap((end) => [
+      { op: 'set-link', name: end.ifname, mtu: overlayMtu(network) } as const,
+      ...configureOps(network, end),
+    ]);
     return sandbox.repair([...devices, ...gate]);
   }
 

@@ -1,6 +1,6 @@
 import { isOrdinal } from '../../common/twin-address.ts';
 import { hasIpv6 } from '../base/twins.ts';
-import { configureOps as bridgeOps, defaultRouteOps } from '../bridge/bridges.ts';
+import { configureOps as bridgeOps, defaultRouteOps, mtuOf } from '../bridge/bridges.ts';
 import type { LinkOp } from '../kernel/types.ts';
 import { overlayMtu, configureOps as overlayOps } from '../overlay/plan.ts';
 import type { NamespacePlan } from '../watch/restore.ts';
@@ -22,8 +22,11 @@ export function sandboxPlan(
     ops: [
       ...wired.flatMap((endpoint) => {
         const { network } = endpoint.config;
-        const opsOf = network.driver === 'bridge' ? bridgeOps : overlayOps;
-        return opsOf(network, endpoint);
+        const [opsOf, sizeOf] =
+          network.driver === 'bridge' ? [bridgeOps, mtuOf] : [overlayOps, overlayMtu];
+        // First: a device for small packets takes no address of IPv6.
+        const size = { op: 'set-link', name: endpoint.ifname, mtu: sizeOf(network) } as const;
+        return [size, ...opsOf(network, endpoint)];
       }),
       ...(way && isThere(way.ifname)
         ? [

@@ -136,6 +136,13 @@ for (const { addressOf, name, subnet } of FAMILIES) {
       await eventually(async () => assert.match(await fromProbe('fd00:1::2'), /^web/));
     });
 
+    test('a device that was too small for IPv6 gets its size and its addresses back', async () => {
+      for (const netns of [containerNetns(probe.containerId), balancer]) {
+        inside(here.kernel, netns, 'ip', 'link', 'set', 'eth0', 'mtu', '1200');
+        await eventually(async () => assert.match(await fromProbe('fd00:1::2'), /^web/));
+      }
+    });
+
     test('a daemon that starts again takes over what is there, and repairs nothing', async () => {
       const ids = [sandboxConfig('web.1.task').containerId, probe.containerId];
       const states = ids.flatMap((id) => here.driver.sandbox(id) ?? []);
