@@ -45,8 +45,20 @@ export async function tryOut(
     ...sourceTo(kernel, netns, address),
     ...(replyMs === undefined ? {} : { replyMs }),
     ...(lost ? { lost } : {}),
-    ...(mtu && replyMs !== undefined ? { largest: await largestPacket(passes, mtu) } : {}),
+    ...(mtu && replyMs !== undefined ? { largest: await largestLearned(passes, mtu) } : {}),
   };
+}
+
+/**
+ * Behind a device that carries less, the first large packet in each direction is lost, and tells its sender
+ * to divide the next ones. Then all is well.
+ */
+export async function largestLearned(
+  passes: (bytes: number) => Promise<boolean>,
+  mtu: number,
+): Promise<number> {
+  const largest = await largestPacket(passes, mtu);
+  return largest < mtu && (await passes(mtu)) ? mtu : largest;
 }
 
 function sendOut(

@@ -82,6 +82,7 @@ export function entryOf(
     const { source: gate } = sourceTo(kernel, ingress.balancer.sandbox.netns, address);
     return {
       ...(gate ? { gate } : {}),
+      ...(published.on ? { hostSide: published.on.address } : {}),
       network: tracedNetwork(ingress.network, overlays),
       balancer: ingress.balancer.sandbox.netns,
       candidates: candidatesOf(components, ingress, published.backends, port),

@@ -87,9 +87,11 @@ function withoutIpv6(kernel: Reader, netns: Netns, links: readonly Link[]): stri
   const devices = links.filter(({ name }) => name !== 'lo' && !isContainerBridge(name));
   const isOff = (name: string) =>
     kernel.sysctl(netns, `net/ipv6/conf/${name}/disable_ipv6`) === '1';
-  return ['all', ...devices.flatMap(({ master, name }) => (master ? [] : [name]))]
-    .filter(isOff)
-    .map((name) => `net.ipv6.conf.${name}.disable_ipv6=1`);
+  const off = devices.flatMap(({ master, name }) => (master ? [] : [name])).filter(isOff);
+  // `all` only remembers what was written last: devices may have been turned on since.
+  return [...(off.length > 0 && isOff('all') ? ['all'] : []), ...off].map(
+    (name) => `net.ipv6.conf.${name}.disable_ipv6=1`,
+  );
 }
 
 function hopOf(kernel: Reader, { address, flow, netns }: WayOut): NextHop | string {

@@ -73,6 +73,8 @@ export interface Destination {
   readonly candidates: readonly Candidate[];
   /** The address of the balancer to which the host leads a published port. */
   readonly gate?: string;
+  /** Where behind that it leads one that is published on some addresses alone. */
+  readonly hostSide?: string;
   /** A container has the port, but only at these other addresses of the host; 0.0.0.0 is all of IPv4. */
   readonly elsewhere?: readonly string[];
   /** A program of the host that has the port. */

@@ -105,7 +105,7 @@ export function awayTrouble(what: string, absence?: Trouble): Trouble {
   return absence ? { ...absence, what: `${what} ${absence.what}` } : { what, advice: AWAY };
 }
 
-/** One cause hides the next: what does not arrive at all has no largest size. */
+/** One cause hides the next: what does not arrive at all, or only by chance, has no largest size. */
 function faultsOf(pair: Pair): Fault[] {
   const [a, b] = pair;
   const ways = [wayTo(a, b), wayTo(b, a)];
@@ -114,6 +114,7 @@ function faultsOf(pair: Pair): Fault[] {
   const largest = Math.min(...known.map((way) => way.largest ?? Infinity));
   const agreedAt = sorted(known, 'agreedAt').at(-1);
   const [failingSince] = sorted(known, 'failingSince');
+  const lost = known.find((way) => way.lost)?.lost;
   const faults: Fault[] = [];
   // Which of both cannot connect to the other says more.
   const isClosed = pair.some(({ closed = [] }) => closed.some(({ nodeId }) => isOf(pair, nodeId)));
@@ -121,8 +122,7 @@ function faultsOf(pair: Pair): Fault[] {
     faults.push({ kind: 'gossip', pair, largest });
   if (known.some(({ replyMs }) => replyMs === undefined)) {
     faults.push({ kind: 'packets', pair, largest, agreedAt, failingSince });
-  } else if (largest < (a.ways?.mtu ?? 0)) faults.push({ kind: 'size', pair, largest });
-  const lost = known.find((way) => way.lost)?.lost;
+  } else if (!lost && largest < (a.ways?.mtu ?? 0)) faults.push({ kind: 'size', pair, largest });
   if (lost) faults.push({ kind: 'loss', pair, largest, lost });
   else if (known.some(({ losesTcp }) => losesTcp)) {
     // The cause is looked for from the first of the pair.

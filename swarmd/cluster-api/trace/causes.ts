@@ -129,7 +129,7 @@ function firstLosses(facts: TraceFacts, first: Outcome): Trouble[] {
   // A rule that rejects makes it look as if nobody listened, or had the address.
   const suspects = gap ? rejectersAt(facts, gap, first.mark) : [];
   if (suspects.length > 0) return suspects;
-  const unsendable = sendFailure(facts, first.code);
+  const unsendable = gateUnknown(facts, first) ?? sendFailure(facts, first.code);
   if (unsendable) return [unsendable];
   if (gap && first.kind === 'silent') return lossTroubles(facts, gap);
   const balancer = spotsTo(facts).find(({ netns }) => netns !== HOST);
@@ -143,6 +143,21 @@ function firstLosses(facts: TraceFacts, first: Outcome): Trouble[] {
   const what = first.kind === 'refused' ? 'refuses the connection' : 'does not answer';
   const advice = 'See whether something listens there, and which firewalls are on the way.';
   return [{ what: `${address} ${what}.`, advice }];
+}
+
+/** The node that was asked got the packet, so it is that node which finds nobody at the next address. */
+function gateUnknown(facts: TraceFacts, { code, mark }: Outcome): Trouble | undefined {
+  const { entry, sightings } = facts;
+  if (!entry?.gate || code !== 'EHOSTUNREACH') return undefined;
+  const host = { nodeId: entry.nodeId, netns: HOST };
+  if (!sightings.some((one) => one.mark === mark && isSame(one, host))) return undefined;
+  const asking = entry.gate.includes(':')
+    ? 'ICMPv6 (nd-neighbor-solicit, nd-neighbor-advert)'
+    : 'ARP';
+  return {
+    what: `${labelOf(facts, host)} gets the packets, and does not find its balancer at ${entry.gate}.`,
+    advice: `Let ${asking} pass its firewall on swarm_gwbridge; see ip neigh show dev swarm_gwbridge`,
+  };
 }
 
 /** What is not as swarmd made it. */
@@ -165,12 +180,14 @@ export function lossCauses(facts: TraceFacts): Trouble[] {
   return [...[...losses].map(([between, lost]) => lossTrouble(between, lost)), ...allDrops(facts)];
 }
 
-/** Small packets pass, and large ones do not. */
+/** Small packets pass, and large ones do not. Where any may get lost, the largest was found by chance. */
 export function sizeCauses(facts: TraceFacts): Trouble[] {
   const network = networkOf(facts);
   // Whose device carries too little is known.
   if (!network || facts.detours.some(({ device }) => device?.is.startsWith('mtu'))) return [];
-  const small = facts.legs.filter(({ outcome }) => (outcome.largest ?? network.mtu) < network.mtu);
+  const small = facts.legs.filter(
+    ({ outcome }) => !outcome.lost && (outcome.largest ?? network.mtu) < network.mtu,
+  );
   const byNodes = new Map(
     small.map((leg) => [betweenNodes(facts, leg), leg.outcome.largest ?? 0] as const),
   );

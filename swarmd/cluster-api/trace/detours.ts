@@ -44,7 +44,9 @@ export function detourTrouble(where: string, detour: Detour): Trouble {
     `See there ip${inside} route get ${address}${kind}, and remove the route or rule that is in the way ` +
     `(ip${inside} route, ip${inside} rule).`;
   if (failure) {
-    return { what: `${where} cannot send to ${address}: ${FAILURES[failure] ?? failure}.`, advice };
+    // Only routes were asked, and no neighbour.
+    const why = failure === 'EHOSTUNREACH' ? 'a route calls it unreachable' : FAILURES[failure];
+    return { what: `${where} cannot send to ${address}: ${why ?? failure}.`, advice };
   }
   const what = `A route on ${where} leads what is for ${address} to ${leads}, though its network is on ${network}.`;
   return { what, advice };

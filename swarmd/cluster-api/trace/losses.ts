@@ -22,6 +22,15 @@ export function lossTroubles(
     const { advice } = packetsTrouble('', network);
     return [{ what: `Packets of overlay networks leave ${a} and do not arrive at ${b}.`, advice }];
   }
+  if (last.wire && last.at === 'delivered' && network) {
+    const node = nodeName(facts, last.nodeId);
+    return [
+      {
+        what: `Packets of overlay networks reach ${node}, and not the VXLAN device of network ${network.name} there.`,
+        advice: `Look there for a rule that changes what comes to ${network.dataPathPort}/udp (nft list ruleset), and for wrong checksums (nstat -a | grep Csum). ${log}`,
+      },
+    ];
+  }
   const what = next.isReply ? 'The answer' : 'The packet';
   const from = labelOf(facts, last);
   if (last.nodeId !== next.nodeId) {

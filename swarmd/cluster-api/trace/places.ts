@@ -51,6 +51,7 @@ export function waysOf(
     way(from, address),
     ...(back ? [{ ...host(entry.nodeId, back), forwards }] : []),
     ...(entry?.gate ? [host(entry.nodeId, entry.gate)] : []),
+    ...(entry?.hostSide ? [host(entry.nodeId, entry.hostSide)] : []),
     ...all,
   ].filter((one) => one.address !== '');
 }

@@ -45,7 +45,12 @@ export function shortageTrouble(place: string, used?: string): Trouble {
 
 /** Routes and rules of others that lead packets, or their answers, elsewhere. */
 export function detourCauses(facts: TraceFacts): Trouble[] {
-  return facts.detours.map((one) => detourTrouble(labelOf(facts, one), one));
+  // Hosts of clouds have such devices: these explain nothing but that large packets get lost.
+  const mtu = networkOf(facts)?.mtu ?? 0;
+  const isNarrow = facts.legs.some(({ outcome }) => (outcome.largest ?? mtu) < mtu);
+  return facts.detours
+    .filter(({ device }) => isNarrow || !device?.is.startsWith('mtu'))
+    .map((one) => detourTrouble(labelOf(facts, one), one));
 }
 
 /** Repairs on the way, whose damage may be what somebody noticed. */

@@ -9,7 +9,12 @@ function led(hostIp: string, address: string) {
     way: { address: '172.17.0.2/16', subnets: [] },
     ports: [{ protocol: 'tcp', hostIp, hostPort: 8080, containerPort: 80 }],
   };
-  const kernel = { state: () => ({ addresses: [{ address: '192.0.2.1/24', dev: 'eth0' }] }) };
+  const kernel = {
+    state: () => ({
+      addresses: [{ address: '192.0.2.1/24', dev: 'eth0' }],
+      ipv6: { addresses: [] },
+    }),
+  };
   const components = { kernel, overlays: {}, sandboxes: () => [sandbox] };
   const { candidates, elsewhere } = entryOf(components as never, 'tcp', { address, port: 8080 });
   return candidates[0]?.address ?? elsewhere;

@@ -99,4 +99,9 @@ test('a device that carries too little, a fixed neighbour and a family that is o
     detoursIn(lost, [{ netns: '', address: 'fd00::1' }]).map(({ setting }) => setting),
     ['net.ipv6.conf.eth0.disable_ipv6=1'],
   );
+  const once = { 'net/ipv6/conf/all/disable_ipv6': '1' };
+  const [found] = detoursIn(kernel('EHOSTUNREACH', { settings: once, links: [eth0] }), [
+    { netns: '', address: 'fd00::1' },
+  ]);
+  assert.equal(found?.failure, 'EHOSTUNREACH', 'the device has the family again');
 });

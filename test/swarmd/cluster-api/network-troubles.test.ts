@@ -54,7 +54,9 @@ test('each trouble between two nodes is told once, with what to do', () => {
   const [small] = troublesOf(reports((from, to) => (from + to === 'bd' ? { largest: 1348 } : {})));
   assert.match(small?.what ?? '', /^Packets above 1348 of 1450 bytes .* node-b and node-d\.$/);
   assert.match(small?.advice ?? '', /driver\.mtu=1398/);
-  const [lossy] = findingsOf(reports((from, to) => (from + to === 'bd' ? { lost: '2 of 7' } : {})));
+  const [lossy] = findingsOf(
+    reports((from, to) => (from + to === 'bd' ? { lost: '2 of 7', largest: 1444 } : {})),
+  );
   assert.match(lossy?.trouble.what ?? '', /^Some packets .* node-b and node-d: 2 of 7\.$/);
   assert.equal(lossy?.way?.flaw, 'loss');
   const [deaf] = troublesOf(reports((from, to) => (from + to === 'da' ? { isAlive: false } : {})));

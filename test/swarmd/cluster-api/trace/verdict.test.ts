@@ -346,3 +346,33 @@ test('a host must forward to a container that has a port of it', () => {
   const ways = waysOf(facts({ first, entry: { nodeId: B, candidates: [] } }));
   assert.equal(ways.find(({ address }) => address === '192.0.2.9')?.forwards, true);
 });
+
+test('a narrow device explains large packets that get lost, and nothing else', () => {
+  const device = { name: 'eth0', is: 'mtu 1400' };
+  const detours = [{ nodeId: A, netns: '', address: '192.0.2.2', bytes: 1500, device }];
+  const narrow = [leg(1, outcome('answered', 2, { largest: 1350 }))];
+  assert.match(causes({ detours, legs: narrow }).join(), /has mtu 1400/);
+  assert.deepEqual(causes({ detours }), []);
+  const silent = { first: FIRST, legs: [leg(1, outcome('silent', 2))], sightings: GONE };
+  assert.match(causes({ detours, ...silent }).join(), /^Packets .* leave a and do not arrive/);
+  const lossy = [leg(1, outcome('answered', 2, { largest: 1444, lost: '2 of 4' }))];
+  assert.match(causes({ legs: lossy }).join(), /^Some packets get lost [^,]*$/);
+});
+
+test('a host that gets the packets is told from one that nobody finds', () => {
+  const first = outcome('failed', 1, { code: 'EHOSTUNREACH' });
+  const entry = { ...PUBLISHED, gate: 'fd00::2' };
+  const sightings = [seen(B, '', 'arrived', 1)];
+  assert.match(causes({ first, entry, sightings }).join(), /^b gets .* its balancer at fd00::2/);
+  assert.match(causes({ first, entry }).join(), /nobody answers for the address/);
+  const wire = [...GONE, seen(B, '', 'arrived'), seen(B, '', 'delivered')];
+  const lost = causes({ first: FIRST, legs: [leg(1, outcome('silent', 2))], sightings: wire });
+  assert.match(lost.join(), /reach b, and not the VXLAN device of network app/);
+});
+
+test('the route to where a port on some addresses leads is looked at', () => {
+  const entry = { ...PUBLISHED, hostSide: '250.0.0.5' };
+  assert.ok(waysOf(facts({ entry })).some(({ address }) => address === entry.hostSide));
+  const detours = [{ nodeId: B, netns: '', address: entry.hostSide, failure: 'EHOSTUNREACH' }];
+  assert.match(causes({ first: FIRST, entry, detours }).join(), /a route calls it unreachable/);
+});
