@@ -13,8 +13,21 @@ interface Question {
 
 const LOOPBACK = /^127\.|^::1$/;
 
-/** The node with an address at which it has a port that is published on some places alone. */
+/**
+ * The node with an address at which it has a port that is published on some places alone. Who did not ask
+ * for IPv6 gets it where there is nothing else.
+ */
 export async function answeringAt(
+  tracing: Pick<Tracing, 'ask'>,
+  node: ClusterNode,
+  question: Question,
+): Promise<ClusterNode | undefined> {
+  const found = await inFamily(tracing, node, question);
+  if (found || question.family === 6) return found;
+  return inFamily(tracing, node, { ...question, family: 6 });
+}
+
+async function inFamily(
   tracing: Pick<Tracing, 'ask'>,
   node: ClusterNode,
   { family, isOwn, port: { places = [], protocol, published } }: Question,

@@ -172,7 +172,7 @@ export function nowhere(name: string, addresses: readonly string[]): Trouble {
   return {
     what: `Service ${name} publishes the port at ${addresses.join(', ')} alone, where no node is reached.`,
     advice:
-      'See whether a node that is ready has that. Ask from the node itself for a loopback address, and with -6 for IPv6.',
+      'See whether a node that is ready has that. Ask a loopback address from the node itself, and one of IPv4 without -6.',
   };
 }
 

@@ -102,7 +102,7 @@ test('a port on chosen addresses or interfaces is asked there, and not on every 
   // Each has 10.9.0.N on its loopback device, and the second one 10.8.0.2 on eth1.
   const ask = async ({ id }: { id: string }, method: string, _: string, at: never) => {
     if (method === 'station') return { addresses: [`192.0.2.${id}`, `10.8.0.${id}`] };
-    const isOwn = at === `10.9.0.${id}` || at === '127.0.0.1';
+    const isOwn = at === `10.9.0.${id}` || at === `fd00::${id}` || at === '127.0.0.1';
     if (method === 'destination') return { nextHop: { dev: isOwn ? 'lo' : 'eth0' } };
     return { candidates: (at as { address: string }).address === '10.8.0.2' ? [{}] : [] };
   };
@@ -116,6 +116,7 @@ test('a port on chosen addresses or interfaces is asked there, and not on every 
   };
   assert.equal(await asked('10.9.0.2'), '10.9.0.2');
   assert.match(await asked('10.9.0.3'), /at 10\.9\.0\.3 alone, where no node is reached/);
+  assert.equal(await asked('fd00::2'), 'fd00::2');
   assert.equal(await asked('eth1'), '10.8.0.2');
   assert.equal(await asked('127.0.0.1', sourceOn(nodes[0] as never)), '127.0.0.1');
   assert.match(await asked('127.0.0.1'), /where no node is reached/);
