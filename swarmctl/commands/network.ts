@@ -1,4 +1,6 @@
+import { isIP } from 'node:net';
 import type { Command } from 'commander';
+import { overlaps } from '../../common/twin-address.ts';
 import type { NetworkObject } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
@@ -145,23 +147,43 @@ function createBody(name: string, flags: CreateFlags): object {
   };
 }
 
-/** Gateways, ranges and auxiliary addresses go with the subnet of the same position. */
-function ipamConfig(flags: CreateFlags): object[] {
-  const extra = Math.max(flags.gateway.length, flags.ipRange.length);
-  if (extra > Math.max(flags.subnet.length, 1)) {
-    throw new CliError('every --gateway and --ip-range needs a --subnet that it belongs to');
+/** Gateways, ranges and auxiliary addresses go with the subnet that they are in. */
+function ipamConfig({ auxAddress, gateway, ipRange, subnet: subnets }: CreateFlags): object[] {
+  const reserved = Object.entries(toMap(auxAddress));
+  if (subnets.length === 0 && gateway.length + ipRange.length + reserved.length > 0) {
+    throw new CliError('--gateway, --ip-range and --aux-address need a --subnet');
   }
-  if (flags.subnet.length === 0 && extra > 0) {
-    throw new CliError('--gateway and --ip-range need a --subnet');
-  }
-  return flags.subnet.map((subnet, i) => ({
-    Subnet: subnet,
-    ...(flags.ipRange[i] ? { IPRange: flags.ipRange[i] } : {}),
-    ...(flags.gateway[i] ? { Gateway: flags.gateway[i] } : {}),
-    ...(i === 0 && flags.auxAddress.length > 0
-      ? { AuxiliaryAddresses: toMap(flags.auxAddress) }
-      : {}),
-  }));
+  // What is in none goes with the first one, and the daemon says what is wrong with it.
+  const homeOf = (text: string) =>
+    Math.max(
+      0,
+      subnets.findIndex((one) => isIn(one, text)),
+    );
+  return subnets.map((subnet, i) => {
+    const [[IPRange, ...ranges], [Gateway, ...gateways]] = [ipRange, gateway].map((all) =>
+      all.filter((text) => homeOf(text) === i),
+    ) as [string[], string[]];
+    if (ranges.length + gateways.length > 0) {
+      throw new CliError('every --gateway and --ip-range needs a --subnet that it belongs to');
+    }
+    const own = reserved.filter(([, address]) => homeOf(address) === i);
+    return {
+      Subnet: subnet,
+      ...(IPRange ? { IPRange } : {}),
+      ...(Gateway ? { Gateway } : {}),
+      ...(own.length > 0 ? { AuxiliaryAddresses: Object.fromEntries(own) } : {}),
+    };
+  });
+}
+
+/** Of an address, or of the beginning of a range. */
+function isIn(subnet: string, text: string): boolean {
+  const [[first = '', length = ''], [address = '']] = [subnet.split('/'), text.split('/')];
+  const family = isIP(first);
+  const bits = family === 4 ? 32 : 128;
+  if (!family || isIP(address) !== family || !/^\d+$/.test(length) || Number(length) > bits)
+    return false;
+  return overlaps(subnet, `${address}/${bits}`);
 }
 
 function addConnect(network: Command, context: Context): void {

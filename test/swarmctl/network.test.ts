@@ -28,6 +28,46 @@ const LOST = {
 testCases('networks', [
   {
     args: [
+      ...['network', 'create', '--ipv6', '--subnet', '10.9.0.0/24', '--subnet', 'fd09::/64'],
+      ...[
+        '--gateway',
+        'fd09::9',
+        '--ip-range',
+        'fd09::80/121',
+        '--aux-address',
+        'r=fd09::8',
+        'net',
+      ],
+    ],
+    routes: { 'POST /networks/create': { status: 201, json: { Id: 'id' } } },
+    sent: {
+      'POST /networks/create': {
+        ...{ Name: 'net', Driver: 'bridge', Scope: '', EnableIPv6: true, Options: {}, Labels: {} },
+        ...{ Internal: false, Attachable: false, Ingress: false },
+        IPAM: {
+          Driver: 'default',
+          Options: {},
+          Config: [
+            { Subnet: '10.9.0.0/24' },
+            {
+              Subnet: 'fd09::/64',
+              IPRange: 'fd09::80/121',
+              Gateway: 'fd09::9',
+              AuxiliaryAddresses: { r: 'fd09::8' },
+            },
+          ],
+        },
+      },
+    },
+    stdout: ['id'],
+  },
+  {
+    args: ['network', 'create', '--aux-address', 'r=10.9.0.9', 'net'],
+    code: 1,
+    stderr: '--gateway, --ip-range and --aux-address need a --subnet\n',
+  },
+  {
+    args: [
       ...['network', 'create', '-d', 'overlay', '--attachable', '--subnet', '10.9.0.0/24'],
       ...['--gateway', '10.9.0.1', '--aux-address', 'r=10.9.0.9', '-o', 'k=v', 'net'],
     ],
