@@ -30,6 +30,12 @@ export function validateNetwork(spec: NetworkSpec): void {
   if (driver === 'bridge') validateBridge(spec);
   checkNetworkOptions(spec.driverConfig?.options ?? {}, { ipv6: spec.ipv6Enabled, driver });
   if (spec.ingress && spec.attachable) throw invalid('ingress network cannot be attachable');
+  if (spec.ingress && spec.internal) {
+    throw invalid(
+      'the ingress network cannot be internal: tasks would have no way to answer their clients',
+      'Leave out --internal.',
+    );
+  }
   if (spec.configFrom) throw invalid('a swarm network cannot take its configuration from another');
 }
 

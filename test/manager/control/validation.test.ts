@@ -50,6 +50,11 @@ run([
     network('net', { driverConfig: { name: 'weave' } }),
     'network driver "weave" is not supported in swarm mode',
   ],
+  [
+    'published ports without a way out',
+    network('mesh', { ingress: true, internal: true }),
+    'the ingress network cannot be internal: tasks would have no way to answer their clients',
+  ],
   ['a bridge on each node', network('lan', { driverConfig: { name: 'bridge' } })],
   [
     'a bridge for IPv6',
