@@ -129,7 +129,8 @@ function firstLosses(facts: TraceFacts, first: Outcome): Trouble[] {
   // A rule that rejects makes it look as if nobody listened, or had the address.
   const suspects = gap ? rejectersAt(facts, gap, first.mark) : [];
   if (suspects.length > 0) return suspects;
-  const unsendable = gateUnknown(facts, first) ?? sendFailure(facts, first.code);
+  const unsendable =
+    gateUnknown(facts, first) ?? expiry(facts, first) ?? sendFailure(facts, first.code);
   if (unsendable) return [unsendable];
   if (gap && first.kind === 'silent') return lossTroubles(facts, gap);
   const balancer = spotsTo(facts).find(({ netns }) => netns !== HOST);
@@ -157,6 +158,19 @@ function gateUnknown(facts: TraceFacts, { code, mark }: Outcome): Trouble | unde
   return {
     what: `${labelOf(facts, host)} gets the packets, and does not find its balancer at ${entry.gate}.`,
     advice: `Let ${asking} pass its firewall on swarm_gwbridge; see ip neigh show dev swarm_gwbridge`,
+  };
+}
+
+/** A balancer is a router. One that got the packet, and whose tasks answer, sends it back when it is too old. */
+function expiry(facts: TraceFacts, { code, mark }: Outcome): Trouble | undefined {
+  const { address = '', destination, from, legs, sightings } = facts;
+  if (!destination?.balancer || legs.length === 0 || code !== 'EHOSTUNREACH') return undefined;
+  const balancer = { nodeId: from.nodeId, netns: destination.balancer };
+  if (!sightings.some((one) => one.mark === mark && isSame(one, balancer))) return undefined;
+  const setting = address.includes(':') ? 'net.ipv6.conf.*.hop_limit' : 'net.ipv4.ip_default_ttl';
+  return {
+    what: `Packets reach ${labelOf(facts, balancer)}, which says that they can go no further.`,
+    advice: `They need more than one hop: see ${setting} of ${from.label}.`,
   };
 }
 

@@ -65,6 +65,8 @@ async function tryPort(
 ): Promise<Failure | undefined> {
   const goal = await goals.fromHost(undefined, target);
   if ('trouble' in goal) return undefined;
+  // Where there is no IPv4, the check of the other family tries the same.
+  if (target.family === 4 && isIP(goal.node?.ip ?? '') === 6) return undefined;
   const besides = (node: ClusterNode | undefined) =>
     sourceOn(call.nodes.find(({ id, isUp }) => isUp && id !== node?.id) ?? call.own);
   const entry = await tracing.worstEntry(goal, besides);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Service } from '../../../../proto/gen/swarm/objects.ts';
 import { type Check, troublesOf } from '../../../../swarmd/cluster-api/trace/checks.ts';
+import { portChecks } from '../../../../swarmd/cluster-api/trace/service-checks.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
 const said = (what: string) => ({ what, advice: '' });
@@ -39,4 +41,17 @@ test('where everything fails, not everything is waited for', async (t) => {
   const check = t.mock.fn(async () => ({ trouble: said('It is silent.') }));
   assert.deepEqual(await told(...Array<Check>(1_000).fill(check)), ['It is silent.']);
   assert.ok(check.mock.callCount() < 50, `${check.mock.callCount()} tries`);
+});
+
+test('on nodes without IPv4 a port that fails is told of once', async () => {
+  const ports = [{ publishedPort: 80, targetPort: 80 }];
+  const tx = { all: () => [Service.fromPartial({ endpoint: { ports } })], find: () => [] };
+  const tried = { answering: ['a'], silent: ['b'] };
+  const checks = portChecks({
+    call: { manager: { readLocal: (read: (its: object) => unknown) => read(tx) } },
+    goals: { fromHost: async () => ({ node: { ip: 'fd00::1' } }) },
+    tracing: { worstEntry: async () => ({ tried }) },
+  } as never);
+  const failures = await Promise.all(checks.map((check) => check()));
+  assert.equal(failures.filter(Boolean).length, 1);
 });

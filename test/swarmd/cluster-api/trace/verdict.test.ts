@@ -376,3 +376,9 @@ test('the route to where a port on some addresses leads is looked at', () => {
   const detours = [{ nodeId: B, netns: '', address: entry.hostSide, failure: 'EHOSTUNREACH' }];
   assert.match(causes({ first: FIRST, entry, detours }).join(), /a route calls it unreachable/);
 });
+
+test('a balancer that sends packets back is told from one that nobody finds', () => {
+  const first = outcome('failed', 1, { code: 'EHOSTUNREACH' });
+  const [cause] = verdictOf(facts({ first, sightings: [seen(A, 'lb_n', 'arrived', 1)] })).causes;
+  assert.match(cause?.advice ?? '', /ip_default_ttl of client on a/);
+});
