@@ -25,6 +25,7 @@ describe('published ports with the PROXY protocol', { skip: noRoot }, () => {
       { publishedPort: 80, targetPort: 8080, proxyProtocol: 1 },
       { publishedPort: 81, targetPort: 81, proxyProtocol: 2 },
       { publishedPort: 82, targetPort: 82 },
+      { publishedPort: 90, targetPort: 8080, proxyProtocol: 1, on: ['up0'] },
     ].map((port) => GossipPort.fromPartial(port));
     for (const [i, { driver, kernel }] of lab.hosts.entries()) {
       await driver.setNodeAttachments([attachment(ingressNetwork, `10.0.0.${i + 2}/24`)]);
@@ -34,6 +35,7 @@ describe('published ports with the PROXY protocol', { skip: noRoot }, () => {
       const service = {
         id: 'web',
         name: 'web',
+        virtualIp: '10.0.0.100',
         ingressPorts: ports,
         ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol),
       };
@@ -54,6 +56,14 @@ describe('published ports with the PROXY protocol', { skip: noRoot }, () => {
 
   const heard = async (kernel: Kernel, address: string) =>
     (await ask(kernel, '', address, 80, undefined, QUESTION)).replace(/ \d+ 80\r\n/, ' ');
+
+  test('a port on an interface has the header by both families', async () => {
+    const { ip, ipv6 } = lab.hosts[2]!;
+    for (const address of [ip, ipv6]) {
+      const answer = await ask(lab.client, '', address, 90, undefined, QUESTION);
+      assert.match(answer, new RegExp(`PROXY TCP[46] \\S+ ${address} \\d+ 90\r\n`));
+    }
+  });
 
   test('tasks on all nodes hear who asked, and which address', async () => {
     const { client, clientIp, clientIpv6 } = lab;
