@@ -372,7 +372,10 @@ test('a host that gets the packets is told from one that nobody finds', () => {
 
 test('the route to where a port on some addresses leads is looked at', () => {
   const entry = { ...PUBLISHED, hostSide: '250.0.0.5' };
-  assert.ok(waysOf(facts({ entry })).some(({ address }) => address === entry.hostSide));
+  assert.equal(
+    waysOf(facts({ entry })).some(({ address }) => address === entry.hostSide),
+    true,
+  );
   const detours = [{ nodeId: B, netns: '', address: entry.hostSide, failure: 'EHOSTUNREACH' }];
   assert.match(causes({ first: FIRST, entry, detours }).join(), /a route calls it unreachable/);
 });
