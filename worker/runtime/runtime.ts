@@ -11,7 +11,7 @@ import { AppArmor } from './apparmor.ts';
 import { ContainerdClient } from './containerd/client.ts';
 import { PrivateContainerd } from './containerd/daemon.ts';
 import { isAlreadyExists, isUnavailable } from './containerd/errors.ts';
-import { unreapedProcess } from './containerd/unreaped.ts';
+import { isGone, unreapedProcess } from './containerd/unreaped.ts';
 import { Watchdog } from './containerd/watchdog.ts';
 import { kill } from './control-group.ts';
 import { Exchange } from './exchange/exchange.ts';
@@ -141,7 +141,7 @@ export class Runtime implements Startable {
         ask: () => client.call(client.version, client.version.version, {}),
         ...(daemon ? { kill: () => daemon.kill() } : {}),
       },
-      shims: { unreaped: unreapedProcess, ask: (id) => tasks.pids(id), kill },
+      shims: { unreaped: unreapedProcess, isGone, ask: (id) => tasks.pids(id), kill },
     });
   }
 

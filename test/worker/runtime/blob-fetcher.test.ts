@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ import { sha256 } from '../../../worker/runtime/image/content.ts';
 import { parseReference } from '../../../worker/runtime/image/reference.ts';
 import { Repository } from '../../../worker/runtime/image/registry.ts';
 import { Runtime } from '../../../worker/runtime/runtime.ts';
-import { skipReason } from '../engine/harness.ts';
+import { eventually, skipReason } from '../engine/harness.ts';
 
 const SIZE = 4000;
 const PART = 1000;
@@ -148,6 +148,16 @@ describe('a download that an earlier one left unfinished', { skip: skipReason },
     // Longer than containerd itself would wait.
     systemClock.setTimer(1500, release);
     assert.deepEqual(await asked, ['bytes=1000-']);
+  });
+
+  it('makes the watchdog doubt a containerd that takes nothing of it', async () => {
+    const pid = Number(await readFile(join(dir, 'run/containerd.pid'), 'utf8'));
+    await withLease(runtime.client, randomUUID(), systemClock.now(), async (lease) => {
+      process.kill(pid, 'SIGSTOP');
+      const written = runtime.content.writeBuffer(randomBytes(SIZE), 'x', { lease });
+      await eventually(() => runtime.client.isAwaited).finally(() => process.kill(pid, 'SIGCONT'));
+      await written;
+    });
   });
 
   it('fails at once when the registry has something else', async () => {

@@ -99,6 +99,16 @@ export class ContainerdClient {
     return this.#awaited > 0;
   }
 
+  /** For an answer within a stream that should come as soon as that to a call. */
+  async awaiting<T>(answer: Promise<T>): Promise<T> {
+    this.#awaited++;
+    try {
+      return await answer;
+    } finally {
+      this.#awaited--;
+    }
+  }
+
   close(): void {
     this.#channel.close();
   }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { statFields } from '../../../common/process-stat.ts';
 import type { UnreapedProcess } from './watchdog.ts';
 
@@ -20,6 +20,10 @@ export function unreapedProcess(containerId: string, pid: number): UnreapedProce
   const status = Number(field(FIELD.exitStatus));
   const signal = status & 0x7f;
   return { shimPid, exitCode: signal > 0 ? 128 + signal : status >> 8 };
+}
+
+export function isGone(pid: number): boolean {
+  return !existsSync(`/proc/${pid}`);
 }
 
 function read(path: string): string {

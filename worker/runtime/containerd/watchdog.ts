@@ -25,6 +25,8 @@ export interface WatchdogComponents {
   readonly shims: {
     /** Undefined while the process runs, and when it is gone. */
     unreaped(containerId: string, pid: number): UnreapedProcess | undefined;
+    /** Whether it has ended, and was reaped. */
+    isGone(pid: number): boolean;
     ask(containerId: string): Promise<unknown>;
     kill(shimPid: number): void;
   };
@@ -80,7 +82,7 @@ export class Watchdog {
   #lookAtContainerd(): void {
     const { containerd, logger } = this.#components;
     if (this.#silentRounds === undefined) {
-      if (!containerd.isAwaited()) return;
+      if (!containerd.isAwaited() && !this.#isExitUntold()) return;
       this.#silentRounds = 0;
       whenAnswered(containerd.ask(), () => {
         this.#silentRounds = undefined;
@@ -90,6 +92,10 @@ export class Watchdog {
       logger.error(`containerd has stopped answering: ${end}. Containers go on meanwhile`);
       containerd.kill?.().catch((err: unknown) => logger.error({ err }, 'containerd is not ended'));
     }
+  }
+
+  #isExitUntold(): boolean {
+    return [...this.#watched.values()].some(({ pid }) => this.#components.shims.isGone(pid));
   }
 
   /** A process may take long to end, as with much memory; then its shim answers. */

@@ -186,11 +186,13 @@ export function sha256(data: Uint8Array): string {
 
 /** One bidirectional Write call, in lock step: each message is answered before the next. */
 class Writer {
+  readonly #client: ContainerdClient;
   readonly #call;
   readonly #answers;
   readonly #options: WriteOptions;
 
   constructor(client: ContainerdClient, options: WriteOptions) {
+    this.#client = client;
     this.#options = options;
     this.#call = client.content.write(client.metadata(options));
     // An error is thrown by the iterator; without a listener it would end the process as well.
@@ -232,7 +234,7 @@ class Writer {
     const { ref, expected } = this.#options;
     const whole = { ref, total: expected?.size ?? 0, expected: expected?.digest ?? '' };
     this.#call.write(WriteContentRequest.fromPartial({ ...whole, ...part }));
-    const answer = await this.#answers.next();
+    const answer = await this.#client.awaiting(this.#answers.next());
     if (answer.done) throw new Error(`containerd ended the write of ${ref} early`);
     return answer.value.offset;
   }

@@ -11,7 +11,12 @@ import { VirtualClock } from '../../../support/virtual-clock.ts';
 const NEVER = new Promise(() => {});
 
 /** A watchdog in a world that the test changes; `done` is all that it did there. */
-function watching(init: { isAwaited?: boolean; hasEnded?: boolean; answers?: boolean }) {
+function watching(init: {
+  isAwaited?: boolean;
+  hasEnded?: boolean;
+  isGone?: boolean;
+  answers?: boolean;
+}) {
   const clock = new VirtualClock();
   const world = { ...init };
   const done: string[] = [];
@@ -29,6 +34,7 @@ function watching(init: { isAwaited?: boolean; hasEnded?: boolean; answers?: boo
     },
     shims: {
       unreaped: () => (world.hasEnded ? { exitCode: 3, shimPid: 41 } : undefined),
+      isGone: () => world.isGone ?? false,
       ask,
       kill: (pid) => done.push(`kill ${pid}`),
     },
@@ -62,6 +68,13 @@ test('a silent containerd is asked once, and killed once', async () => {
   const { done, rounds } = watching({ isAwaited: true });
   await rounds(SILENT_ROUNDS);
   assert.deepEqual(done, ['ask containerd']);
+  await rounds(100);
+  assert.deepEqual(done, ['ask containerd', 'kill containerd']);
+});
+
+test('a containerd that does not tell of an exit is doubted, though nobody else waits for it', async () => {
+  const { done, rounds, watchdog } = watching({ isGone: true });
+  void watchdog.watch('web', 42, NEVER);
   await rounds(100);
   assert.deepEqual(done, ['ask containerd', 'kill containerd']);
 });
