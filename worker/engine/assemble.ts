@@ -21,6 +21,7 @@ import { Images } from './images.ts';
 import { InjectedFiles } from './injected-files.ts';
 import { Lifecycle } from './lifecycle.ts';
 import { Networking } from './networking.ts';
+import { Pauses } from './pauses.ts';
 import { Sandboxes } from './sandboxes.ts';
 import { Settings } from './settings.ts';
 import { SharedMemory } from './shared-memory.ts';
@@ -83,13 +84,14 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const execs = new Execs(base, { ioDir });
   const health = new HealthChecks({ ...base, execs, netdriver: components.netdriver });
   const exits = new ExitHandler({ ...base, starter, sandboxes, volumes, health });
+  const pauses = new Pauses({ ...base, starter, health });
   const lifecycle = new Lifecycle(
-    { ...base, starter, sandboxes, exits, health, volumes, files },
+    { ...base, starter, sandboxes, exits, health, pauses, volumes, files },
     { containersDir, ioDir },
   );
   exits.after = lifecycle;
   const adoption: AdoptionComponents = { ...base, starter, exits, health, volumes };
-  const images = new Images({ ...base, lifecycle });
+  const images = new Images({ ...base, pauses });
   const builder = new Builder(
     { ...components, images, networks: new StepNetworks({ ...base, sandboxes }) },
     { dir: join(stateDir, 'build'), runDir: join(runDir, 'build'), platform: runtime.platform },
@@ -113,6 +115,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     health,
     exits,
     lifecycle,
+    pauses,
     adoption,
     images,
     builder,

@@ -6,13 +6,13 @@ import type { StoredImage } from '../runtime/image/store.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { mergeConfig } from './config-merge.ts';
 import type { ContainerEntry } from './container.ts';
-import type { Lifecycle } from './lifecycle.ts';
+import type { Pauses } from './pauses.ts';
 import type { CommitOptions, ContainerConfig, ContainerStatus } from './types.ts';
 
 export interface CommitComponents {
   readonly clock: Clock;
   readonly runtime: Runtime;
-  readonly lifecycle: Pick<Lifecycle, 'pause' | 'unpause'>;
+  readonly pauses: Pick<Pauses, 'pause' | 'unpause'>;
 }
 
 /** What an image says of the containers that are made of it. */
@@ -38,7 +38,7 @@ export async function commitContainer(
   entry: ContainerEntry,
   options: CommitOptions,
 ): Promise<StoredImage> {
-  const { clock, lifecycle, runtime } = components;
+  const { clock, pauses, runtime } = components;
   const { config: own, imageId, state } = entry.record;
   if (state.status === 'removing' || state.status === 'dead') {
     throw new SwarmError('SWM_CONFLICT', `container ${entry.id} is being removed`);
@@ -58,12 +58,12 @@ export async function commitContainer(
       author,
       still: async (read) => {
         if (!pause || !hasStatus(entry, 'running')) return read();
-        const paused = await holdStill(lifecycle, entry);
+        const paused = await holdStill(pauses, entry);
         try {
           return await read();
         } finally {
           // Whoever stopped it meanwhile, or let it go on, has done so already.
-          if (paused && hasStatus(entry, 'paused')) await lifecycle.unpause(entry);
+          if (paused && hasStatus(entry, 'paused')) await pauses.unpause(entry);
         }
       },
     },
@@ -72,11 +72,11 @@ export async function commitContainer(
 
 /** Whether it had to be paused: one that has just ended, or was paused by its user, is still already. */
 async function holdStill(
-  lifecycle: CommitComponents['lifecycle'],
+  pauses: CommitComponents['pauses'],
   entry: ContainerEntry,
 ): Promise<boolean> {
   try {
-    await lifecycle.pause(entry);
+    await pauses.pause(entry);
     return true;
   } catch (error) {
     if (isSwarmError(error, 'SWM_CONFLICT')) return false;

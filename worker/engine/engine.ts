@@ -142,11 +142,11 @@ export class Engine implements EngineApi {
   }
 
   async pause(ref: string): Promise<void> {
-    await this.#parts.lifecycle.pause(this.#entry(ref));
+    await this.#parts.pauses.pause(this.#entry(ref));
   }
 
   async unpause(ref: string): Promise<void> {
-    await this.#parts.lifecycle.unpause(this.#entry(ref));
+    await this.#parts.pauses.unpause(this.#entry(ref));
   }
 
   async rename(ref: string, name: string): Promise<void> {

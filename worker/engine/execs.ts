@@ -170,7 +170,8 @@ export class Execs {
       const timedOut = !(await endsWithin(clock, init.timeoutMs, ended, init.signal));
       if (timedOut) {
         const { tasks } = this.#parts.runtime;
-        await tasks.kill(entry.id, SIGKILL, { execId: exec.id }).catch(() => {});
+        const killed = tasks.kill(entry.id, SIGKILL, { execId: exec.id });
+        await tasks.soon(entry.id, killed).catch(() => {});
       }
       return { exitCode: exec.exitCode ?? -1, output: output.toString('utf8'), timedOut };
     } finally {
@@ -196,11 +197,11 @@ export class Execs {
         mustRun(entry);
         await tasks.exec(entry.id, id, { process, fifos: io.paths, terminal });
         prepared = true;
-        exec.pid = await tasks.start(entry.id, id);
+        exec.pid = await tasks.soon(entry.id, tasks.start(entry.id, id));
       });
     } catch (error) {
       // What was prepared and never ran would stay in the shim.
-      if (prepared) await tasks.delete(entry.id, id).catch(() => {});
+      if (prepared) await tasks.soon(entry.id, tasks.delete(entry.id, id)).catch(() => {});
       const failure = execError(error);
       await io.remove();
       exec.output.push('stdout', Buffer.from(`${failure.message}\r\n`));

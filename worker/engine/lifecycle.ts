@@ -16,6 +16,7 @@ import { startFailureCode } from './exit-code.ts';
 import type { ExitHandler } from './exit-handler.ts';
 import { type HealthChecks, servesTraffic } from './health.ts';
 import type { InjectedFiles } from './injected-files.ts';
+import type { Pauses } from './pauses.ts';
 import { isWaiting } from './restart-policy.ts';
 import type { Sandboxes } from './sandboxes.ts';
 import type { Started, Starter } from './starter.ts';
@@ -39,6 +40,7 @@ export interface LifecycleComponents {
   readonly sandboxes: Sandboxes;
   readonly exits: ExitHandler;
   readonly health: HealthChecks;
+  readonly pauses: Pauses;
   readonly volumes: Volumes;
   readonly files: InjectedFiles;
   readonly events: EventBus;
@@ -145,32 +147,6 @@ export class Lifecycle {
     if (stops) await this.#noteStopped(entry);
     if (number === SIGKILL) await this.#killAndWait(entry);
     else await this.#signal(entry, number);
-  }
-
-  async pause(entry: ContainerEntry): Promise<void> {
-    await entry.lock.run(async () => {
-      const { status } = entry.record.state;
-      if (status === 'paused') throw conflict(`container ${entry.id} is already paused`);
-      if (status !== 'running') throw conflict(`container ${entry.id} is not running`);
-      await entry.execStarts.run(async () => {
-        await this.#parts.runtime.tasks.pause(entry.id);
-        await this.#parts.table.updateState(entry, { status: 'paused' });
-      });
-      this.#parts.health.stop(entry);
-      this.#parts.events.container('pause', entry.record);
-    });
-  }
-
-  async unpause(entry: ContainerEntry): Promise<void> {
-    await entry.lock.run(async () => {
-      if (entry.record.state.status !== 'paused') {
-        throw conflict(`container ${entry.id} is not paused`);
-      }
-      await this.#parts.runtime.tasks.resume(entry.id);
-      await this.#parts.table.updateState(entry, { status: 'running' });
-      this.#parts.health.start(entry);
-      this.#parts.events.container('unpause', entry.record);
-    });
   }
 
   async remove(
@@ -285,9 +261,7 @@ export class Lifecycle {
     const { run } = entry;
     if (!run || !entry.active) return false;
     if (servesTraffic(entry)) await this.#keepTrafficOut(entry);
-    if (entry.record.state.status === 'paused') {
-      await this.#parts.runtime.tasks.resume(entry.id).catch(() => {});
-    }
+    await this.#parts.pauses.thaw(entry);
     await this.#signal(entry, number);
     const grace = seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1000;
     if (!(await endsWithin(clock, grace, run.over))) await this.#killAndWait(entry);
@@ -346,9 +320,7 @@ export class Lifecycle {
       });
     }
     // A frozen process dies only when it is thawed.
-    if (entry.record.state.status === 'paused' && number === SIGKILL) {
-      await this.#parts.runtime.tasks.resume(entry.id).catch(() => {});
-    }
+    if (number === SIGKILL) await this.#parts.pauses.thaw(entry);
     this.#parts.events.container('kill', entry.record, { signal: String(number) });
   }
 

@@ -5,6 +5,8 @@ import { type Clock, sleep } from '../../common/clock.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
+/** What is written where, in version 1 and in version 2. */
+const THAWED = { 'freezer.state': 'THAWED', 'cgroup.freeze': '0' };
 const POLL_MS = 20;
 /** After SIGKILL only the kernel can be in the way. */
 const KILL_TIMEOUT_MS = 10_000;
@@ -18,6 +20,11 @@ export async function endControlGroup(clock: Clock, path: string): Promise<void>
     const group = join(root, path);
     if (existsSync(group)) await endGroup(clock, group);
   }
+}
+
+/** Without the help of runc. Nothing happens where there is no such group. */
+export async function thawControlGroup(path: string): Promise<void> {
+  for (const root of [CGROUP_ROOT, ...(await hierarchies())]) await thaw(join(root, path));
 }
 
 /** False when `pid` is not, or no longer, a process of the control group, or of one below it. */
@@ -52,10 +59,16 @@ async function removeGroup(group: string): Promise<void> {
   const processes = await readFile(join(group, 'cgroup.procs'), 'utf8').catch(() => '');
   for (const pid of processes.split('\n').map(Number)) if (pid > 0) kill(pid);
   // In version 1 a frozen process dies only when it is thawed.
-  await writeFile(join(group, 'freezer.state'), 'THAWED', { flag: 'r+' }).catch(() => {});
+  await thaw(group);
   await rmdir(group).catch((error) => {
     if (errorCode(error) !== 'ENOENT') throw error;
   });
+}
+
+async function thaw(group: string): Promise<void> {
+  for (const [file, word] of Object.entries(THAWED)) {
+    await writeFile(join(group, file), word, { flag: 'r+' }).catch(() => {});
+  }
 }
 
 /** False when it has ended. */

@@ -36,7 +36,7 @@ const RESOURCES_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/LinuxR
 const RUNC_OPTIONS_TYPE = 'containerd.runc.v1.Options';
 const RETRY_MS = 100;
 /** Longer than it takes to replace a containerd that hangs (`Watchdog`). */
-const SHIM_PATIENCE_MS = 30_000;
+export const SHIM_PATIENCE_MS = 30_000;
 
 export interface ProcessExit {
   readonly exitCode: number;
@@ -172,7 +172,7 @@ export class Tasks {
       terminal: init.terminal,
       spec: { typeUrl: PROCESS_TYPE, value: specJson(init.process) },
     });
-    await whileRunning(id, this.#soon(id, this.#client.call(tasks, tasks.exec, request)));
+    await whileRunning(id, this.soon(id, this.#client.call(tasks, tasks.exec, request)));
   }
 
   /**
@@ -223,7 +223,7 @@ export class Tasks {
   async resize(id: string, execId: string, size: { width: number; height: number }): Promise<void> {
     const { tasks } = this.#client;
     const request = { containerId: id, execId, ...size };
-    await whileRunning(id, this.#client.call(tasks, tasks.resizePty, request));
+    await whileRunning(id, this.soon(id, this.#client.call(tasks, tasks.resizePty, request)));
   }
 
   /** New limits for a running container. */
@@ -232,7 +232,7 @@ export class Tasks {
     const value = Buffer.from(JSON.stringify(limits));
     const resources = { typeUrl: RESOURCES_TYPE, value };
     const request = { containerId: id, resources };
-    await whileRunning(id, this.#client.call(tasks, tasks.update, request));
+    await whileRunning(id, this.soon(id, this.#client.call(tasks, tasks.update, request)));
   }
 
   async closeStdin(id: string, execId = ''): Promise<void> {
@@ -245,7 +245,7 @@ export class Tasks {
   async pids(id: string): Promise<number[]> {
     const { tasks } = this.#client;
     const list = () => this.#client.call(tasks, tasks.listPids, { containerId: id });
-    const answer = await this.#soon(id, this.#answered(list));
+    const answer = await this.soon(id, this.#answered(list));
     if (!answer) throw notRunning(id);
     return answer.processes.map(({ pid }) => pid);
   }
@@ -271,7 +271,7 @@ export class Tasks {
   }
 
   /** For what may as well be answered later, with nobody to hear it. Throws SWM_TIMEOUT. */
-  #soon<T>(id: string, answer: Promise<T>): Promise<T> {
+  soon<T>(id: string, answer: Promise<T>): Promise<T> {
     const late = () =>
       new SwarmError('SWM_TIMEOUT', `The containerd-shim of container ${id} does not answer.`, {
         hint: 'Restart the container: it gets a new one.',

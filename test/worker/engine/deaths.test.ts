@@ -7,11 +7,13 @@ import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { statFields } from '../../../common/process-stat.ts';
 import type { HostConfig } from '../../../worker/engine/types.ts';
+import { SHIM_PATIENCE_MS } from '../../../worker/runtime/task.ts';
 import { eventually as untilDone } from '../../support/eventually.ts';
 import { demultiplexed, eventually, Lab, logText, skipReason } from './harness.ts';
 
 const STREAMS = { stdout: true, stderr: true };
 const STUBBORN = ['sh', '-c', 'trap "" TERM; echo ready; while true; do sleep 1; done'];
+const CHECK_MS = 555_000;
 const KILLED = ['exited', 137];
 
 describe('a container whose runtime dies', { skip: skipReason }, () => {
@@ -84,6 +86,12 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     }
   };
 
+  const timesOut = async (call: Promise<unknown>) => {
+    const failed = assert.rejects(call, { code: 'SWM_TIMEOUT' });
+    await eventually(() => lab.clock.expire(SHIM_PATIENCE_MS));
+    await failed;
+  };
+
   const deaths: Record<string, (id: string) => Promise<unknown>> = {
     'its shim, while it runs': killShim,
     'its shim, while it is paused': async (id) => {
@@ -116,6 +124,13 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
       const exec = await lab.engine.execCreate(id, { Cmd: ['sleep', '600'] });
       await lab.engine.execStart(exec, { detach: true });
       await signalShim(id, 'SIGSTOP');
+      assert.equal(await lab.engine.stopContainer(id, { timeout: 0 }), true);
+    },
+    'its shim hangs while it is paused, and it is stopped': async (id) => {
+      await lab.engine.pause(id);
+      await signalShim(id, 'SIGSTOP');
+      await timesOut(lab.engine.unpause(id));
+      await timesOut(lab.engine.update(id, { PidsLimit: 100 }));
       assert.equal(await lab.engine.stopContainer(id, { timeout: 0 }), true);
     },
     'runc, when it is stopped': async (id) => {
@@ -168,6 +183,29 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     assert.deepEqual(await lab.engine.wait(id, 'not-running'), { exitCode: 3 });
     await lab.engine.remove(id, { force: true, volumes: true });
     await isGone(id);
+  });
+
+  it('is known to be paused when its shim does that late', async () => {
+    const id = await started();
+    await signalShim(id, 'SIGSTOP');
+    await timesOut(lab.engine.pause(id));
+    await signalShim(id, 'SIGCONT');
+    await eventually(() => lab.engine.get(id).state.status === 'paused');
+    await lab.engine.remove(id, { force: true, volumes: true });
+  });
+
+  it('is unhealthy when its shim begins to hang during a check', async () => {
+    const Test = ['CMD', 'sleep', '600'];
+    const Healthcheck = { Test, Interval: 1e6, Timeout: CHECK_MS * 1e6, Retries: 1 };
+    const { id } = await lab.engine.create({ Image: 'busybox', Cmd: STUBBORN, Healthcheck }, {});
+    await lab.engine.startContainer(id);
+    await eventually(() => lab.clock.isWaitedFor(CHECK_MS));
+    await signalShim(id, 'SIGSTOP');
+    lab.clock.expire(CHECK_MS);
+    await eventually(() => lab.clock.expire(SHIM_PATIENCE_MS));
+    await eventually(() => lab.engine.get(id).state.health === 'unhealthy');
+    await signalShim(id, 'SIGCONT');
+    await lab.engine.remove(id, { force: true, volumes: true });
   });
 
   it('goes on while a containerd that hangs is replaced', async () => {

@@ -2,13 +2,13 @@ import { mkdtemp, readdir, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { systemClock } from '../../../common/clock.ts';
 import { createLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import { Engine } from '../../../worker/engine/index.ts';
 import type { EngineEvent, LogLine } from '../../../worker/engine/types.ts';
 import { DEADLINE_MS } from '../../support/eventually.ts';
+import { HurriedClock } from '../../support/hurried-clock.ts';
 import { FakeNetDriver } from './fake-netdriver.ts';
 import { busyboxTar, once } from './rootfs.ts';
 
@@ -19,6 +19,7 @@ export const skipReason =
 /** An engine with a containerd of its own in a temporary directory. */
 export class Lab {
   readonly netdriver = new FakeNetDriver();
+  readonly clock = new HurriedClock();
   readonly events: EngineEvent[] = [];
   readonly dir: string;
   engine: Engine;
@@ -47,7 +48,7 @@ export class Lab {
     const engine = new Engine(
       {
         netdriver: this.netdriver as unknown as NetDriverApi,
-        clock: systemClock,
+        clock: this.clock,
         random: systemRandom,
         logger: createLogger(process.env['SWARM_TEST_LOG'] ?? 'silent'),
       },
