@@ -120,7 +120,7 @@ export class Runtime implements Startable {
     this.pusher = new Pusher({ ...components, content, images }, this.registries);
     this.snapshots = new Snapshots({ client }, { snapshotter });
     this.tasks = new Tasks(
-      { client, clock },
+      { client, clock, logger: components.logger },
       {
         runcRoot: join(init.runDir, 'runc'),
         snapshotter,

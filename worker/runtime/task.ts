@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Clock, sleep } from '../../common/clock.ts';
 import { within } from '../../common/deadline.ts';
 import { SwarmError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
 import { type Process, Status } from '../../proto/gen/containerd/process.ts';
 import { Options } from '../../proto/gen/containerd/runc_options.ts';
 import {
@@ -12,7 +13,7 @@ import {
   KillRequest,
 } from '../../proto/gen/containerd/tasks.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
-import type { ContainerdClient } from './containerd/client.ts';
+import type { ContainerdClient, UnaryMethod } from './containerd/client.ts';
 import {
   callMessage,
   ignoreNotFound,
@@ -23,6 +24,7 @@ import {
   isShimGone,
 } from './containerd/errors.ts';
 import { labelFilter } from './containerd/filter.ts';
+import { killRuncIfHung } from './containerd/hung-runc.ts';
 import { endControlGroup } from './control-group.ts';
 import type { FifoPaths } from './io/process-io.ts';
 import { specJson } from './oci/spec-json.ts';
@@ -52,6 +54,7 @@ export interface TaskInfo {
 export interface TasksComponents {
   readonly client: ContainerdClient;
   readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 export interface TasksInit {
@@ -70,11 +73,13 @@ export interface TasksInit {
 export class Tasks {
   readonly #client: ContainerdClient;
   readonly #clock: Clock;
+  readonly #logger: Logger;
   readonly #init: TasksInit;
 
   constructor(components: TasksComponents, init: TasksInit) {
     this.#client = components.client;
     this.#clock = components.clock;
+    this.#logger = components.logger;
     this.#init = init;
   }
 
@@ -148,13 +153,13 @@ export class Tasks {
       ...fifos,
       terminal,
     });
-    const { pid } = await this.#client.call(tasks, tasks.create, request);
+    const { pid } = await this.#byRunc(tasks.create, request);
     return pid;
   }
 
   async start(id: string, execId = ''): Promise<number> {
     const { tasks } = this.#client;
-    const { pid } = await this.#client.call(tasks, tasks.start, { containerId: id, execId });
+    const { pid } = await this.#byRunc(tasks.start, { containerId: id, execId });
     return pid;
   }
 
@@ -195,7 +200,7 @@ export class Tasks {
     await this.#answered(() =>
       execId
         ? this.#client.call(tasks, tasks.deleteProcess, { containerId: id, execId })
-        : this.#client.call(tasks, tasks.delete, { containerId: id }),
+        : this.#byRunc(tasks.delete, { containerId: id }),
     );
   }
 
@@ -207,17 +212,17 @@ export class Tasks {
   ): Promise<void> {
     const { tasks } = this.#client;
     const request = KillRequest.fromPartial({ containerId: id, signal, ...init });
-    await this.#answered(() => this.#client.call(tasks, tasks.kill, request));
+    await this.#answered(() => this.#byRunc(tasks.kill, request));
   }
 
   async pause(id: string): Promise<void> {
     const { tasks } = this.#client;
-    await whileRunning(id, this.#client.call(tasks, tasks.pause, { containerId: id }));
+    await whileRunning(id, this.#byRunc(tasks.pause, { containerId: id }));
   }
 
   async resume(id: string): Promise<void> {
     const { tasks } = this.#client;
-    await whileRunning(id, this.#client.call(tasks, tasks.resume, { containerId: id }));
+    await whileRunning(id, this.#byRunc(tasks.resume, { containerId: id }));
   }
 
   async resize(id: string, execId: string, size: { width: number; height: number }): Promise<void> {
@@ -232,7 +237,7 @@ export class Tasks {
     const value = Buffer.from(JSON.stringify(limits));
     const resources = { typeUrl: RESOURCES_TYPE, value };
     const request = { containerId: id, resources };
-    await whileRunning(id, this.soon(id, this.#client.call(tasks, tasks.update, request)));
+    await whileRunning(id, this.soon(id, this.#byRunc(tasks.update, request)));
   }
 
   async closeStdin(id: string, execId = ''): Promise<void> {
@@ -244,7 +249,7 @@ export class Tasks {
   /** In the host's numbering. */
   async pids(id: string): Promise<number[]> {
     const { tasks } = this.#client;
-    const list = () => this.#client.call(tasks, tasks.listPids, { containerId: id });
+    const list = () => this.#byRunc(tasks.listPids, { containerId: id });
     const answer = await this.soon(id, this.#answered(list));
     if (!answer) throw notRunning(id);
     return answer.processes.map(({ pid }) => pid);
@@ -277,6 +282,18 @@ export class Tasks {
         hint: 'Restart the container: it gets a new one.',
       });
     return within(this.#clock, { ms: SHIM_PATIENCE_MS, late }, () => answer);
+  }
+
+  /** For the calls that a shim passes on to runc. */
+  #byRunc<Request extends { containerId: string }, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    const answer = this.#client.call(this.#client.tasks, method, request);
+    const id = request.containerId;
+    const root = join(this.#init.runcRoot, this.#init.namespace);
+    killRuncIfHung({ clock: this.#clock, logger: this.#logger }, { id, root }, answer);
+    return answer;
   }
 
   /** Asks until there is an answer; undefined when there is no such process (any more). */

@@ -7,6 +7,7 @@ import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { statFields } from '../../../common/process-stat.ts';
 import type { HostConfig } from '../../../worker/engine/types.ts';
+import { RUNC_ROUND_MS } from '../../../worker/runtime/containerd/hung-runc.ts';
 import { SHIM_PATIENCE_MS } from '../../../worker/runtime/task.ts';
 import { eventually as untilDone } from '../../support/eventually.ts';
 import { demultiplexed, eventually, Lab, logText, skipReason } from './harness.ts';
@@ -26,7 +27,8 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
   before(async () => {
     tools = await mkdtemp(join(tmpdir(), 'swarm-tools-'));
     const brokenRunc = `[ -e "$0.broken" ] && exit 1\nPATH='${path}' exec runc "$@"\n`;
-    await writeFile(join(tools, 'runc'), `#!/bin/sh\n${brokenRunc}`);
+    const hungRunc = '[ -e "$0.hang" ] && mv "$0.hang" "$0.hung" && kill -STOP $$\n';
+    await writeFile(join(tools, 'runc'), `#!/bin/sh\n${hungRunc}${brokenRunc}`);
     await chmod(join(tools, 'runc'), 0o755);
     process.env['PATH'] = `${tools}:${path}`;
     lab = await Lab.open();
@@ -92,6 +94,15 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     await failed;
   };
 
+  const withHungRunc = async (work: () => Promise<unknown>) => {
+    await writeFile(join(tools, 'runc.hang'), '');
+    const done = work();
+    await eventually(() => existsSync(join(tools, 'runc.hung')));
+    await rm(join(tools, 'runc.hung'));
+    for (const _ of ['seen', 'killed']) await eventually(() => lab.clock.expire(RUNC_ROUND_MS));
+    await done;
+  };
+
   const deaths: Record<string, (id: string) => Promise<unknown>> = {
     'its shim, while it runs': killShim,
     'its shim, while it is paused': async (id) => {
@@ -133,6 +144,8 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
       await timesOut(lab.engine.update(id, { PidsLimit: 100 }));
       assert.equal(await lab.engine.stopContainer(id, { timeout: 0 }), true);
     },
+    'runc hangs, when it is stopped': (id) =>
+      withHungRunc(() => lab.engine.stopContainer(id, { timeout: 0 })),
     'runc, when it is stopped': async (id) => {
       await writeFile(join(tools, 'runc.broken'), '');
       await lab.engine.stopContainer(id, { timeout: 0 });
@@ -232,6 +245,14 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     const start = lab.engine.startContainer(id);
     await killContainerd();
     assert.equal(await start, true);
+    await lab.engine.remove(id, { force: true, volumes: true });
+    await isGone(id);
+  });
+
+  it('fails to start when runc hangs, and starts the next time', async () => {
+    const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['sleep', '600'] }, {});
+    await withHungRunc(() => assert.rejects(lab.engine.startContainer(id), /runc/));
+    assert.equal(await lab.engine.startContainer(id), true);
     await lab.engine.remove(id, { force: true, volumes: true });
     await isGone(id);
   });

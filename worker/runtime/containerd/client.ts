@@ -35,7 +35,7 @@ export interface CallInit {
   readonly isOpenEnded?: boolean;
 }
 
-type UnaryMethod<Request, Response> = (
+export type UnaryMethod<Request, Response> = (
   request: Request,
   metadata: Metadata,
   options: Partial<CallOptions>,
