@@ -13,6 +13,7 @@ import {
   KillRequest,
 } from '../../proto/gen/containerd/tasks.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
+import { endAbandonedShim } from './containerd/abandoned-shim.ts';
 import type { ContainerdClient, UnaryMethod } from './containerd/client.ts';
 import {
   callMessage,
@@ -267,8 +268,9 @@ export class Tasks {
       await this.wait(id);
       await this.delete(id);
     });
-    await endControlGroup(this.#clock, cgroup);
     const bundle = join(containerdState, 'io.containerd.runtime.v2.task', namespace, id);
+    await endAbandonedShim(this.#clock, { id, bundle });
+    await endControlGroup(this.#clock, cgroup);
     for (const dir of [bundle, join(runcRoot, namespace, id)].filter(existsSync)) {
       unmountBelow(dir);
       await rm(dir, { recursive: true, force: true });

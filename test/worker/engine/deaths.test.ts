@@ -257,6 +257,26 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     await isGone(id);
   });
 
+  it('starts when containerd has cleaned up after a start that its daemon did not live to see', async () => {
+    const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['sleep', '600'] }, {});
+    await lab.restartEngine();
+    const bundle = join(lab.dir, 'run/containerd/io.containerd.runtime.v2.task/swarm', id);
+    await mkdir(bundle, { recursive: true });
+    await writeFile(join(bundle, 'abandoned'), '');
+    const shim = spawn('sh', ['-c', 'read line', 'shim', '-id', id]);
+    try {
+      const start = lab.engine.startContainer(id);
+      await eventually(() => shim.signalCode === 'SIGKILL');
+      assert.deepEqual(await readdir(bundle), ['abandoned']);
+      await rm(bundle, { recursive: true });
+      assert.equal(await start, true);
+    } finally {
+      shim.kill();
+    }
+    await lab.engine.remove(id, { force: true, volumes: true });
+    await isGone(id);
+  });
+
   it('starts where runc was killed half-way before', async () => {
     const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['sleep', '600'] }, {});
     await lab.engine.startContainer(id);

@@ -1,7 +1,7 @@
-import { readdir, readFile } from 'node:fs/promises';
 import type { Clock } from '../../../common/clock.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { kill } from '../control-group.ts';
+import { processesWith } from './processes.ts';
 
 /** Each run of it takes a moment, but mounts may be slow, and so may a machine. */
 export const RUNC_ROUND_MS = 60_000;
@@ -20,7 +20,7 @@ export function killRuncIfHung(
   let isAnswered = false;
   // Only what is seen twice: after a host stood still, the first look may come at once.
   const look = async (before: readonly number[]) => {
-    const pids = await runcProcesses(root, id);
+    const pids = await processesWith(['--root', root], [id]);
     if (isAnswered) return;
     for (const pid of pids.filter((seen) => before.includes(seen))) {
       if (kill(pid)) logger.error({ id, pid }, 'runc does not come to an end: it is killed');
@@ -33,13 +33,4 @@ export function killRuncIfHung(
     timer.cancel();
   };
   answer.then(forget, forget);
-}
-
-async function runcProcesses(root: string, id: string): Promise<number[]> {
-  const found: number[] = [];
-  for (const pid of (await readdir('/proc').catch(() => [])).map(Number).filter(Boolean)) {
-    const words = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    if (words.includes(`\0--root\0${root}\0`) && words.includes(`\0${id}\0`)) found.push(pid);
-  }
-  return found;
 }
