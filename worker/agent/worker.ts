@@ -101,9 +101,14 @@ export class Worker {
   }
 
   async #run(order: Task): Promise<void> {
+    const { db, logger } = this.#components;
     const manager = this.#managers.get(order.id);
     const task = withHeldGrants(order, manager?.task);
-    await this.#components.db.putTask(task);
+    // A full disk keeps no order from being followed: it may be to stop what fills it. After a restart the
+    // managers give it again.
+    await db.putTask(task).catch((error) => {
+      logger.warn({ taskId: task.id, err: errorMessage(error) }, 'task not stored');
+    });
     if (manager) manager.update(task);
     else this.#lead(task, task.status ?? TaskStatus.fromPartial({}));
     for (const listener of this.#listeners) listener(task);

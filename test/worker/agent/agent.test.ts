@@ -73,6 +73,16 @@ test('a task that ends is complete or failed, by its exit code', async () => {
   await world.agent.stop({ leave: false });
 });
 
+test('orders are followed on a disk that has no room for them', async () => {
+  const world = await AgentWorld.start();
+  await world.manager.put({ tasks: [task('t1', 'n1')] });
+  await world.reaches('t1', TaskState.RUNNING);
+  world.db.putTask = () => Promise.reject(new Error('No space left on device'));
+  await change(world, 't1', { desiredState: TaskState.SHUTDOWN });
+  await world.reaches('t1', TaskState.SHUTDOWN);
+  await world.agent.stop({ leave: false });
+});
+
 test('the service is drained before the stop signal is sent', async () => {
   const world = await AgentWorld.start();
   await world.manager.put({
