@@ -160,17 +160,19 @@ describe('the only manager, and its disk is full', { skip }, () => {
     await lab.writeConfig(lab.manager, 'cleared');
   });
 
-  test('after a power cut its containers run again, and it says what it waits for', async () => {
+  test('after power cuts its containers run again, and it says what it waits for', async () => {
     const always = ['--name', 'always', '--restart', 'always', '-p', '9090:80', image('whoami')];
     await lab.swarmctl(lab.manager, 'run', '-d', ...always);
     const chatty = ['--name', 'chatty', '--restart', 'unless-stopped', image('busybox')];
     await lab.swarmctl(lab.manager, 'run', '-d', ...chatty, 'yes', 'x'.repeat(1_000));
     await fill(lab, lab.manager);
     await lab.swarmctl(lab.manager, 'stop', '--time', '0', 'chatty');
-    await fill(lab, lab.manager);
-    await lab.verb('poweroff', lab.manager);
-    await lab.verb('restart', lab.manager);
-    await converges(() => lab.http(lab.manager, 9090));
+    for (let cuts = 0; cuts < 2; cuts++) {
+      await fill(lab, lab.manager);
+      await lab.verb('poweroff', lab.manager);
+      await lab.verb('restart', lab.manager);
+      await converges(() => lab.http(lab.manager, 9090));
+    }
     const status = ['inspect', '--format', '{{.State.Status}} {{.State.ExitCode}}', 'chatty'];
     assert.deepEqual(lines(await lab.swarmctl(lab.manager, ...status)), ['exited 137']);
     await fill(lab, lab.manager);

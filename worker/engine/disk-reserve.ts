@@ -42,9 +42,9 @@ export class DiskReserve implements Startable {
     });
   }
 
-  /** On a full disk all of it is given back. */
+  /** On a full disk half of what it has is given back: the disk may be as full at the next start. */
   async start(): Promise<void> {
-    await this.#give(({ free, size }) => (free < size / 2 ? 0 : size));
+    await this.#give(({ free, held, size }) => (free < size / 4 ? held / 2 : size));
     await this.#loop.start();
   }
 
