@@ -63,7 +63,7 @@ export interface PortBinding {
   readonly hostPort: number;
   /** The first free port from `hostPort` to this one, in place of `hostPort` alone; not in the answer. */
   readonly hostPortEnd?: number;
-  /** '' is every address. */
+  /** '' is every address; `::` and 0.0.0.0 are every one of their family. */
   readonly hostIp: string;
   /**
    * A host without the address goes without the port, until it has it. `hostIp` may then name an interface,

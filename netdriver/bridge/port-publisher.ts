@@ -16,6 +16,7 @@ interface Owner {
 }
 
 const ALL_IPV4 = '0.0.0.0';
+const ALL_IPV6 = '::';
 
 /**
  * Ports of the host that lead into containers. A port is held by a listening socket from its
@@ -42,8 +43,8 @@ export class PortPublisher {
     try {
       for (const binding of wanted) {
         // An earlier life may have left the port to others by IPv6.
-        const isNarrow = isAdopted && isAnywhere(binding.hostIp);
-        const found = this.#reserveFirst(isNarrow ? { ...binding, hostIp: ALL_IPV4 } : binding);
+        const held = isAdopted ? withoutIpv6(binding) : binding;
+        const found = held ? this.#reserveFirst(held) : [];
         const { hostPortEnd: _, ...rest } = binding;
         reservations.set({ ...rest, hostPort: found[0]?.port ?? binding.hostPort }, found);
       }
@@ -70,11 +71,9 @@ export class PortPublisher {
         targetIp: target,
         targetPort: binding.containerPort,
       }));
+    const ofIpv4 = bindings.filter(({ hostIp }) => hostIp !== ALL_IPV6);
     const ofIpv6 = bindings.filter(({ hostIp }) => hostIp !== ALL_IPV4);
-    await this.#firewall.setPorts(id, [
-      ...leadTo(targetIp, bindings),
-      ...leadTo(targetIpv6, ofIpv6),
-    ]);
+    await this.#firewall.setPorts(id, [...leadTo(targetIp, ofIpv4), ...leadTo(targetIpv6, ofIpv6)]);
   }
 
   async release(id: string): Promise<void> {
@@ -99,10 +98,8 @@ export class PortPublisher {
       if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
       for (const reservation of held) reservation.release();
       const both = isOfIpv4 ? undefined : this.#tryReserve(binding);
-      owner.reservations.set(
-        binding,
-        both ?? this.#tryReserve({ ...binding, hostIp: ALL_IPV4 }) ?? [],
-      );
+      const narrow = withoutIpv6(binding);
+      owner.reservations.set(binding, both ?? (narrow && this.#tryReserve(narrow)) ?? []);
     }
   }
 
@@ -157,8 +154,7 @@ export class PortPublisher {
       );
     }
     try {
-      const address = hostIp === '::' ? '' : hostIp;
-      return this.#kernel.reservePort(HOST, protocol, address, hostPort);
+      return this.#kernel.reservePort(HOST, protocol, hostIp, hostPort);
     } catch (error) {
       const where = withPort(hostIp || '0.0.0.0', hostPort);
       if (isKernelError(error, 'EADDRINUSE')) {
@@ -194,5 +190,11 @@ function releaseAll(reservations: Owner['reservations']): void {
 }
 
 function isAnywhere(hostIp: string): boolean {
-  return hostIp === '' || hostIp === ALL_IPV4 || hostIp === '::';
+  return hostIp === '' || hostIp === ALL_IPV4 || hostIp === ALL_IPV6;
+}
+
+/** What is left to hold of a port on every address where nothing leads on by IPv6. */
+function withoutIpv6(binding: PortBinding): PortBinding | undefined {
+  if (binding.hostIp === ALL_IPV6) return undefined;
+  return binding.hostIp === '' ? { ...binding, hostIp: ALL_IPV4 } : binding;
 }

@@ -32,6 +32,8 @@ export function openSocket(init: {
   port: number;
   /** Of SOL_SOCKET, to be switched on. */
   options?: readonly number[];
+  /** `::` is not for IPv4 too. */
+  isIpv6Only?: boolean;
 }): {
   fd: number;
   port: number;
@@ -45,9 +47,9 @@ export function openSocket(init: {
   try {
     if (kind === SOCK_STREAM) switchOn(fd, SO_REUSEADDR);
     for (const option of init.options ?? []) switchOn(fd, option);
-    // `::` is every address of both families, whatever the host's default.
-    if (family === AF_INET6)
-      syscall('setsockopt', fd, IPPROTO_IPV6, IPV6_V6ONLY, Buffer.alloc(4), 4);
+    // Said either way: hosts have a default of their own.
+    const only = Buffer.from([init.isIpv6Only ? 1 : 0, 0, 0, 0]);
+    if (family === AF_INET6) syscall('setsockopt', fd, IPPROTO_IPV6, IPV6_V6ONLY, only, 4);
     const address = socketAddress(init.address, init.port);
     syscall('bind', fd, address, address.length);
     return { fd, port: boundPort(fd) };
@@ -76,12 +78,15 @@ export function openConnector(): number {
 /**
  * Listens without ever hearing anything. The rules of the namespace lead packets for the port elsewhere
  * before they could reach the socket; while rules are missing, a client that got no answer will ask
- * again, and one that was accepted here would wait for ever. '' is every address of both families.
+ * again, and one that was accepted here would wait for ever. '' is every address of both families,
+ * `::` and 0.0.0.0 every one of theirs.
  */
 export function reservePort(protocol: L4Protocol, address: string, port: number): PortReservation {
   try {
     const init = { protocol, port };
-    const socket = address ? openSocket({ ...init, address }) : openAnywhere(init);
+    const socket = address
+      ? openSocket({ ...init, address, isIpv6Only: address === '::' })
+      : openAnywhere(init);
     try {
       dropAll(socket.fd);
       if (protocol !== 'udp') syscall('listen', socket.fd, 1);
@@ -91,7 +96,10 @@ export function reservePort(protocol: L4Protocol, address: string, port: number)
     }
     return { port: socket.port, release: once(() => closeSync(socket.fd)) };
   } catch (error) {
-    if (!isKernelError(error, 'EPROTONOSUPPORT', 'ESOCKTNOSUPPORT') || port === 0) throw error;
+    const isLacking =
+      isKernelError(error, 'EPROTONOSUPPORT', 'ESOCKTNOSUPPORT') ||
+      (address === '::' && isKernelError(error, 'EAFNOSUPPORT'));
+    if (!isLacking || port === 0) throw error;
     return { port, release: () => {} };
   }
 }

@@ -63,6 +63,21 @@ describe('a bridge of both families', { skip: noRoot }, () => {
     await host.driver.removeSandbox(old.containerId);
   });
 
+  test('a port on every address of one family leaves the other to others', async () => {
+    const lan = host.driver.localNetworks().find(({ name }) => name === 'lan')!;
+    const start = async (name: string, hostIp: string) => {
+      const one = sandboxConfig(name, { ports: [{ ...binding, hostIp, hostPort: 8083 }] });
+      await host.driver.createSandbox(one);
+      await host.driver.connect(one.containerId, endpointConfig(name, lan));
+      await greet(host.kernel, containerNetns(one.containerId), 80, name, '::');
+    };
+    await start('six', '::');
+    await assert.rejects(ask(lab.client, '', host.ip, 8083), /ECONNREFUSED/);
+    await start('four', '0.0.0.0');
+    assert.match(await ask(lab.client, '', host.ipv6, 8083), /^six /);
+    assert.match(await ask(lab.client, '', host.ip, 8083), /^four /);
+  });
+
   test('where others filter inside bridges, who asks ::1 is refused at once', async () => {
     await host.kernel.apply('', [{ op: 'add-bridge', name: 'docker0' }]);
     host.kernel.setSysctls('', { 'net.bridge.bridge-nf-call-ip6tables': '1' });

@@ -124,10 +124,7 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     const { port, protocol } = parsePort(spec);
     const hosts = bindings && bindings.length > 0 ? bindings : [{}];
     for (const { HostIp = '', HostPort = '', IfPresent } of hosts) {
-      // Without address, and with `::`: every one, of both families.
       const hostIp = canonicalPlace(HostIp);
-      const hasTwin = hosts.some((one) => one.HostIp === '::' && one.HostPort === HostPort);
-      if (hostIp === '0.0.0.0' && hasTwin) continue;
       const binding = { protocol, containerPort: port, ...parseHostPort(HostPort), hostIp };
       bound.push(IfPresent ? { ...binding, ifPresent: true } : binding);
     }
@@ -158,7 +155,14 @@ export function checkIpv6Ports(
   ports: readonly PortBinding[],
   networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'name' | 'subnets'>[],
 ): void {
-  const port = ports.find(({ hostIp }) => hostIp !== '::' && isIP(hostIp) === 6);
+  // Files that name each family are meant to work wherever they are started.
+  const isHalfOfBoth = ({ containerPort, hostIp, protocol }: PortBinding) =>
+    hostIp === '::' &&
+    ports.some(
+      (one) =>
+        one.containerPort === containerPort && one.protocol === protocol && isIP(one.hostIp) !== 6,
+    );
+  const port = ports.find((one) => isIP(one.hostIp) === 6 && !isHalfOfBoth(one));
   const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
   const [first] = bridges;
   if (!port || !first || bridges.some(({ subnets }) => subnets.some(({ ipv6 }) => ipv6))) return;

@@ -17,12 +17,15 @@ test('a port on an address of IPv6 takes a way outside that has the family', () 
   const ipv6 = { subnet: 'fd00::/64', gateway: 'fd00::1' };
   checkIpv6Ports(on('::1'), [bridge, { ...bridge, subnets: [{ ...ipv4, ipv6 }] }]);
   checkIpv6Ports(on('::1'), [{ ...bridge, driver: 'overlay' }]);
-  for (const other of ['', '::', '127.0.0.1', 'eth0']) checkIpv6Ports(on(other), [bridge]);
+  for (const other of ['', '127.0.0.1', 'eth0']) checkIpv6Ports(on(other), [bridge]);
 });
 
-test('a port that is named for each family is one port', () => {
+test('a port that is named for each family is two, of which that of IPv4 is enough', () => {
   const hosts = ['0.0.0.0', '::'].map((HostIp) => ({ HostIp, HostPort: '80' }));
-  assert.deepEqual(portBindings({} as never, { PortBindings: { '80/tcp': hosts } }), on('::'));
+  const ports = portBindings({} as never, { PortBindings: { '80/tcp': hosts } });
+  assert.deepEqual(ports, [...on('0.0.0.0'), ...on('::')]);
+  checkIpv6Ports(ports, [bridge]);
+  assert.throws(() => checkIpv6Ports(on('::'), [bridge]), /on ::: network bridge has no IPv6/);
 });
 
 test('a bridge may say where ports without an address are published', () => {
