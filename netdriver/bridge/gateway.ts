@@ -3,7 +3,7 @@ import { contains, ipOf } from '../base/ipv4.ts';
 import { GATEWAY_NETWORK } from '../base/names.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import type { SubnetConfig } from '../types.ts';
-import type { BridgeEndpoint, Bridges } from './bridges.ts';
+import { type BridgeEndpoint, type Bridges, mtuOf } from './bridges.ts';
 import type { LocalNetworks } from './local-networks.ts';
 
 interface Components {
@@ -15,6 +15,7 @@ interface Components {
 /** With the subnets of the bridge, which has one family or both. */
 export interface GatewayEndpoint extends BridgeEndpoint {
   readonly subnets: readonly SubnetConfig[];
+  readonly mtu: number;
 }
 
 /**
@@ -41,7 +42,7 @@ export class Gateway {
       mac: '',
       ...target,
     });
-    return { ...endpoint, subnets: network.subnets };
+    return { ...endpoint, subnets: network.subnets, mtu: mtuOf(network) };
   }
 
   async detach(owner: string): Promise<void> {
@@ -71,7 +72,7 @@ export class Gateway {
       ifname,
       ...target,
     });
-    return { ifname, ...endpoint, subnets: network.subnets };
+    return { ifname, ...endpoint, subnets: network.subnets, mtu: mtuOf(network) };
   }
 }
 

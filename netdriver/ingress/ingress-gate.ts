@@ -56,6 +56,7 @@ export class IngressGate {
   get ops(): LinkOp[] {
     if (!this.#endpoint) return [];
     return [
+      { op: 'set-link', name: DEVICE, mtu: this.#endpoint.mtu },
       ...configureOps(this.#endpoint, { ...this.#endpoint, ifname: DEVICE }),
       ...defaultRouteOps(this.#endpoint, DEVICE),
     ];

@@ -30,6 +30,7 @@ export function sandboxPlan(
       }),
       ...(way && isThere(way.ifname)
         ? [
+            ...(way.mtu ? [{ op: 'set-link', name: way.ifname, mtu: way.mtu } as const] : []),
             ...(way.networkId ? [] : bridgeOps(way, way)),
             ...defaultRoutes(sandbox, way).filter(
               (op) => !('dev' in op && op.dev) || isThere(op.dev),

@@ -40,6 +40,8 @@ export interface DefaultWay {
   readonly gateway: string;
   /** Of that network or bridge. */
   readonly subnets: readonly SubnetConfig[];
+  /** Of the gateway bridge; a network's is that of its endpoint. */
+  readonly mtu?: number;
   /** Another bridge, by which IPv6 leaves where this one has none. */
   readonly ipv6?: Pick<DefaultWay, 'ifname' | 'address' | 'subnets'>;
 }

@@ -143,6 +143,14 @@ for (const { addressOf, name, subnet } of FAMILIES) {
       }
     });
 
+    test('so does the device on the way outside', async () => {
+      const ip = (command: string) =>
+        inside(here.kernel, containerNetns(probe.containerId), 'ip', ...command.split(' '));
+      ip('link set eth1 mtu 1200');
+      await eventually(() => assert.match(ip('addr show eth1'), /mtu 1500.*inet6 fd/s));
+      await eventually(() => assert.match(ip('-6 route'), /default/));
+    });
+
     test('a daemon that starts again takes over what is there, and repairs nothing', async () => {
       const ids = [sandboxConfig('web.1.task').containerId, probe.containerId];
       const states = ids.flatMap((id) => here.driver.sandbox(id) ?? []);
