@@ -10,8 +10,9 @@ const ENCRYPTED_OPTION = 'encrypted';
 /** Its value; ESP has none, as Docker's. */
 const WIREGUARD = 'wireguard';
 
-/** What IPv4 needs at least, and what fits its length field. */
-const MTU = { min: 68, max: 65_535 } as const;
+/** What fits the length field of IP. */
+const MTU_MAX = 65_535;
+export const IPV4_MTU_MIN = 68;
 /** Bytes of a packet; a device for smaller ones has no IPv6. */
 export const IPV6_MTU_MIN = 1280;
 const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.@+-]{0,14}$/;
@@ -54,12 +55,12 @@ export function checkNetworkOptions(
         'first is one of [a-zA-Z0-9_] and the others of [a-zA-Z0-9_.@+-]',
     );
   }
-  const min = ipv6 ? IPV6_MTU_MIN : MTU.min;
-  const isMtu = /^\d+$/.test(mtu) && Number(mtu) >= min && Number(mtu) <= MTU.max;
+  const min = ipv6 ? IPV6_MTU_MIN : IPV4_MTU_MIN;
+  const isMtu = /^\d+$/.test(mtu) && Number(mtu) >= min && Number(mtu) <= MTU_MAX;
   // 0 is the default, as none is.
   if (mtu && mtu !== '0' && !isMtu) {
     throw invalid(
-      `invalid ${MTU_OPTION} ${JSON.stringify(mtu)}: must be between ${min} and ${MTU.max}${ipv6 ? ' for IPv6' : ''}`,
+      `invalid ${MTU_OPTION} ${JSON.stringify(mtu)}: must be between ${min} and ${MTU_MAX}${ipv6 ? ' for IPv6' : ''}`,
     );
   }
 }

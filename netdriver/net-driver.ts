@@ -1,6 +1,7 @@
 import { errorMessage, SwarmError } from '../common/errors.ts';
 import { grantKeyOf } from '../common/grants.ts';
 import { isLoopback } from '../common/loopback.ts';
+import { carriesIpv6 } from '../common/overlay-mtu.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import { meshNetwork, numberOf } from './base/twins.ts';
@@ -11,7 +12,7 @@ import { isHostFull, shortagesIn, shortageWarning } from './diagnosis/shortages.
 import type { TracerApi } from './diagnosis/types.ts';
 import { checkWays } from './diagnosis/ways.ts';
 import { HOST, type Listener } from './kernel/types.ts';
-import { carriesIpv6, onDataPath } from './overlay/plan.ts';
+import { onDataPath } from './overlay/plan.ts';
 import { endpointsOf, overlayEndpoint } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {

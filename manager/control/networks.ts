@@ -1,5 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import { checkOverlayMtu } from '../../common/overlay-mtu.ts';
 import { isIngressPort } from '../../common/published-ports.ts';
 import { Network } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
@@ -25,6 +26,7 @@ export async function createNetwork(context: ControlContext, spec: NetworkSpec):
         `ingress network (${ingress.spec?.annotations?.name}) is already present`,
       );
     }
+    refuseNarrow(tx, spec);
     const network = Network.fromPartial({ id: newId(context.random) });
     tx.create('network', { ...network, spec });
     const { meta } = requireObject(tx, 'network', network.id);
@@ -50,6 +52,15 @@ export async function removeNetwork(context: ControlContext, id: string): Promis
     tx.remove('network', id);
     return id;
   });
+}
+
+/** The headers depend on the family by which the nodes reach each other, which is the same for all. */
+function refuseNarrow(tx: ReadTx, { driverConfig, ipv6Enabled: ipv6 }: NetworkSpec): void {
+  if (driverConfig?.name === 'bridge') return;
+  const isOverIpv6 = [...tx.all('node')].some(({ description }) =>
+    description?.dataPathAddr.includes(':'),
+  );
+  checkOverlayMtu({ options: driverConfig?.options ?? {}, isOverIpv6 }, { ipv6 });
 }
 
 function refuseIngressInUse(tx: ReadTx): void {

@@ -1,4 +1,5 @@
 import { encryptionOf, MTU_OPTION } from '../../common/network-options.ts';
+import { outerMtu, overlayMtu } from '../../common/overlay-mtu.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { overlayNetns } from '../base/names.ts';
 import { twinOf, untwinned } from '../base/twins.ts';
@@ -6,7 +7,7 @@ import type { Kernel, LinkOp } from '../kernel/types.ts';
 import { HOST, isKernelError } from '../kernel/types.ts';
 import type { Overlay } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
-import { outerMtu, outerPort, overlayMtu } from '../overlay/plan.ts';
+import { outerPort } from '../overlay/plan.ts';
 import type { EndpointRow } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
 import type { Sandbox, SandboxEndpoint } from '../sandbox/sandbox.ts';

@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/clock.ts';
+import { overlayMtu } from '../../common/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { PortRelay } from '../balancer/types.ts';
@@ -16,7 +17,7 @@ import {
   type OverlayAttachment,
 } from './balancer-endpoint.ts';
 import type { Overlay } from './overlay.ts';
-import { configureOps, overlayMtu } from './plan.ts';
+import { configureOps } from './plan.ts';
 
 interface Components {
   readonly clock: Clock;

@@ -1,6 +1,7 @@
 import type { Clock } from '../../common/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { IPV6_MTU_MIN, MTU_OPTION } from '../../common/network-options.ts';
+import { carriesIpv6, overlayMtu } from '../../common/overlay-mtu.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
 import { hasIpv6, ipv6Sysctls } from '../base/twins.ts';
 import { HOST, isKernelError, type Kernel, type LinkOp, type Netns } from '../kernel/types.ts';
@@ -12,12 +13,10 @@ import { NO_PEERS, type PeerState, peerOps, peerStateOf, unionOf } from './peers
 import {
   attachOps,
   bridgeOps,
-  carriesIpv6,
   configureOps,
   deviceNames,
   joinBridgeOps,
   type LocalEndpoint,
-  overlayMtu,
   portOps,
   type VxlanOp,
   vxlanNetns,

@@ -1,4 +1,5 @@
 import { SCHEDULER_OPTION } from '../../common/network-options.ts';
+import { overlayMtu } from '../../common/overlay-mtu.ts';
 import { isOrdinal } from '../../common/twin-address.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
 import { ipv6PlanOf, planBalancer } from '../balancer/plan.ts';
@@ -12,7 +13,7 @@ import type { NetworkConfig, SwarmIdentity } from '../types.ts';
 import { balancerRow } from './balancer-endpoint.ts';
 import type { OverlayDevices } from './overlay-devices.ts';
 import { planPeers, unionOf } from './peers.ts';
-import { type LocalEndpoint, overlayMtu } from './plan.ts';
+import type { LocalEndpoint } from './plan.ts';
 
 /**
  * Above this many nodes on the ingress network clients' addresses are hidden: every container of a

@@ -2,6 +2,7 @@ import { type Clock, sleep } from '../../common/clock.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Encryption, encryptionOf } from '../../common/network-options.ts';
+import { carriesIpv6 } from '../../common/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import type { PortRelay } from '../balancer/types.ts';
 import { Coalescer } from '../base/coalescer.ts';
@@ -22,7 +23,7 @@ import { DroppedFrames } from './dropped-frames.ts';
 import type { Esp } from './esp.ts';
 import { Overlay } from './overlay.ts';
 import { OverlayDevices } from './overlay-devices.ts';
-import { carriesIpv6, type LocalEndpoint, outerPort, subnetIndexOf, vxlanPort } from './plan.ts';
+import { type LocalEndpoint, outerPort, subnetIndexOf, vxlanPort } from './plan.ts';
 import type { Wireguard } from './wireguard.ts';
 
 const DEFAULT_VXLAN_PORT = 4789;

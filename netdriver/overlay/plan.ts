@@ -1,29 +1,11 @@
-import {
-  type Encryption,
-  encryptionOf,
-  IPV6_MTU_MIN,
-  MTU_OPTION,
-} from '../../common/network-options.ts';
+import { type Encryption, encryptionOf } from '../../common/network-options.ts';
+import { overlayMtu } from '../../common/overlay-mtu.ts';
 import { isOrdinal } from '../../common/twin-address.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { WIREGUARD_NETNS } from '../base/names.ts';
 import { addressesOf } from '../base/twins.ts';
 import { HOST, type Link, type LinkOp, type Netns } from '../kernel/types.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
-
-const DEFAULT_MTU = 1500;
-/** Bytes of the outer header of IP. */
-const IP_HEADER = { ipv4: 20, ipv6: 40 } as const;
-/** UDP and VXLAN headers, and the inner one of Ethernet. */
-const VXLAN_OVERHEAD = 8 + 8 + 14;
-
-/** Header, counter and tag of ESP. */
-const ESP_OVERHEAD = 8 + 8 + 8;
-/** Outer UDP header, VXLAN header and inner Ethernet header, and what ESP adds behind the packet. */
-const ENCRYPTED_OVERHEAD = 8 + 8 + 14 + 2;
-
-/** Outer UDP header, then header and tag of WireGuard. */
-const WIREGUARD_OVERHEAD = 8 + 16 + 16;
 
 /** One end of a pair of devices: the other one is a port of the overlay's bridge. */
 export interface LocalEndpoint {
@@ -48,39 +30,11 @@ export interface LocalEndpoint {
 
 export type VxlanOp = LinkOp & { op: 'add-vxlan' };
 
-type Underlay = Pick<NetworkConfig, 'options' | 'isOverIpv6'>;
-
 /** `network` as it is where this node has `dataPathAddr`; other drivers have no data path. */
 export function onDataPath(network: NetworkConfig, dataPathAddr: string): NetworkConfig {
   const { isOverIpv6: _, ...rest } = network;
   const isOverIpv6 = network.driver === 'overlay' && dataPathAddr.includes(':');
   return isOverIpv6 ? { ...rest, isOverIpv6 } : rest;
-}
-
-/** Bytes of the largest packet between nodes. */
-export function outerMtu({ options }: Pick<NetworkConfig, 'options'>): number {
-  const asked = Number(options[MTU_OPTION]);
-  return asked > 0 ? asked : DEFAULT_MTU;
-}
-
-export function overlayMtu({ options, isOverIpv6 }: Underlay): number {
-  const header = IP_HEADER[isOverIpv6 ? 'ipv6' : 'ipv4'];
-  const room = outerMtu({ options }) - header;
-  switch (encryptionOf(options)) {
-    case undefined:
-      return room - VXLAN_OVERHEAD;
-    // What is encrypted is a multiple of four bytes.
-    case 'esp':
-      return Math.floor((room - ESP_OVERHEAD) / 4) * 4 - ENCRYPTED_OVERHEAD;
-    // It is a whole packet, filled up to a multiple of sixteen bytes.
-    case 'wireguard':
-      return Math.floor((room - WIREGUARD_OVERHEAD) / 16) * 16 - header - VXLAN_OVERHEAD;
-  }
-}
-
-/** A device for smaller packets has no IPv6. */
-export function carriesIpv6(network: Underlay): boolean {
-  return overlayMtu(network) >= IPV6_MTU_MIN;
 }
 
 /**

@@ -1,8 +1,9 @@
+import { overlayMtu } from '../../common/overlay-mtu.ts';
 import { isOrdinal } from '../../common/twin-address.ts';
 import { hasIpv6 } from '../base/twins.ts';
 import { configureOps as bridgeOps, defaultRouteOps, mtuOf } from '../bridge/bridges.ts';
 import type { LinkOp } from '../kernel/types.ts';
-import { overlayMtu, configureOps as overlayOps } from '../overlay/plan.ts';
+import { configureOps as overlayOps } from '../overlay/plan.ts';
 import type { NamespacePlan } from '../watch/restore.ts';
 import { clientRouteOps } from './client-routes.ts';
 import type { DefaultWay, Sandbox } from './sandbox.ts';

@@ -1,5 +1,5 @@
+import { outerMtu } from '../../common/overlay-mtu.ts';
 import type { Overlays } from '../overlay/overlays.ts';
-import { outerMtu } from '../overlay/plan.ts';
 import type { Records } from '../records/records.ts';
 import type { Shared } from './path-watch.ts';
 

@@ -38,6 +38,21 @@ test('a taken name and a taken subnet are refused', async () => {
   });
 });
 
+test('an overlay whose packets would be too small is not made', async () => {
+  const { control, store } = await controlBench();
+  const create = (name: string, mtu: string, ipv6Enabled = true) => {
+    const driverConfig = { name: 'overlay', options: { 'com.docker.network.driver.mtu': mtu } };
+    return control.createNetwork(networkSpec(name, { driverConfig, ipv6Enabled }));
+  };
+  await assert.rejects(create('a', '1300'), /packets of 1250 bytes, and IPv6 needs 1280/);
+  await assert.rejects(create('a', '100', false), /packets of 50 bytes, and IPv4 needs 68/);
+  await create('a', '1300', false);
+  await create('b', '1330');
+  const node = Node.fromPartial({ id: 'six', description: { dataPathAddr: 'fd00::1' } });
+  await store.update((tx) => tx.create('node', node));
+  await assert.rejects(create('c', '1330'), { hint: /say 1350 or more/ });
+});
+
 test('there is one ingress network', async () => {
   const { control } = await controlBench();
   await assert.rejects(control.createNetwork(networkSpec('second', { ingress: true })), {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { overlayMtu } from '../../../common/overlay-mtu.ts';
 import type { EspState } from '../../../netdriver/kernel/encryption.ts';
 import {
   type EspPlan,
@@ -9,7 +10,6 @@ import {
   planEsp,
   reqidOf,
 } from '../../../netdriver/overlay/esp-plan.ts';
-import { overlayMtu } from '../../../netdriver/overlay/plan.ts';
 
 const key = (n: number) => Buffer.alloc(32, n);
 const member = (n: number, nonce = n) => ({

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
+import { overlayMtu } from '../../../common/overlay-mtu.ts';
 import { WIREGUARD_NETNS } from '../../../netdriver/base/names.ts';
-import { overlayMtu } from '../../../netdriver/overlay/plan.ts';
 import { Wireguard } from '../../../netdriver/overlay/wireguard.ts';
 import { keysOf } from '../../../netdriver/overlay/wireguard-plan.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
+import { overlayMtu } from '../../../common/overlay-mtu.ts';
 import { isOurNetns } from '../../../netdriver/base/names.ts';
 import { meshNetwork, twinOf } from '../../../netdriver/base/twins.ts';
 import { networkConfigOf } from '../../../netdriver/description/network-config.ts';
 import type { PolicyRule, Route } from '../../../netdriver/kernel/types.ts';
-import { bridgeOps, configureOps, overlayMtu } from '../../../netdriver/overlay/plan.ts';
+import { bridgeOps, configureOps } from '../../../netdriver/overlay/plan.ts';
 import { clientRouteOps, clientRoutesIn } from '../../../netdriver/sandbox/client-routes.ts';
 import { sandboxRuleset } from '../../../netdriver/sandbox/sandbox-rules.ts';
 import { staleHostLinks } from '../../../netdriver/upkeep/leftovers.ts';
