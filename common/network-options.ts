@@ -1,3 +1,4 @@
+import { checkBridgeOptions } from './bridge-options.ts';
 import { SwarmError } from './errors.ts';
 
 export const DEVICE_OPTION = 'com.docker.network.bridge.name';
@@ -42,6 +43,7 @@ export function checkNetworkOptions(
 ): void {
   const { [DEVICE_OPTION]: device = '', [MTU_OPTION]: mtu = '' } = options;
   checkOverlayOptions(options, driver);
+  checkBridgeOptions(options, driver);
   const encrypted = options[ENCRYPTED_OPTION] || 'true';
   if (encrypted !== 'true' && encrypted !== WIREGUARD) {
     throw invalid(

@@ -1,3 +1,9 @@
+import {
+  ICC_OPTION,
+  isSwitchedOff,
+  MASQUERADE_OPTION,
+  sourceAddressOf,
+} from '../../common/bridge-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { MTU_OPTION } from '../../common/network-options.ts';
 import { isOrdinal } from '../../common/twin-address.ts';
@@ -21,8 +27,6 @@ import type { HostFirewall } from './host-firewall.ts';
 import { deviceOf, type LocalNetworks } from './local-networks.ts';
 import { nextFreeAddress } from './pools.ts';
 
-const ICC_OPTION = 'com.docker.network.bridge.enable_icc';
-const MASQUERADE_OPTION = 'com.docker.network.bridge.enable_ip_masquerade';
 const DEFAULT_MTU = 1500;
 
 export interface BridgeEndpointRequest {
@@ -262,7 +266,11 @@ export class Bridges {
       ...(isOrdinal(subnet) ? {} : { subnet }),
       ...(ipv6 ? { ipv6: ipv6.subnet } : {}),
       internal: network.internal,
-      masquerade: network.options[MASQUERADE_OPTION] !== 'false',
+      masquerade: !isSwitchedOff(network.options, MASQUERADE_OPTION),
+      leavesAs: {
+        ip: sourceAddressOf(network.options, 4),
+        ip6: sourceAddressOf(network.options, 6),
+      },
     });
   }
 }
@@ -312,7 +320,7 @@ function portOf(network: NetworkConfig, { endpointId, open = false }: BridgeEndp
     name: hostVeth(endpointId),
     master: deviceOf(network),
     mtu: mtuOf(network),
-    isolated: network.options[ICC_OPTION] === 'false' && !open,
+    isolated: isSwitchedOff(network.options, ICC_OPTION) && !open,
   };
 }
 

@@ -14,6 +14,8 @@ export interface HostBridge {
   readonly ipv6?: string;
   readonly internal: boolean;
   readonly masquerade: boolean;
+  /** What is masked has this address, in place of that of the device by which it leaves. */
+  readonly leavesAs?: Readonly<Record<Family, string | undefined>>;
 }
 
 /** A port of the host that leads to a container, or to the ingress sandbox. */
@@ -123,16 +125,17 @@ function forwardChain(bridges: readonly HostBridge[], family: Family): NftChain 
  * the same bridge sends to a published port is masked: the answer would take another way back.
  */
 function postroutingChain(bridges: readonly HostBridge[], family: Family): NftChain {
-  const { ip, subnet } = FAMILIES[family];
-  const rules = bridges
-    .filter((bridge) => bridge.masquerade && !bridge.internal)
-    .flatMap((bridge) =>
-      bridge.subnet ? [{ name: device(bridge.device), inside: subnet(bridge.subnet) }] : [],
-    )
-    .flatMap(({ name, inside }) => [
-      rule`${ip} saddr ${inside} oifname != ${name} masquerade`,
+  const { address, ip, subnet } = FAMILIES[family];
+  const rules = bridges.flatMap((bridge) => {
+    if (bridge.internal || !bridge.subnet) return [];
+    const [name, inside] = [device(bridge.device), subnet(bridge.subnet)];
+    const source = bridge.leavesAs?.[family];
+    const mask = source ? rule`snat to ${address(source)}` : rule`masquerade`;
+    return [
+      ...(bridge.masquerade ? [rule`${ip} saddr ${inside} oifname != ${name} ${mask}`] : []),
       rule`oifname ${name} ct status dnat fib saddr type local masquerade`,
       rule`oifname ${name} ct status dnat ${ip} saddr ${inside} masquerade`,
-    ]);
+    ];
+  });
   return { hook: rule`type nat hook postrouting priority srcnat; policy accept;`, rules };
 }

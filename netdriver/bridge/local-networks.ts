@@ -1,3 +1,4 @@
+import { ICC_OPTION, MASQUERADE_OPTION } from '../../common/bridge-options.ts';
 import type { Clock } from '../../common/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
@@ -169,8 +170,8 @@ export class LocalNetworks {
         attachable: false,
         options: {
           [DEVICE_OPTION]: GATEWAY_NETWORK,
-          'com.docker.network.bridge.enable_icc': 'false',
-          'com.docker.network.bridge.enable_ip_masquerade': 'true',
+          [ICC_OPTION]: 'false',
+          [MASQUERADE_OPTION]: 'true',
         },
         labels: {},
       })

@@ -32,3 +32,42 @@ test('what nobody would follow is refused: an unknown scheduler, and a bridge th
     assert.throws(() => checkNetworkOptions(options, { driver: 'bridge' }), /--driver overlay/);
   }
 });
+
+test('options of bridges that would not be followed are refused, and their defaults pass', () => {
+  const check = (option: string, driver = 'bridge') => {
+    const [name, value = ''] = option.split('=');
+    checkNetworkOptions({ [`com.docker.network.${name}`]: value }, { driver });
+  };
+  for (const option of [
+    'bridge.inhibit_ipv4=true',
+    'bridge.gateway_mode_ipv4=routed',
+    'bridge.gateway_mode_ipv6=isolated',
+    'bridge.trusted_host_interfaces=eth1',
+  ]) {
+    assert.throws(() => check(option), /cannot follow the option/);
+  }
+  for (const option of [
+    'bridge.enable_icc=no',
+    'host_ipv4=fd00::1',
+    'bridge.host_binding_ipv4=lo',
+  ]) {
+    assert.throws(() => check(option), /invalid option/);
+  }
+  for (const option of [
+    'bridge.enable_icc=0',
+    'host_ipv6=fd00::1',
+    'bridge.host_binding_ipv4=127.0.0.1',
+  ]) {
+    check(option);
+    assert.throws(() => check(option, 'overlay'), /it is for bridges/);
+  }
+  for (const option of [
+    'bridge.enable_icc=true',
+    'bridge.inhibit_ipv4=false',
+    'bridge.gateway_mode_ipv4=nat',
+    'bridge.host_binding_ipv4=0.0.0.0',
+  ]) {
+    check(option);
+    check(option, 'overlay');
+  }
+});

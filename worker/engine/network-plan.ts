@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { HOST_BINDING_OPTION } from '../../common/bridge-options.ts';
 import { checkAlias } from '../../common/container-names.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { canonicalPlace } from '../../common/published-ports.ts';
@@ -7,7 +8,6 @@ import { parseLink } from './links.ts';
 import { sharedWith } from './shared-namespaces.ts';
 import type { ContainerConfig, EndpointSettings, HostConfig } from './types.ts';
 
-const HOST_BINDING_OPTION = 'com.docker.network.bridge.host_binding_ipv4';
 const MAC_ADDRESS = /^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i;
 
 /** `joined` has the network of another container. */

@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { containerNetns } from '../../netdriver/base/names.ts';
+import type { LocalNetwork, SandboxConfig } from '../../netdriver/types.ts';
+import { endpointConfig, sandboxConfig } from './support/builders.ts';
+import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
+import { ask, greet, IMPATIENCE_MS } from './support/sockets.ts';
+
+describe('options of networks and endpoints', { skip: noRoot }, () => {
+  let lab: Laboratory;
+  let host: TestHost;
+
+  const run = (netns: string, command: string) => inside(host.kernel, netns, ...command.split(' '));
+  const bridge = (name: string, options: Record<string, string> = {}) =>
+    host.driver.createLocalNetwork({
+      name,
+      driver: 'bridge',
+      subnets: [],
+      ipv6: true,
+      internal: false,
+      attachable: false,
+      labels: {},
+      options: Object.fromEntries(
+        Object.entries(options).map(([key, value]) => [`com.docker.network.${key}`, value]),
+      ),
+    });
+  const start = async (name: string, network: LocalNetwork, init: Partial<SandboxConfig> = {}) => {
+    const config = sandboxConfig(name, init);
+    await host.driver.createSandbox(config);
+    const { addresses } = await host.driver.connect(
+      config.containerId,
+      endpointConfig(name, network),
+    );
+    const netns = containerNetns(config.containerId);
+    await greet(host.kernel, netns, 80, name, '::');
+    return { id: config.containerId, netns, ip: addresses[0]?.split('/')[0] ?? '' };
+  };
+
+  before(async () => {
+    lab = new Laboratory(1);
+    await lab.start();
+    host = lab.hosts[0]!;
+    await greet(lab.client, '', 80, 'client', '::');
+  });
+  after(() => lab.remove());
+
+  test('containers are kept apart by each word for no', async () => {
+    const network = await bridge('apart', { 'bridge.enable_icc': 'False' });
+    const [one, other] = [await start('one', network), await start('other', network)];
+    assert.match(await ask(host.kernel, '', other.ip, 80), /^other /);
+    await assert.rejects(ask(host.kernel, one.netns, other.ip, 80, IMPATIENCE_MS));
+  });
+
+  test('without masquerading a container leaves as itself, and its ports answer on the host', async () => {
+    const network = await bridge('bare', { 'bridge.enable_ip_masquerade': 'false' });
+    const ports = [{ protocol: 'tcp', containerPort: 80, hostPort: 8080, hostIp: '' } as const];
+    const { ip, netns } = await start('bare', network, { ports });
+    inside(lab.client, '', 'ip', 'route', 'add', ip, 'via', host.ip);
+    assert.match(await ask(host.kernel, netns, lab.clientIp, 80), new RegExp(`${ip}$`));
+    assert.match(await ask(host.kernel, '', '127.0.0.1', 8080), /^bare /);
+  });
+
+  test('containers leave with the addresses that their bridge names', async () => {
+    const [host_ipv4, host_ipv6] = ['198.51.100.7', 'fd51::7'];
+    for (const [address, via] of [
+      [host_ipv4, host.ip],
+      [host_ipv6, host.ipv6],
+    ] as const) {
+      run('', `ip addr add ${address} dev lo`);
+      inside(lab.client, '', 'ip', 'route', 'add', address, 'via', via);
+    }
+    const { netns } = await start('named', await bridge('named', { host_ipv4, host_ipv6 }));
+    assert.match(await ask(host.kernel, netns, lab.clientIp, 80), /198\.51\.100\.7$/);
+    assert.equal(await ask(host.kernel, netns, lab.clientIpv6, 80), 'client fd51::7');
+  });
+});
