@@ -2,6 +2,8 @@ import { checkBridgeOptions } from './bridge-options.ts';
 import { SwarmError } from './errors.ts';
 
 export const DEVICE_OPTION = 'com.docker.network.bridge.name';
+/** What the devices of containers on this network are called, before their number. */
+const PREFIX_OPTION = 'com.docker.network.container_iface_prefix';
 export const MTU_OPTION = 'com.docker.network.driver.mtu';
 /** Of a service's attachment to a network: the virtual address that it is to have there. */
 export const VIRTUAL_IP_OPTION = 'swarm.virtual-ip';
@@ -24,6 +26,12 @@ const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.@+-]{0,14}$/;
  */
 export function isDeviceName(name: string): boolean {
   return DEVICE.test(name);
+}
+
+/** `eth`, unless the network names another that leaves room for two digits. */
+export function devicePrefixOf(options: Readonly<Record<string, string>>): string {
+  const prefix = options[PREFIX_OPTION];
+  return prefix && isDeviceName(`${prefix}00`) ? prefix : 'eth';
 }
 
 /** What a kernel can encrypt packets between nodes with. */
@@ -55,6 +63,12 @@ export function checkNetworkOptions(
     throw invalid(
       `invalid bridge name ${JSON.stringify(device)}: it has 15 characters at most, of which the ` +
         'first is one of [a-zA-Z0-9_] and the others of [a-zA-Z0-9_.@+-]',
+    );
+  }
+  const prefix = options[PREFIX_OPTION];
+  if (prefix && prefix !== devicePrefixOf(options)) {
+    throw invalid(
+      `invalid option ${PREFIX_OPTION}=${prefix}: it has at most 13 letters, digits and [_.@+-]`,
     );
   }
   const min = ipv6 ? IPV6_MTU_MIN : IPV4_MTU_MIN;

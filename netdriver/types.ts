@@ -1,3 +1,4 @@
+import type { DeviceWishes } from '../common/endpoint-options.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
@@ -83,7 +84,7 @@ export interface EndpointService {
   readonly ingressPorts: readonly GossipPort[];
 }
 
-export interface EndpointConfig {
+export interface EndpointConfig extends DeviceWishes {
   /** 64 hexadecimal digits, chosen by the caller. */
   readonly endpointId: string;
   readonly network: NetworkConfig;

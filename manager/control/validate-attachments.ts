@@ -1,3 +1,4 @@
+import { checkEndpointOptions, deviceWishes } from '../../common/endpoint-options.ts';
 import { VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
 import { isIngressPort, placesOf } from '../../common/published-ports.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
@@ -25,6 +26,15 @@ export function validateAttachments(
     if (isIngress(network)) {
       const name = networkName(network);
       throw invalid(`Service cannot be explicitly attached to the ingress network "${name}"`);
+    }
+    checkEndpointOptions(config.driverAttachmentOpts);
+    if (
+      isPredefined(network) &&
+      Object.keys(deviceWishes(config.driverAttachmentOpts)).length > 0
+    ) {
+      throw invalid(
+        `the name and settings of a task's device can be chosen only in user defined networks, not in ${networkName(network)}`,
+      );
     }
     if (isPredefined(network) && config.aliases.length > 0) {
       throw invalid(

@@ -20,6 +20,7 @@ import { differences } from '../watch/differences.ts';
 import type { Repair } from '../watch/reconciler.ts';
 import { restore } from '../watch/restore.ts';
 import { clientRouteOps, clientRoutesIn } from './client-routes.ts';
+import { freeIfname, setUpDevice } from './devices.ts';
 import { overlayEndpoint } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
@@ -99,6 +100,7 @@ export class Wiring {
         undo.push(() => sandbox.endpoints.delete(network.id));
         sandbox.endpoints.set(network.id, endpoint);
         if (!endpoint.ifname) return endpoint;
+        setUpDevice(this.#components.kernel, sandbox, endpoint);
         await this.#updateWay(sandbox);
         if (network.ingress) await this.#prepareIngress(sandbox, endpoint);
         await this.#components.resolvers.start(sandbox);
@@ -123,6 +125,8 @@ export class Wiring {
       if (sandbox.endpoints.size === 0 || netns === HOST) return [];
       if (config.configuresNetwork && !isNew) return [];
       const isThere = (ifname: string) => kernel.hasLink(netns, ifname);
+      const devices = isNew ? [...sandbox.endpoints.values(), sandbox.way ?? []].flat() : [];
+      for (const one of devices) if (isThere(one.ifname)) setUpDevice(kernel, sandbox, one);
       return restore(kernel, netns, sandboxPlan(sandbox, { ordered: this.#ordersMarks, isThere }));
     };
     return this.#wiring.run(sandbox.id, () => this.#routing.run(sandbox.id, restoreAll));
@@ -247,11 +251,12 @@ export class Wiring {
     if (next !== 'gateway') {
       sandbox.way = next;
     } else {
-      const ifname = this.#freeIfname(sandbox);
+      const ifname = freeIfname(kernel, sandbox);
       const { netns } = sandbox;
       const name = sandbox.config.containerName;
       const endpoint = await gateway.attach(sandbox.id, name, { netns, ifname });
       sandbox.way = { networkId: undefined, ifname, ...endpoint };
+      setUpDevice(kernel, sandbox, { ifname });
     }
     if (sandbox.way && !keepRoute) {
       await kernel.apply(sandbox.netns, defaultRoutes(sandbox, sandbox.way));
@@ -298,7 +303,7 @@ export class Wiring {
     }
     await nextTurn();
     const { kernel, bridges, networks, overlays } = this.#components;
-    const ifname = this.#freeIfname(sandbox);
+    const ifname = freeIfname(kernel, sandbox, config);
     const { netns } = sandbox;
     const [address = ''] = config.addresses;
     undo.push(() => kernel.deleteLinks(netns, [ifname]));
@@ -326,13 +331,6 @@ export class Wiring {
       devices.map((name) => ({ op: 'set-link', name, up: false })),
     );
     kernel.removeNetns(netns);
-  }
-
-  #freeIfname(sandbox: Sandbox): string {
-    for (let index = 0; ; index++) {
-      const name = `eth${index}`;
-      if (!this.#components.kernel.hasLink(sandbox.netns, name)) return name;
-    }
   }
 
   #release({ config }: SandboxEndpoint): Promise<void> {

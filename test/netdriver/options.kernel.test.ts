@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { containerNetns } from '../../netdriver/base/names.ts';
-import type { LocalNetwork, SandboxConfig } from '../../netdriver/types.ts';
+import type { EndpointConfig, LocalNetwork, SandboxConfig } from '../../netdriver/types.ts';
+import { eventually } from '../support/eventually.ts';
 import { endpointConfig, sandboxConfig } from './support/builders.ts';
 import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
 import { ask, greet, IMPATIENCE_MS } from './support/sockets.ts';
@@ -35,6 +36,8 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
     await greet(host.kernel, netns, 80, name, '::');
     return { id: config.containerId, netns, ip: addresses[0]?.split('/')[0] ?? '' };
   };
+  const connect = (id: string, network: LocalNetwork, wishes: Partial<EndpointConfig>) =>
+    host.driver.connect(id, { ...endpointConfig(id, network), ...wishes });
 
   before(async () => {
     lab = new Laboratory(1);
@@ -72,5 +75,27 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
     const { netns } = await start('named', await bridge('named', { host_ipv4, host_ipv6 }));
     assert.match(await ask(host.kernel, netns, lab.clientIp, 80), /198\.51\.100\.7$/);
     assert.equal(await ask(host.kernel, netns, lab.clientIpv6, 80), 'client fd51::7');
+  });
+
+  test('devices have the names and settings that were asked for, also when they are made again', async () => {
+    const first = await bridge('first', { container_iface_prefix: 'lan' });
+    const { id, netns } = await start('wishful', first, {
+      sysctls: { 'net.ipv4.conf.lan0.arp_ignore': '2' },
+    });
+    assert.equal(host.kernel.sysctl(netns, 'net.ipv4.conf.lan0.arp_ignore'), '2');
+    const second = await bridge('second');
+    await assert.rejects(connect(id, second, { ifname: 'lan0' }), /has one of that name/);
+    const setting = (name: string) => ({ ifname: 'back', sysctls: { [`net/${name}`]: '1' } });
+    await assert.rejects(
+      connect(id, second, setting('ipv4/conf/IFNAME/nothing')),
+      /no such setting/,
+    );
+    await assert.rejects(connect(id, second, setting('ipv6/conf/IFNAME/disable_ipv6')), /has IPv6/);
+    await connect(id, second, setting('ipv4/conf/IFNAME/log_martians'));
+    const isSet = () =>
+      assert.equal(host.kernel.sysctl(netns, 'net.ipv4.conf.back.log_martians'), '1');
+    isSet();
+    run(netns, 'ip link del back');
+    await eventually(isSet);
   });
 });

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { HOST_BINDING_OPTION } from '../../common/bridge-options.ts';
 import { checkAlias } from '../../common/container-names.ts';
+import { checkEndpointOptions } from '../../common/endpoint-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { canonicalPlace } from '../../common/published-ports.ts';
 import type { LocalNetwork, NetworkConfig, PortBinding } from '../../netdriver/index.ts';
@@ -97,6 +98,7 @@ function checkJoinedEndpoints(endpoints: Readonly<Record<string, EndpointSetting
 /** The names and addresses that a container wants on a network. Throws SWM_INVALID_ARGUMENT. */
 export function checkEndpoint(settings: EndpointSettings): void {
   const { Aliases, IPAMConfig, Links, MacAddress } = settings;
+  checkEndpointOptions(settings.DriverOpts ?? {});
   for (const alias of Aliases ?? []) checkAlias(alias);
   for (const link of Links ?? []) parseLink(link);
   if (MacAddress && !MAC_ADDRESS.test(MacAddress)) {

@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
+import { deviceWishes } from '../../common/endpoint-options.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -236,14 +237,14 @@ export class Sandboxes {
     const addresses = wantedAddresses(settings);
     const endpointId = newHexId(this.#random);
     const { MacAddress: macAddress } = settings;
-    const links = linksOn(settings, local);
+    const wishes = { ...linksOn(settings, local), ...deviceWishes(settings.DriverOpts ?? {}) };
     if (!local) {
       if (macAddress) throw noMacAddress(network, macAddress);
       const endpoint = await this.#attachments.take(entry, { network, aliases, addresses });
-      return { ...endpoint, endpointId, ...links };
+      return { ...endpoint, endpointId, ...wishes };
     }
     const own = macAddress ? { macAddress } : {};
-    return { endpointId, network: local, addresses, aliases, ...own, ...links };
+    return { endpointId, network: local, addresses, aliases, ...own, ...wishes };
   }
 
   #config(record: ContainerRecord, mode: SandboxConfig['mode']): SandboxConfig {

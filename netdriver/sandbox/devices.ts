@@ -1,0 +1,57 @@
+import { SwarmError } from '../../common/errors.ts';
+import { devicePrefixOf } from '../../common/network-options.ts';
+import { hasIpv6 } from '../base/twins.ts';
+import type { Kernel } from '../kernel/types.ts';
+import type { EndpointConfig } from '../types.ts';
+import type { Sandbox } from './sandbox.ts';
+
+/** Of the device for an endpoint, or without one for the gateway bridge. Throws SWM_CONFLICT. */
+export function freeIfname(kernel: Kernel, { netns }: Sandbox, config?: EndpointConfig): string {
+  if (config?.ifname) {
+    if (!kernel.hasLink(netns, config.ifname)) return config.ifname;
+    const message = `cannot name the device on network ${config.network.name} ${config.ifname}: the container has one of that name`;
+    throw new SwarmError('SWM_CONFLICT', message, {
+      hint: 'Choose a name that does not begin with eth: other devices are numbered so.',
+    });
+  }
+  const prefix = devicePrefixOf(config?.network.options ?? {});
+  for (let index = 0; ; index++) {
+    if (!kernel.hasLink(netns, `${prefix}${index}`)) return `${prefix}${index}`;
+  }
+}
+
+/**
+ * Gives a new device the settings of its endpoint, and those of the container that name it: when the
+ * namespace was made, it was not there to take them. Throws SWM_INVALID_ARGUMENT.
+ */
+export function setUpDevice(
+  kernel: Kernel,
+  sandbox: Sandbox,
+  { config, ifname }: { config?: EndpointConfig; ifname: string },
+): void {
+  const own = Object.entries(config?.sysctls ?? {}).map(
+    ([key, value]) => [key.replace('IFNAME', ifname), value] as const,
+  );
+  for (const [key, value] of own) {
+    const refuse = (why: string) =>
+      new SwarmError(
+        'SWM_INVALID_ARGUMENT',
+        `cannot set ${key.replaceAll('/', '.')}=${value}: ${why}`,
+      );
+    if (kernel.sysctl(sandbox.netns, key) === undefined)
+      throw refuse('the kernel has no such setting');
+    if (config && hasIpv6(config.network) && key.endsWith('/disable_ipv6') && value !== '0') {
+      throw refuse(
+        `each container on network ${config.network.name} has IPv6; use one without --ipv6`,
+      );
+    }
+  }
+  // Where there is IPv6 it would be switched on again at once.
+  const keepsIpv6 = hasIpv6(config?.network ?? sandbox.way ?? { subnets: [] });
+  const named = Object.entries(sandbox.config.sysctls).filter(([key]) => {
+    const [, , , device, name] = key.split(/[./]/);
+    return device === ifname && !(keepsIpv6 && name === 'disable_ipv6');
+  });
+  const all = [...named, ...own];
+  if (all.length > 0) kernel.setSysctls(sandbox.netns, Object.fromEntries(all));
+}
