@@ -92,6 +92,8 @@ export interface EndpointConfig extends DeviceWishes {
   readonly addresses: readonly string[];
   /** Bridge only: on an overlay it follows from the address. */
   readonly macAddress?: string;
+  /** The network with the highest is the container's way outside; 0 where none is given. */
+  readonly gatewayPriority?: number;
   /** Names of this container alone on this network. */
   readonly aliases: readonly string[];
   /** Names that this container alone has for others on this network, with their own names. */

@@ -6,7 +6,7 @@ import type { LinkOp } from '../kernel/types.ts';
 import { configureOps as overlayOps } from '../overlay/plan.ts';
 import type { NamespacePlan } from '../watch/restore.ts';
 import { clientRouteOps } from './client-routes.ts';
-import type { DefaultWay, Sandbox } from './sandbox.ts';
+import type { DefaultWay, Sandbox, SandboxEndpoint } from './sandbox.ts';
 
 /**
  * What is ours in a container's namespace, of those endpoints whose device `isThere`. Whatever else is
@@ -57,17 +57,18 @@ export function ingressSysctls(ifname: string): Record<string, string> {
 
 /**
  * A bridge network first, else the gateway bridge for what else leads outside, else none. Bridges of one
- * family each are a way together.
+ * family each are a way together. Priorities of the endpoints count before all that.
  */
 export function wantedWay(sandbox: Sandbox): DefaultWay | 'gateway' | undefined {
-  const outward = [...sandbox.endpoints.values()].filter(
-    ({ config, ifname }) => ifname !== '' && !config.network.internal,
-  );
+  const outward = [...sandbox.endpoints.values()]
+    .filter(({ config, ifname }) => ifname !== '' && !config.network.internal)
+    .sort((a, b) => priorityOf(b) - priorityOf(a));
   const bridges = outward.filter(({ config }) => config.network.driver === 'bridge');
-  const others = outward.length - bridges.length;
+  const overlay = outward.find((one) => !bridges.includes(one));
   const bridge =
-    bridges.find(({ address }) => !isOrdinal(address)) ?? (others === 0 ? bridges[0] : undefined);
-  if (!bridge) return others > 0 ? 'gateway' : undefined;
+    bridges.find(({ address }) => !isOrdinal(address)) ?? (overlay ? undefined : bridges[0]);
+  if (overlay && (!bridge || priorityOf(overlay) > priorityOf(bridge))) return 'gateway';
+  if (!bridge) return undefined;
   const { config, ifname, address, mac, gateway } = bridge;
   const { id: networkId, subnets } = config.network;
   const way = { networkId, ifname, address, mac, gateway, subnets };
@@ -75,6 +76,10 @@ export function wantedWay(sandbox: Sandbox): DefaultWay | 'gateway' | undefined 
   if (!beside) return way;
   const { config: other, ...ipv6 } = beside;
   return { ...way, ipv6: { ...ipv6, subnets: other.network.subnets } };
+}
+
+function priorityOf({ config }: SandboxEndpoint): number {
+  return config.gatewayPriority ?? 0;
 }
 
 /**

@@ -5,6 +5,7 @@ import type { NetworkObject } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, forEachName, print } from '../context.ts';
+import { parsePriority } from '../options/container-networks.ts';
 import { collect, toMap } from '../options/parse.ts';
 import { naturalCompare } from '../output/human.ts';
 import { addInspect } from '../output/inspect.ts';
@@ -194,6 +195,11 @@ function addConnect(network: Command, context: Context): void {
     .argument('<container>')
     .option('--alias <name>', 'another name of the container on this network', collect, [])
     .option('--driver-opt <key=value>', 'option of the driver', collect, [])
+    .option(
+      '--gw-priority <number>',
+      'the network with the highest is the way outside',
+      parsePriority,
+    )
     .option('--ip <address>', 'IPv4 address')
     .option('--ip6 <address>', 'IPv6 address')
     .action((name: string, container: string, flags) =>
@@ -207,6 +213,7 @@ function addConnect(network: Command, context: Context): void {
             },
             Aliases: flags.alias.length > 0 ? flags.alias : null,
             DriverOpts: toMap(flags.driverOpt),
+            ...(flags.gwPriority ? { GwPriority: flags.gwPriority } : {}),
           },
         },
       }),

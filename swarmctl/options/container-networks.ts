@@ -8,6 +8,7 @@ export interface EndpointSettings {
   Aliases?: string[];
   MacAddress?: string;
   DriverOpts?: Record<string, string>;
+  GwPriority?: number;
 }
 
 export interface NetworkOption {
@@ -23,7 +24,7 @@ export interface FirstNetworkFlags {
   readonly networkAlias: readonly string[];
 }
 
-/** `--network` of containers: a name, or name=…,alias=…,ip=…,ip6=…,mac-address=…,driver-opt=k=v. */
+/** `--network` of containers: a name, or name=…,alias=…,ip=…,ip6=…,mac-address=…,driver-opt=k=v,gw-priority=…. */
 export function parseContainerNetwork(text: string): NetworkOption {
   if (!text.includes('=')) return { name: text, settings: {} };
   const settings: EndpointSettings = {};
@@ -34,6 +35,7 @@ export function parseContainerNetwork(text: string): NetworkOption {
     else if (key === 'ip') settings.IPAMConfig = { ...settings.IPAMConfig, IPv4Address: value };
     else if (key === 'ip6') settings.IPAMConfig = { ...settings.IPAMConfig, IPv6Address: value };
     else if (key === 'mac-address') settings.MacAddress = value;
+    else if (key === 'gw-priority') settings.GwPriority = parsePriority(value);
     else if (key === 'driver-opt') {
       const [option, setting] = splitPair(value);
       settings.DriverOpts = { ...settings.DriverOpts, [option]: setting };
@@ -41,6 +43,11 @@ export function parseContainerNetwork(text: string): NetworkOption {
   }
   if (name === '') throw new InvalidArgumentError(`"${text}": name is missing.`);
   return { name, settings };
+}
+
+export function parsePriority(text: string): number {
+  if (/^[+-]?\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError(`"${text}" is no priority: say a whole number.`);
 }
 
 /** Each network with its settings, the first one with those of the separate options. */
@@ -73,6 +80,7 @@ const OPTION_OF: Readonly<Record<keyof EndpointSettings, string>> = {
   Aliases: 'an alias',
   MacAddress: 'a MAC address',
   DriverOpts: 'a driver option',
+  GwPriority: 'a priority',
 };
 
 function separateSettings({ ip, ip6, macAddress, networkAlias }: FirstNetworkFlags) {

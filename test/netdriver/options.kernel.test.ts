@@ -98,4 +98,25 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
     run(netns, 'ip link del back');
     await eventually(isSet);
   });
+
+  test('the network with the highest priority is the way outside, and the way in', async () => {
+    const ports = [{ protocol: 'tcp', containerPort: 80, hostPort: 8081, hostIp: '' } as const];
+    const { id, netns } = await start('choosy', await bridge('usual'), { ports });
+    const leavesBy = async (device: string) => {
+      for (const family of ['-4', '-6']) {
+        assert.match(
+          run(netns, `ip ${family} route show default`).trim(),
+          new RegExp(`^.* dev ${device}\\b.*$`),
+        );
+      }
+      assert.match(await ask(lab.client, '', host.ip, 8081), /^choosy /);
+    };
+    await connect(id, await bridge('low'), { gatewayPriority: -1 });
+    await leavesBy('eth0');
+    const high = await bridge('high');
+    await connect(id, high, { gatewayPriority: 1 });
+    await leavesBy('eth2');
+    await host.driver.disconnect(id, high.id);
+    await leavesBy('eth0');
+  });
 });

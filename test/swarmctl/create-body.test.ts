@@ -210,13 +210,14 @@ describe('networks', () => {
       { net: { Aliases: ['a', 'b'], IPAMConfig: { IPv4Address: '10.0.0.7' } } },
     ],
     [
-      ['--network', 'name=net,alias=a,alias=b,ip=10.0.0.7,driver-opt=k=v'],
+      ['--network', 'name=net,alias=a,alias=b,ip=10.0.0.7,driver-opt=k=v,gw-priority=-1'],
       'net',
       {
         net: {
           Aliases: ['a', 'b'],
           IPAMConfig: { IPv4Address: '10.0.0.7' },
           DriverOpts: { k: 'v' },
+          GwPriority: -1,
         },
       },
     ],

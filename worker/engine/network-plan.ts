@@ -4,7 +4,12 @@ import { checkAlias } from '../../common/container-names.ts';
 import { checkEndpointOptions } from '../../common/endpoint-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { canonicalPlace } from '../../common/published-ports.ts';
-import type { LocalNetwork, NetworkConfig, PortBinding } from '../../netdriver/index.ts';
+import type {
+  EndpointConfig,
+  LocalNetwork,
+  NetworkConfig,
+  PortBinding,
+} from '../../netdriver/index.ts';
 import { parseLink } from './links.ts';
 import { sharedWith } from './shared-namespaces.ts';
 import type { ContainerConfig, EndpointSettings, HostConfig } from './types.ts';
@@ -138,6 +143,13 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     if (!known) bound.push({ protocol, containerPort: port, hostPort: 0, hostIp: '' });
   }
   return bound;
+}
+
+/** The networks of a container, those first that it prefers as its way outside. */
+export function byPriority(endpoints: readonly EndpointConfig[]): NetworkConfig[] {
+  return [...endpoints]
+    .sort((a, b) => (b.gatewayPriority ?? 0) - (a.gatewayPriority ?? 0))
+    .map(({ network }) => network);
 }
 
 /** Ports without an address have the one that their bridge names, if it does. */

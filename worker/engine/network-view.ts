@@ -79,7 +79,7 @@ function idlePlace(settings: EndpointSettings, networkId: string): NetworkPlace 
     Links: settings.Links ?? null,
     Aliases: settings.Aliases ?? null,
     DriverOpts: settings.DriverOpts ?? null,
-    GwPriority: 0,
+    GwPriority: settings.GwPriority ?? 0,
     NetworkID: networkId,
     MacAddress: settings.MacAddress ?? '',
     EndpointID: '',

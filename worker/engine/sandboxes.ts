@@ -19,6 +19,7 @@ import { capabilities, capabilitiesIn } from '../runtime/oci/capabilities.ts';
 import type { ContainerEntry } from './container.ts';
 import { isLinkedTo, linkedHosts, parseLink } from './links.ts';
 import {
+  byPriority,
   checkIpv6Ports,
   checkTakesContainers,
   portBindings,
@@ -90,7 +91,7 @@ export class Sandboxes {
     try {
       undo.push(() => this.close(entry));
       const config = this.#config(record, mode);
-      const networks = endpoints.map(({ network }) => network);
+      const networks = byPriority(endpoints);
       const ports = withDefaultAddress(config.ports, networks);
       checkIpv6Ports(ports, networks);
       const created = await this.#netdriver.createSandbox({ ...config, ports });
@@ -237,7 +238,11 @@ export class Sandboxes {
     const addresses = wantedAddresses(settings);
     const endpointId = newHexId(this.#random);
     const { MacAddress: macAddress } = settings;
-    const wishes = { ...linksOn(settings, local), ...deviceWishes(settings.DriverOpts ?? {}) };
+    const wishes = {
+      ...linksOn(settings, local),
+      ...deviceWishes(settings.DriverOpts ?? {}),
+      ...(settings.GwPriority ? { gatewayPriority: settings.GwPriority } : {}),
+    };
     if (!local) {
       if (macAddress) throw noMacAddress(network, macAddress);
       const endpoint = await this.#attachments.take(entry, { network, aliases, addresses });

@@ -174,6 +174,7 @@ export interface EndpointSettings {
   Links?: string[] | null;
   MacAddress?: string;
   DriverOpts?: Record<string, string> | null;
+  GwPriority?: number;
 }
 
 /** The body of POST /containers/create. */

@@ -190,6 +190,7 @@ export const hostFields: Fields<HostConfig> = {
 export const endpointFields: Fields<EndpointSettings> = {
   Aliases: texts,
   DriverOpts: textMap,
+  GwPriority: integer,
   IPAMConfig: object({ IPv4Address: text, IPv6Address: text, LinkLocalIPs: texts }),
   Links: texts,
   MacAddress: text,
