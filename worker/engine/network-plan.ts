@@ -25,6 +25,20 @@ export function sandboxMode(host: HostConfig): SandboxMode {
   return sharedWith(mode) === undefined ? 'container' : 'joined';
 }
 
+/**
+ * By id, name, or the beginning of an id with four digits at least. Fewer are rather the name of a network
+ * of the swarm, such as `db`, which this node cannot know.
+ */
+export function findNetwork(
+  local: readonly LocalNetwork[],
+  wanted: string,
+): LocalNetwork | undefined {
+  const exact = local.find(({ id }) => id === wanted) ?? local.find(({ name }) => name === wanted);
+  if (exact || !/^[0-9a-f]{4,}$/.test(wanted)) return exact;
+  const matches = local.filter(({ id }) => id.startsWith(wanted));
+  return matches.length === 1 ? matches[0] : undefined;
+}
+
 /** Throws SWM_PERMISSION_DENIED for a network that only holds settings for others. */
 export function checkTakesContainers(network: LocalNetwork | undefined): void {
   if (!network?.configOnly) return;

@@ -22,6 +22,7 @@ import {
   byPriority,
   checkIpv6Ports,
   checkTakesContainers,
+  findNetwork,
   portBindings,
   sandboxMode,
   withDefaultAddress,
@@ -189,14 +190,7 @@ export class Sandboxes {
 
   /** A network of this node by id, name or id prefix. */
   findLocal(network: string): LocalNetwork | undefined {
-    const local = this.#netdriver.localNetworks();
-    const exact =
-      local.find(({ id }) => id === network) ?? local.find(({ name }) => name === network);
-    if (exact) return exact;
-    const matches = /^[0-9a-f]+$/.test(network)
-      ? local.filter(({ id }) => id.startsWith(network))
-      : [];
-    return matches.length === 1 ? matches[0] : undefined;
+    return findNetwork(this.#netdriver.localNetworks(), network);
   }
 
   /** The namespace is another container's, which also has all that belongs to it. */
