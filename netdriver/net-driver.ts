@@ -1,9 +1,9 @@
 import { errorMessage, SwarmError } from '../common/errors.ts';
-import { grantKeyOf } from '../common/grants.ts';
 import { isLoopback } from '../common/loopback.ts';
 import { carriesIpv6 } from '../common/overlay-mtu.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
+import { newerGrant } from './base/newer-grant.ts';
 import { meshNetwork, numberOf } from './base/twins.ts';
 import { compose, type NetDriverComponents, type NetDriverInit, type Parts } from './compose.ts';
 import { localView, overlayView } from './description/inspect.ts';
@@ -103,7 +103,7 @@ export class NetDriver implements NetDriverApi {
         if (isOfSwarm) await this.disconnect(sandbox.id, id);
       }
     }
-    await this.#parts.attachmentsFile.save([]);
+    await this.#parts.attachmentsFile.save({ attachments: [], dataPathPort: undefined });
     await this.#parts.overlays.leave();
     await this.#parts.pathRoutes.clear();
     await this.#components.gossip.stop({ leave: true });
@@ -143,6 +143,12 @@ export class NetDriver implements NetDriverApi {
     await Promise.all([esp.learn({ members: peers, keys: espKeys }), wireguard.learn(peers)]);
   }
 
+  async setDataPathPort(dataPathPort: number): Promise<void> {
+    // In this order: after a crash in between, the devices are moved once more.
+    const isNews = await this.#parts.overlays.movePort(dataPathPort);
+    if (isNews) await this.#parts.attachmentsFile.save({ dataPathPort });
+  }
+
   async setNodeAttachments(attachments: readonly NetworkAttachment[]): Promise<void> {
     const converted = attachments.flatMap(({ network, addresses, grant }) => {
       const config = network && networkConfigOf(network);
@@ -158,7 +164,7 @@ export class NetDriver implements NetDriverApi {
         },
       ];
     });
-    await this.#parts.attachmentsFile.save(converted);
+    await this.#parts.attachmentsFile.save({ attachments: converted });
     await this.#parts.overlays.setAttachments(converted);
   }
 
@@ -385,12 +391,6 @@ export class NetDriver implements NetDriverApi {
     this.#lbIndexes.set(key, known);
     return known;
   }
-}
-
-/** A grant is replaced when the managers sign with another key, and not each time they sign. */
-function newerGrant(held: string, fresh: string): string {
-  const keyOf = (grant: string) => grantKeyOf(Buffer.from(grant, 'base64'));
-  return fresh === '' || (held !== '' && keyOf(held) === keyOf(fresh)) ? held : fresh;
 }
 
 function networksIn(running: readonly SandboxState[]): Set<string> {

@@ -286,6 +286,8 @@ export interface NetDriverApi {
     grantKeys: readonly Uint8Array[],
     espKeys: readonly Uint8Array[],
   ): void;
+  /** The swarm's UDP port for overlays, which counts in place of that of `joinSwarm`: who joins does not know it. */
+  setDataPathPort(port: number): Promise<void>;
   /** For the managers to tell the others, see `NodeDescription`; empty when this kernel cannot encrypt. */
   readonly espNonce: Buffer;
   /** The same of WireGuard, known once this node is in its swarm. */

@@ -3,15 +3,18 @@ import type { Logger } from '../../common/logger.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { OverlayAttachment } from './balancer-endpoint.ts';
 
-interface Content {
+export interface Assigned {
   readonly version: 1;
   readonly attachments: readonly OverlayAttachment[];
+  /** That of the swarm, once the managers have named it. */
+  readonly dataPathPort?: number | undefined;
 }
 
 /** Kept on disk so that a restarted daemon knows its balancers before a manager answers. */
 export class AttachmentsFile {
   readonly #logger: Logger;
-  readonly #file: StateFile<Content>;
+  readonly #file: StateFile<Assigned>;
+  #content: Assigned = { version: 1, attachments: [] };
   #saved = '';
 
   /** `stateDir`: the state directory of the driver. */
@@ -20,24 +23,25 @@ export class AttachmentsFile {
     this.#file = new StateFile(`${init.stateDir}/node-attachments.json`);
   }
 
-  /** The managers have them too: without the file the balancers wait for them. */
-  async load(): Promise<readonly OverlayAttachment[]> {
+  /** The managers have it too: without the file the balancers wait for them. */
+  async load(): Promise<Assigned> {
     try {
-      const { attachments } = (await this.#file.load()) ?? {};
-      if (attachments) this.#saved = JSON.stringify(attachments);
-      return attachments ?? [];
+      const content = await this.#file.load();
+      if (content) [this.#content, this.#saved] = [content, JSON.stringify(content)];
     } catch (error) {
       if (!isSwarmError(error, 'SWM_DAMAGED')) throw error;
       this.#logger.warn({ err: errorMessage(error) }, 'the managers are asked anew');
-      return [];
     }
+    return this.#content;
   }
 
-  /** They come with every session; a file is only written when they are news. */
-  async save(attachments: readonly OverlayAttachment[]): Promise<void> {
-    const text = JSON.stringify(attachments);
+  /** It comes with every session; a file is only written for news. */
+  async save(change: Partial<Omit<Assigned, 'version'>>): Promise<void> {
+    this.#content = { ...this.#content, ...change };
+    const text = JSON.stringify(this.#content);
     if (text === this.#saved) return;
-    await this.#file.save({ version: 1, attachments });
+    this.#saved = '';
+    await this.#file.save(this.#content);
     this.#saved = text;
   }
 }

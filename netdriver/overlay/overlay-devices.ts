@@ -103,6 +103,12 @@ export class OverlayDevices {
     this.#peers = this.#presentPeers();
   }
 
+  /** `repair` makes them again. */
+  async removeVxlans(): Promise<void> {
+    const names = this.#network.subnets.map((_, index) => deviceNames(index).vxlan);
+    if (this.#isThere) await this.#kernel.deleteLinks(this.netns, names);
+  }
+
   /** Puts back what others removed or changed; `port` is that of the VXLAN devices. */
   async repair(port: number, endpoints: readonly LocalEndpoint[]): Promise<Repair[]> {
     const { netns } = this;

@@ -17,6 +17,7 @@ import type { Kernel, Netns } from '../kernel/types.ts';
 import type { Records } from '../records/records.ts';
 import type { NetworkConfig, SwarmIdentity } from '../types.ts';
 import type { Repair } from '../watch/reconciler.ts';
+import type { Assigned } from './attachments-file.ts';
 import { balancerLegs, type OverlayAttachment } from './balancer-endpoint.ts';
 import { Balancers } from './balancers.ts';
 import { DroppedFrames } from './dropped-frames.ts';
@@ -59,6 +60,8 @@ export class Overlays {
   readonly #balancers: Balancers;
   #attachments = new Map<string, OverlayAttachment>();
   #identity: SwarmIdentity | undefined;
+  /** As the managers named it. */
+  #port: number | undefined;
 
   constructor(components: Components) {
     this.#components = components;
@@ -87,7 +90,7 @@ export class Overlays {
   }
 
   get dataPathPort(): number {
-    return this.#identity?.dataPathPort || DEFAULT_VXLAN_PORT;
+    return this.#port || this.#identity?.dataPathPort || DEFAULT_VXLAN_PORT;
   }
 
   /** What the managers assigned to this node on the network, whether it is present or not. */
@@ -114,6 +117,31 @@ export class Overlays {
 
   async join(identity: SwarmIdentity): Promise<void> {
     this.#identity = identity;
+    this.#joinEncryption(identity);
+    for (const overlay of this.list()) this.#announce(overlay, identity);
+    try {
+      await this.#applyAttachments();
+    } catch (error) {
+      // Attachments of an earlier life: the manager's answer will tell the current ones.
+      const text = errorMessage(error);
+      this.#components.logger.error({ error: text }, 'cannot set up the networks of this node');
+    }
+  }
+
+  /** A VXLAN device keeps its port, so all are made anew. Resolves with whether it was another. */
+  async movePort(port: number): Promise<boolean> {
+    if (!this.#identity || port === 0 || port === this.dataPathPort) return false;
+    this.#port = port;
+    this.#joinEncryption(this.#identity);
+    const move = async (id: string) => {
+      await this.#lock.run(id, () => this.#present.get(id)?.devices.removeVxlans());
+      await this.repair(id);
+    };
+    await Promise.all([...this.#present.keys()].map(move));
+    return true;
+  }
+
+  #joinEncryption(identity: SwarmIdentity): void {
     const { esp, wireguard } = this.#components;
     esp.join({
       nodeId: identity.nodeId,
@@ -126,14 +154,6 @@ export class Overlays {
       port: outerPort('wireguard', this.dataPathPort),
       isNeeded: this.hasEncrypted('wireguard'),
     });
-    for (const overlay of this.list()) this.#announce(overlay, identity);
-    try {
-      await this.#applyAttachments();
-    } catch (error) {
-      // Attachments of an earlier life: the manager's answer will tell the current ones.
-      const text = errorMessage(error);
-      this.#components.logger.error({ error: text }, 'cannot set up the networks of this node');
-    }
   }
 
   /** Removes every overlay; containers must have been disconnected. */
@@ -143,6 +163,7 @@ export class Overlays {
     await this.#components.esp.leave();
     await this.#components.wireguard.leave();
     this.#identity = undefined;
+    this.#port = undefined;
   }
 
   async setAttachments(attachments: readonly OverlayAttachment[]): Promise<void> {
@@ -186,7 +207,8 @@ export class Overlays {
   }
 
   /** Takes over balancers, and the ingress network, by the attachments of an earlier life. */
-  async adoptAttachments(attachments: readonly OverlayAttachment[]): Promise<void> {
+  async adoptAttachments({ attachments, dataPathPort }: Assigned): Promise<void> {
+    this.#port = dataPathPort;
     this.#attachments = new Map(attachments.map((entry) => [entry.network.id, entry]));
     for (const attachment of attachments) {
       const { network } = attachment;
@@ -223,11 +245,11 @@ export class Overlays {
     return this.#lock.run(networkId, async () => {
       const overlay = this.#present.get(networkId);
       if (!overlay || !this.#identity) return [];
+      const port = vxlanPort(overlay.network, this.dataPathPort);
       const outside = await this.#protect(overlay.network);
       const { balancer } = overlay;
       const legs = balancer ? balancerLegs(overlay.network, balancer.endpoint) : [];
       const endpoints = [...overlay.endpoints.values(), ...legs];
-      const port = vxlanPort(overlay.network, this.dataPathPort);
       const repairs = await overlay.devices.repair(port, endpoints);
       return [...outside, ...repairs, ...(await this.#repairBalancer(overlay))];
     });
@@ -275,9 +297,11 @@ export class Overlays {
   async #ensure(network: NetworkConfig): Promise<Overlay> {
     const present = this.#present.get(network.id);
     if (present) return present;
+    const port = this.dataPathPort;
     await this.#protect(network);
     const overlay = this.#newOverlay(network, { adopted: false });
-    await overlay.devices.create(vxlanPort(network, this.dataPathPort));
+    await overlay.devices.create(vxlanPort(network, port));
+    if (port !== this.dataPathPort) return this.#ensure(network);
     this.#present.set(network.id, overlay);
     if (this.#identity) this.#announce(overlay, this.#identity);
     return overlay;

@@ -82,6 +82,7 @@ export class SimNode {
         engine: slow(this.engine.api(), clock),
         netdriver: {
           enableService: async () => undefined,
+          setDataPathPort: async () => undefined,
           renewGrant: () => undefined,
           disableService: () => sleep(clock, DRAIN_MS),
         },

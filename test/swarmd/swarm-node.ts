@@ -17,6 +17,7 @@ export function startable(
   stateDir: string,
   joinSwarm = async () => undefined,
   clock = systemClock,
+  more: Partial<NetDriverApi> = {},
 ): SwarmNode {
   // What is asked for goes on, all else comes to nothing.
   const parts = {
@@ -25,6 +26,7 @@ export function startable(
     onMembers: () => () => undefined,
     hostRoutes: [],
     isConntrackFull: () => false,
+    ...more,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {
     get: (target, name) => Reflect.get(target, name) ?? (async () => undefined),
@@ -47,14 +49,14 @@ export function startable(
 /** Resolves with the address of its manager; one that is made the only manager keeps its own. */
 export async function beginSwarm(
   node: SwarmNode,
-  { autolock = false, forceNewCluster = false } = {},
+  { autolock = false, forceNewCluster = false, dataPathPort = 0 } = {},
 ): Promise<string> {
   const addr = forceNewCluster ? '' : await freeAddr();
   await node.init({
     listenAddr: addr,
     advertiseAddr: addr,
     dataPathAddr: '',
-    dataPathPort: 0,
+    dataPathPort,
     forceNewCluster,
     spec: { ...defaultClusterSpec, encryptionConfig: { autoLockManagers: autolock } },
     availability: NodeSpec_Availability.ACTIVE,

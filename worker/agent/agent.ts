@@ -30,7 +30,10 @@ import { Worker } from './worker.ts';
 
 export interface AgentComponents {
   readonly engine: EngineApi;
-  readonly netdriver: Pick<NetDriverApi, 'enableService' | 'disableService' | 'renewGrant'>;
+  readonly netdriver: Pick<
+    NetDriverApi,
+    'enableService' | 'disableService' | 'renewGrant' | 'setDataPathPort'
+  >;
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
   readonly db: TaskDb;
@@ -239,6 +242,11 @@ export class Agent implements AgentApi {
     };
     this.#session = state;
     this.#askForGrants();
+    // Before the listeners, who have the networks of this node set up.
+    const { logger, netdriver } = this.#components;
+    netdriver.setDataPathPort(state.vxlanUdpPort).catch((error: unknown) => {
+      logger.error({ err: errorMessage(error) }, 'cannot use the data path port of the swarm');
+    });
     for (const listener of this.#listeners) listener(state);
   }
 

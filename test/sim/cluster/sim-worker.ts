@@ -91,6 +91,7 @@ export class SimWorker {
         engine: this.engine.api(process),
         netdriver: {
           enableService: async () => undefined,
+          setDataPathPort: async () => undefined,
           renewGrant: () => undefined,
           disableService: async () => undefined,
         },

@@ -36,6 +36,7 @@ test('dispatcher and agent meet over gRPC, and again after the server was away',
   const netdriver = {
     enableService: async () => {},
     disableService: async () => {},
+    setDataPathPort: async () => undefined,
     renewGrant: () => {},
   };
   const agent = new Agent(

@@ -96,6 +96,7 @@ export class AgentWorld {
           enableService: async (id) => {
             this.netCalls.push(`enable ${this.engine.containers.get(id)?.taskId}`);
           },
+          setDataPathPort: async () => undefined,
           renewGrant: (taskId, _networkId, grant) => {
             this.grants.set(taskId, grantKeyOf(Buffer.from(grant, 'base64')));
           },
