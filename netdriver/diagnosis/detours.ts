@@ -28,6 +28,8 @@ export interface WayOut {
 export interface Detour extends WayOut {
   /** Why there is none, as an errno's name. */
   readonly failure?: string;
+  /** The source of the flow is no address of the namespace. */
+  readonly lacksSource?: true;
   /** With which the kernel throws packets away: `net.ipv4.conf.eth0.forwarding=0`. */
   readonly setting?: string;
   /** The device or router that packets go to, and the device that has the network. */
@@ -50,9 +52,10 @@ export function detoursIn(kernel: Reader, ways: readonly WayOut[]): Detour[] {
     const hop = hopOf(kernel, way);
     if (typeof hop === 'string') {
       const off = isIPv4(way.address) ? [] : withoutIpv6(kernel, way.netns, links);
-      return off.length > 0
-        ? off.map((setting) => ({ ...way, setting }))
-        : [{ ...way, failure: hop }];
+      if (off.length > 0) return off.map((setting) => ({ ...way, setting }));
+      const lacksSource =
+        way.flow && !own.some(({ address }) => ipOf(address) === way.flow?.source);
+      return [{ ...way, failure: hop, ...(lacksSource ? { lacksSource } : {}) }];
     }
     const settings = way.forwards ? wrongSettings(kernel, way, hop.dev) : [];
     if (settings.length > 0) return settings.map((setting) => ({ ...way, setting }));

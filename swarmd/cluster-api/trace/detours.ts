@@ -39,6 +39,12 @@ export function detourTrouble(where: string, detour: Detour): Trouble {
     const advice = `If that is not its hardware address, remove it there: ip${inside} neigh del ${entry}`;
     return { what, advice };
   }
+  if (flow && detour.lacksSource) {
+    return {
+      what: `${where} does not have its data path address ${flow.source}.`,
+      advice: `Give it that address again. If a router has it for that host, it must pass ${flow.port}/udp on.`,
+    };
+  }
   const kind = flow ? ` from ${flow.source} ipproto udp dport ${flow.port}` : '';
   const advice =
     `See there ip${inside} route get ${address}${kind}, and remove the route or rule that is in the way ` +

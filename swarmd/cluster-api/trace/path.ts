@@ -76,7 +76,10 @@ export function gapIn(
   sightings: readonly Seen[],
   mark: number,
 ): Gap | undefined {
-  const isSeen = (point: Checkpoint) => sightings.some((one) => isAt(one, point, mark));
+  const isSeen = (point: Checkpoint) => {
+    const sources = point.wire ? sourcesOf(point.wire, path, sightings) : [];
+    return sightings.some((one) => isAt(one, point, { mark, sources }));
+  };
   const sure = path.findLastIndex((point) => !point.wire && isSeen(point));
   // Packets between nodes may hold others, such as pings: none is the answer to what did not arrive.
   const isBack = path[sure]?.isReply ?? false;
@@ -85,8 +88,21 @@ export function gapIn(
   return next && { last: path[last], next };
 }
 
-function isAt(seen: Seen, { at, isReply, wire, ...spot }: Checkpoint, mark: number): boolean {
+/** A host with several addresses sends from the one that its routes choose, which need not be that of its data path. */
+function sourcesOf(wire: Wire, path: readonly Checkpoint[], sightings: readonly Seen[]): string[] {
+  const sender = path.find((point) => point.wire === wire);
+  const sent = sightings.filter(
+    (one) => sender && isSame(one, sender) && one.destination === wire.destination,
+  );
+  return [wire.source, ...sent.map(({ source }) => source)];
+}
+
+function isAt(
+  seen: Seen,
+  { at, isReply, wire, ...spot }: Checkpoint,
+  { mark, sources }: { mark: number; sources: readonly string[] },
+): boolean {
   if (seen.at !== at || !isSame(seen, spot)) return false;
   if (!wire) return seen.mark === mark && seen.isReply === isReply;
-  return seen.source === wire.source && seen.destination === wire.destination;
+  return sources.includes(seen.source) && seen.destination === wire.destination;
 }

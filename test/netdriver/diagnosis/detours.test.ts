@@ -105,3 +105,9 @@ test('a device that carries too little, a fixed neighbour and a family that is o
   ]);
   assert.equal(found?.failure, 'EHOSTUNREACH', 'the device has the family again');
 });
+
+test('a source that is gone is told from a route that is', () => {
+  const from = (source: string) =>
+    detoursIn(kernel('ENETUNREACH'), [{ ...way, flow: { source, port: 4789 } }])[0]?.lacksSource;
+  assert.deepEqual([from('10.0.1.7'), from('10.0.1.8')], [undefined, true]);
+});
