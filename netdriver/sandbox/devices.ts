@@ -1,5 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import { devicePrefixOf } from '../../common/network-options.ts';
+import { errorCode } from '../../common/system-errors.ts';
 import { hasIpv6 } from '../base/twins.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { EndpointConfig } from '../types.ts';
@@ -33,15 +34,12 @@ export function setUpDevice(
     ([key, value]) => [key.replace('IFNAME', ifname), value] as const,
   );
   for (const [key, value] of own) {
-    const refuse = (why: string) =>
-      new SwarmError(
-        'SWM_INVALID_ARGUMENT',
-        `cannot set ${key.replaceAll('/', '.')}=${value}: ${why}`,
-      );
     if (kernel.sysctl(sandbox.netns, key) === undefined)
-      throw refuse('the kernel has no such setting');
+      throw refusal(key, value, 'the kernel has no such setting');
     if (config && hasIpv6(config.network) && key.endsWith('/disable_ipv6') && value !== '0') {
-      throw refuse(
+      throw refusal(
+        key,
+        value,
         `each container on network ${config.network.name} has IPv6; use one without --ipv6`,
       );
     }
@@ -52,6 +50,19 @@ export function setUpDevice(
     const [, , , device, name] = key.split(/[./]/);
     return device === ifname && !(keepsIpv6 && name === 'disable_ipv6');
   });
-  const all = [...named, ...own];
-  if (all.length > 0) kernel.setSysctls(sandbox.netns, Object.fromEntries(all));
+  for (const [key, value] of [...named, ...own]) {
+    try {
+      kernel.setSysctls(sandbox.netns, { [key]: value });
+    } catch (error) {
+      if (errorCode(error) !== 'EINVAL') throw error;
+      throw refusal(key, value, 'the kernel takes no such value');
+    }
+  }
+}
+
+function refusal(key: string, value: string, why: string): SwarmError {
+  return new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `cannot set ${key.replaceAll('/', '.')}=${value}: ${why}`,
+  );
 }

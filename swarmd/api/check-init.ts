@@ -8,6 +8,7 @@ import type { InitRequest } from './node-api.ts';
 const MIN_DATA_PORT = 1024;
 const MAX_DATA_PORT = 49_151;
 const MAX_SUBNET_SIZE = 29;
+const IPV6_SUBNET_SIZE = 64;
 
 /** Refuses what can never be right; addresses of this machine are checked by the node. */
 export function checkInit(init: InitRequest): void {
@@ -37,12 +38,23 @@ function checkRoot({ caConfig }: ClusterSpec): void {
 }
 
 function checkPools({ defaultAddrPool, subnetSize }: InitRequest): void {
-  if (subnetSize > MAX_SUBNET_SIZE) throw badRequest(`subnet size is out of range: ${subnetSize}`);
+  if (subnetSize > MAX_SUBNET_SIZE) {
+    const isForIpv6 = defaultAddrPool.some((text) => text.includes(':'));
+    const why = isForIpv6
+      ? ' (it is that of IPv4 subnets: leave it out, those of IPv6 are /64)'
+      : '';
+    throw badRequest(`subnet size is out of range: ${subnetSize}${why}`);
+  }
   for (const text of defaultAddrPool) {
     const pool = parseCidr(text);
     if (!pool) {
       throw badRequest(
         `invalid default address pool: wanted a subnet such as 10.20.0.0/16, found "${text}"`,
+      );
+    }
+    if (pool.address.kind() === 'ipv6' && pool.length > IPV6_SUBNET_SIZE) {
+      throw badRequest(
+        `the default address pool ${text} is too small: subnets of IPv6 are /${IPV6_SUBNET_SIZE}`,
       );
     }
     if (subnetSize !== 0 && pool.address.kind() === 'ipv4' && subnetSize < pool.length) {

@@ -91,6 +91,8 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
       /no such setting/,
     );
     await assert.rejects(connect(id, second, setting('ipv6/conf/IFNAME/disable_ipv6')), /has IPv6/);
+    const sysctls = { 'net/ipv4/conf/IFNAME/forwarding': 'yes' };
+    await assert.rejects(connect(id, second, { sysctls }), /eth0.forwarding=yes: .* no such value/);
     await connect(id, second, setting('ipv4/conf/IFNAME/log_martians'));
     const isSet = () =>
       assert.equal(host.kernel.sysctl(netns, 'net.ipv4.conf.back.log_martians'), '1');

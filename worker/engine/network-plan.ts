@@ -123,6 +123,15 @@ export function checkEndpoint(settings: EndpointSettings): void {
   if (MacAddress && !MAC_ADDRESS.test(MacAddress)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid MAC address: "${MacAddress}"`);
   }
+  if (MacAddress && /^(.[13579bdf]|[0:-]+$)/i.test(MacAddress)) {
+    throw new SwarmError(
+      'SWM_INVALID_ARGUMENT',
+      `invalid MAC address: no device can have ${MacAddress}`,
+      {
+        hint: 'Choose one that is not all zeros and whose first number is even, such as 02:….',
+      },
+    );
+  }
   if (IPAMConfig?.LinkLocalIPs?.length) {
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',

@@ -63,6 +63,8 @@ test('init refuses what can never be right', async () => {
     'Datapath port number is not in valid range (1024-49151) : 80',
   );
   assert.equal(await refusal({ SubnetSize: 33 }), 'subnet size is out of range: 33');
+  assert.match(await refusal({ DefaultAddrPool: ['fd00::/80'] }), /too small/);
+  assert.match(await refusal({ DefaultAddrPool: ['fd00::/48'], SubnetSize: 64 }), /that of IPv4/);
   assert.match(await refusal({ DefaultAddrPool: ['10.0.0.0'] }), /invalid default address pool/);
   assert.match(await refusal({ DefaultAddrPool: ['10.0.0.0/26'] }), /subnet size is out of range/);
   assert.equal(

@@ -224,6 +224,7 @@ describe('networks and ports', () => {
     assert.deepEqual(of(right)['a'], right);
     assert.throws(() => of({ Aliases: ['a b'] }), /invalid network alias/);
     assert.throws(() => of({ MacAddress: '02:42' }), /invalid MAC address/);
+    assert.throws(() => of({ MacAddress: '01:11:22:33:44:55' }), /no device can have/);
     assert.throws(() => of({ IPAMConfig: { IPv4Address: '10.0.0.1/8' } }), /invalid IP address/);
     const linkLocal = { IPAMConfig: { LinkLocalIPs: ['169.254.8.8'] } };
     assert.throws(() => of(linkLocal), /no link-local IP addresses/);
