@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../../support/eventually.ts';
-import {
-  attachment,
-  endpointConfig,
-  ingressNetwork,
-  overlayNetwork,
-  sandboxConfig,
-} from '../support/builders.ts';
+import { overlayNetwork, sandboxConfig } from '../support/builders.ts';
 import { inside, Laboratory, noRoot, type TestHost } from '../support/hosts.ts';
-import { ask, greet, IMPATIENCE_MS } from '../support/sockets.ts';
+import { ask, IMPATIENCE_MS } from '../support/sockets.ts';
+import { serve } from './served.ts';
 
 const ipv6 = { subnet: 'fd00:1::/64', gateway: 'fd00:1::1' };
 const back = overlayNetwork('back', {
@@ -29,24 +23,7 @@ describe('what others do to IPv6 on a node is repaired', { skip: noRoot }, () =>
     lab = new Laboratory(2);
     await lab.start();
     host = lab.hosts[0]!;
-    const ingressPorts = [GossipPort.fromPartial({ publishedPort: 8080, targetPort: 80 })];
-    for (const [index, { driver, kernel }] of lab.hosts.entries()) {
-      const { containerId, containerName } = tasks[index]!;
-      await driver.setNodeAttachments([
-        attachment(ingressNetwork, `10.0.0.${2 + index}/24`),
-        attachment(back, `10.0.1.${10 + index}/24`),
-      ]);
-      await driver.createSandbox(tasks[index]!);
-      for (const [network, address, service] of [
-        [ingressNetwork, `10.0.0.${20 + index}/24`, { ingressPorts }],
-        [back, `10.0.1.${20 + index}/24`, { virtualIp: '10.0.1.2' }],
-      ] as const) {
-        await driver.connect(containerId, endpointConfig(containerName, network, address, service));
-      }
-      await driver.enableService(containerId);
-      await greet(kernel, containerId.slice(0, 12), 80, `task${index}`, '::');
-    }
-    await greet(lab.client, '', 8000, 'outside', '::');
+    await serve(lab, { any: '::', back, tasks });
     await eventually(works);
   });
   after(() => lab.remove());
