@@ -60,6 +60,18 @@ export function setUpDevice(
   }
 }
 
+/** Of a device that is still to come; or one that is only written, and so not seen. */
+const UNSEEN = /^net.ipv[46].((conf|neigh).(?!(all|default|lo)[./])|route.flush$)/;
+
+/** Throws SWM_INVALID_ARGUMENT for a setting of the container that its new namespace does not have. */
+export function refuseUnknownSysctls(kernel: Kernel, { config, netns }: Sandbox): void {
+  for (const [key, value] of Object.entries(config.sysctls)) {
+    if (!key.startsWith('net.') || UNSEEN.test(key)) continue;
+    if (kernel.sysctl(netns, key) !== undefined) continue;
+    throw refusal(key, value, 'the kernel has no such setting for containers');
+  }
+}
+
 function refusal(key: string, value: string, why: string): SwarmError {
   return new SwarmError(
     'SWM_INVALID_ARGUMENT',

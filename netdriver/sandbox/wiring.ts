@@ -20,7 +20,7 @@ import { differences } from '../watch/differences.ts';
 import type { Repair } from '../watch/reconciler.ts';
 import { restore } from '../watch/restore.ts';
 import { clientRouteOps, clientRoutesIn } from './client-routes.ts';
-import { freeIfname, setUpDevice } from './devices.ts';
+import { freeIfname, refuseUnknownSysctls, setUpDevice } from './devices.ts';
 import { overlayEndpoint } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
@@ -77,6 +77,7 @@ export class Wiring {
     const wanted = Object.entries(sandbox.config.sysctls).filter(([key]) => key.startsWith('net.'));
     try {
       kernel.setSysctls(sandbox.netns, { ...SYSCTLS, ...Object.fromEntries(wanted) });
+      refuseUnknownSysctls(kernel, sandbox);
     } catch (error) {
       kernel.removeNetns(sandbox.netns);
       throw error;

@@ -77,6 +77,14 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
     assert.equal(await ask(host.kernel, netns, lab.clientIpv6, 80), 'client fd51::7');
   });
 
+  test('a setting of a container that the kernel does not have is refused', async () => {
+    const sysctls = { 'net.core.somaxcon': '1024' };
+    await assert.rejects(
+      start('mistyped', await bridge('mistyped'), { sysctls }),
+      /cannot set net\.core\.somaxcon=1024: the kernel has no such setting/,
+    );
+  });
+
   test('devices have the names and settings that were asked for, also when they are made again', async () => {
     const first = await bridge('first', { container_iface_prefix: 'lan' });
     const { id, netns } = await start('wishful', first, {
