@@ -134,13 +134,14 @@ export class NetDriver implements NetDriverApi {
   async setPeers(
     peers: readonly GossipPeer[],
     grantKeys: readonly Uint8Array[],
-    espKeys: readonly Uint8Array[],
+    espKeys?: readonly Uint8Array[],
   ): Promise<void> {
     const { esp, follower, overlays, records, wireguard } = this.#parts;
     const isNews = records.trust(peers, grantKeys);
-    this.#components.gossip.setPeers(peers);
+    this.#components.gossip.setPeers(peers, { isRemembered: !espKeys });
     if (isNews) for (const { network } of overlays.list()) follower.follow(network.id);
-    await Promise.all([esp.learn({ members: peers, keys: espKeys }), wireguard.learn(peers)]);
+    const told = { members: peers, keys: espKeys ?? [] };
+    await Promise.all([esp.learn(told), wireguard.learn(peers)]);
   }
 
   async setDataPathPort(dataPathPort: number): Promise<void> {

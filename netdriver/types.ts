@@ -279,12 +279,13 @@ export interface NetDriverApi {
   /**
    * What the managers tell all nodes alike, whenever any of it changed: the members of the swarm with
    * their gossip peers, the public keys that grants are signed with, and the secret ones that those of
-   * encrypted networks are derived from. Keys have 32 bytes each.
+   * encrypted networks are derived from. Keys have 32 bytes each. Without `espKeys`, which are on no disk,
+   * it is what this node remembers while no manager answers.
    */
   setPeers(
     peers: readonly GossipPeer[],
     grantKeys: readonly Uint8Array[],
-    espKeys: readonly Uint8Array[],
+    espKeys?: readonly Uint8Array[],
   ): void;
   /** The swarm's UDP port for overlays, which counts in place of that of `joinSwarm`: who joins does not know it. */
   setDataPathPort(port: number): Promise<void>;

@@ -51,9 +51,9 @@ export class Gossip implements GossipApi {
     await session?.stop(options);
   }
 
-  setPeers(peers: readonly GossipPeer[]): void {
-    this.#peers = peers;
-    this.#session?.setPeers(peers);
+  setPeers(peers: readonly GossipPeer[], { isRemembered = false } = {}): void {
+    if (!isRemembered) this.#peers = peers;
+    this.#session?.setPeers(peers, { isRemembered });
   }
 
   joinNetwork(networkId: string): void {

@@ -160,13 +160,14 @@ export class GossipSession {
     await this.#transport.stop();
   }
 
-  setPeers(peers: readonly GossipPeer[]): void {
+  setPeers(peers: readonly GossipPeer[], { isRemembered = false } = {}): void {
     const { nodeId: selfId } = this.identity;
     const usable = usablePeers(peers, (nodeId, reason) => this.#complaints.add(nodeId, reason));
     const others = usable.filter((peer) => peer.nodeId !== selfId);
     const ids = new Set([selfId, ...others.map((peer) => peer.nodeId)]);
     this.#peers = usable;
-    this.firstSyncs.peersKnown(others.length, this.#components.clock.monotonic());
+    const { clock } = this.#components;
+    if (!isRemembered) this.firstSyncs.peersKnown(others.length, clock.monotonic());
     this.detector.setMembers([...ids]);
     for (const part of [this.#antiEntropy, this.#complaints, this.#intake, this.#prober]) {
       part.keep(ids);

@@ -38,8 +38,11 @@ export interface GossipApi {
    */
   stop(options?: { leave: boolean }): Promise<void>;
 
-  /** The whole list; nodes that are not in it are neither called nor let in. */
-  setPeers(peers: readonly GossipPeer[]): void;
+  /**
+   * The whole list; nodes that are not in it are neither called nor let in. When it is only remembered,
+   * `synced` waits for an answer however long that takes: much is wrong then, and silence says nothing.
+   */
+  setPeers(peers: readonly GossipPeer[], init?: { readonly isRemembered?: boolean }): void;
 
   /** Idempotent. Rows of the others arrive through `subscribe`. */
   joinNetwork(networkId: string): void;

@@ -216,7 +216,7 @@ export class Membership {
     const members = await this.#members.load();
     if (!members || this.session) return;
     logger.info('no manager has answered yet: going on with the nodes that were known last');
-    await netdriver.setPeers(members.gossipPeers, members.grantKeys, []);
+    await netdriver.setPeers(members.gossipPeers, members.grantKeys);
   }
 
   async #createAgent(): Promise<AgentApi> {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { GossipChange } from '../../../netdriver/gossip/types.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
-import { SimCluster } from './sim-cluster.ts';
+import { identityOf, SimCluster } from './sim-cluster.ts';
 
 const NET = 'net1';
 const put = (cluster: SimCluster, nodeId: string, key: string, value: string) =>
@@ -79,6 +79,24 @@ test('synced: at once when alone, after the first exchange otherwise', async () 
   await cluster.clock.advance(1_000);
   await waiting;
   assert.deepEqual(seen, ['e1=a@n0']);
+  await cluster.stop();
+});
+
+test('synced: the silence of peers that are only remembered is waited out', async () => {
+  const cluster = await onNetwork(13, 2);
+  await cluster.crash('n0');
+  const gossip = cluster.node('n1');
+  await gossip.stop({ leave: true });
+  await gossip.start(identityOf('n1'));
+  gossip.setPeers(cluster.peers, { isRemembered: true });
+  gossip.joinNetwork(NET);
+  let isSynced = false;
+  void gossip.synced(NET).then(() => (isSynced = true));
+  await cluster.clock.advance(60_000);
+  assert.equal(isSynced, false);
+  gossip.setPeers(cluster.peers);
+  await cluster.clock.until(() => isSynced, 10_000);
+  assert.equal(isSynced, true);
   await cluster.stop();
 });
 
