@@ -8,7 +8,8 @@
 #                                               --disk 96m: the state of each on a file system so large;
 #                                               --ipv6: hosts, client and registry without IPv4 addresses;
 #                                               --clocks: each swarmd with a clock that can be set;
-#                                               --no-registry: without the lab's registry and its images)
+#                                               --no-registry: without the lab's registry and its images;
+#                                               --checkout DIR: run the programs of another built checkout)
 #   ./cluster.sh down                           stop everything and remove every trace
 #   ./cluster.sh status                         one line per host
 #   ./cluster.sh exec HOST COMMAND...           run a command inside a host; swarmctl is on its PATH
@@ -17,6 +18,8 @@
 #   ./cluster.sh add manager|worker [--bare]    one more host
 #   ./cluster.sh kill HOST                      SIGKILL to its swarmd; containers go on
 #   ./cluster.sh restart HOST                   start its swarmd again (after kill or poweroff)
+#   ./cluster.sh install HOST [DIR]             give it the programs of a built checkout (default: this one);
+#                                               its swarmd changes with the next restart
 #   ./cluster.sh freeze HOST | thaw HOST        SIGSTOP and SIGCONT to all its processes
 #   ./cluster.sh partition HOST | heal HOST     pull and plug its network cable
 #   ./cluster.sh poweroff HOST                  everything of that host dies at once
@@ -113,8 +116,6 @@ start_switch() {
   ip -n "$SWITCH" link add br0 type bridge
   add_addresses "$SWITCH" br0 1
   ip -n "$SWITCH" link set br0 up
-  write_program swarmd
-  write_program swarmctl
   echo 'nameserver 127.0.0.1' >"$DIR/resolv.conf"
   [ -f "$DIR/no-registry" ] || start_registry
 }
@@ -124,12 +125,32 @@ add_addresses() { # add_addresses NETNS DEVICE LAST-NUMBER
   ip -n "$1" addr add "$IPV6_PREFIX$3/64" dev "$2" nodad
 }
 
-write_program() {
-  local words="node $REPO/dist/programs/$1.mjs" library=${SWARM_PACKAGE:-}/usr/lib/swarm-ts
-  [ -z "${SWARM_PACKAGE:-}" ] || words="$(realpath "$library/node") $(realpath "$library/$1.mjs")"
-  [ "$1" != swarmd ] || [ ! -f "$DIR/clocks" ] || words="$(with_own_clock) $words"
-  printf '#!/bin/sh\nexec %s "$@"\n' "$words" >"$DIR/bin/$1"
-  chmod +x "$DIR/bin/$1"
+install_programs() { # install_programs HOST [CHECKOUT]
+  local bin=$DIR/hosts/$1/bin program words
+  mkdir -p "$bin"
+  for program in swarmd swarmctl; do
+    words=$(command_of "$program" "${2:-}")
+    if [ "$program" = swarmd ]; then
+      # The first release has no configuration file.
+      [[ $words != *.mjs ]] || words="$words --config /dev/null"
+      [ ! -f "$DIR/clocks" ] || words="$(with_own_clock) $words"
+    fi
+    printf '#!/bin/sh\nexec %s "$@"\n' "$words" >"$bin/$program"
+    chmod +x "$bin/$program"
+  done
+}
+
+command_of() { # command_of PROGRAM [CHECKOUT]
+  local checkout=${2:-$REPO} library=${SWARM_PACKAGE:-}/usr/lib/swarm-ts file
+  if [ -z "$2" ] && [ -n "${SWARM_PACKAGE:-}" ]; then
+    echo "$(realpath "$library/node") $(realpath "$library/$1.mjs")"
+    return
+  fi
+  # The first release has no bundle.
+  for file in "$checkout/dist/programs/$1.mjs" "$checkout/dist/$1/main.js"; do
+    [ ! -f "$file" ] || { echo "node $(realpath "$file")"; return; }
+  done
+  die "$checkout has no built $1; run there: npm install && npm run build"
 }
 
 # No namespace has a wall clock of its own. libfaketime gives a program one, and reads each second how far off it is.
@@ -171,6 +192,7 @@ start_host() {
   local name=$1 home=$DIR/hosts/$1 ns; ns=$(netns_of "$name")
   number_host "$name"
   mkdir -p "$home/run/swarm" "$home/state"
+  [ -d "$home/bin" ] || install_programs "$name" "$(cat "$DIR/checkout" 2>/dev/null || true)"
   [ ! -f "$DIR/disk" ] || mountpoint -q "$home/state" ||
     mount -t tmpfs -o "size=$(cat "$DIR/disk")" tmpfs "$home/state"
   ip netns add "$ns"
@@ -223,7 +245,7 @@ in_host() {
   pid=$(host_pid "$name")
   alive "$pid" || die "$name is off; start it with: ./cluster.sh restart $name"
   nsenter --target "$pid" --net --mount --uts --pid \
-    env "PATH=$DIR/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
+    env "PATH=$DIR/hosts/$name/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
       DOCKER_BUILDKIT=0 "$@"
 }
 
@@ -234,7 +256,7 @@ start_daemon() {
   # with it by freeze, and would then keep the host from ending.
   # shellcheck disable=SC2016
   in_host "$name" sh -c 'setsid sh -c "echo \$\$ >/run/swarm/swarmd.pid; exec \"\$@\"" swarmd "$@" &' swarmd \
-    "$DIR/bin/swarmd" --config /dev/null --state-dir /var/lib/swarm --run-dir /run/swarm \
+    "$home/bin/swarmd" --state-dir /var/lib/swarm --run-dir /run/swarm \
     --cgroup-parent "/$LAB-lab/$name" --insecure-registry "$(registry)" ${SWARMD_FLAGS:-} \
     </dev/null >>"$home/swarmd.log" 2>&1
   wait_for "swarmd on $name (see: ./cluster.sh logs $name)" api_answers "$name"
@@ -325,24 +347,26 @@ client() { in_switch "$@"; }
 ### Verbs
 
 up() {
-  local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' clocks='' name names images
+  local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' clocks='' checkout='' name names images
   while [ $# -gt 0 ]; do
     case $1 in
       --managers) managers=${2:-}; shift 2 ;;
       --workers) workers=${2:-}; shift 2 ;;
       --bare) bare=1; shift ;;
       --disk) disk=${2:-}; shift 2 ;;
+      --checkout) checkout=${2:-}; command_of swarmd "$checkout" >/dev/null; shift 2 ;;
       --clocks) clocks=1; shift ;;
       --ipv6) ipv6=1; shift ;;
       --no-registry) no_registry=1; shift ;;
-      *) die "unknown option '$1' for up; there are --managers N, --workers N, --disk SIZE, --ipv6, --clocks, --no-registry and --bare" ;;
+      *) die "unknown option '$1' for up; there are --managers N, --workers N, --disk SIZE, --ipv6, --clocks, --checkout DIR, --no-registry and --bare" ;;
     esac
   done
   [[ $managers =~ ^[1-9][0-9]*$ && $workers =~ ^[0-9]+$ ]] || die "--managers and --workers take a number, at least one manager"
   [ -z "$no_registry" ] || [ -n "$bare" ] || die "the demo takes an image of the registry: --no-registry goes with --bare"
   [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). End it with: ./cluster.sh down"
   prepare up
-  mkdir -p "$DIR/hosts" "$DIR/bin"
+  mkdir -p "$DIR/hosts"
+  [ -z "$checkout" ] || realpath "$checkout" >"$DIR/checkout"
   [ -z "$disk" ] || echo "$disk" >"$DIR/disk"
   [ -z "$clocks" ] || touch "$DIR/clocks"
   [ -z "$ipv6" ] || touch "$DIR/ipv6"
@@ -456,6 +480,7 @@ case $verb in
   logs) is_host "${1:-}"; [ "${2:-}" = -f ] && exec tail -n 100 -f "$DIR/hosts/$1/swarmd.log"; cat "$DIR/hosts/$1/swarmd.log" ;;
   kill) is_host "${1:-}"; kill_daemon "$1" ;;
   restart) is_host "${1:-}"; restart "$1" ;;
+  install) is_host "${1:-}"; install_programs "$1" "${2:-}" ;;
   freeze) is_host "${1:-}"; in_host "$1" sh -c 'kill -STOP -1' ;;
   thaw) is_host "${1:-}"; in_host "$1" sh -c 'kill -CONT -1' ;;
   partition) is_host "${1:-}"; ip -n "$SWITCH" link set "h-$1" nomaster ;;

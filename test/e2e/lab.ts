@@ -37,6 +37,8 @@ export interface LabOptions {
   readonly swarm?: boolean;
   /** False for a lab without images. */
   readonly registry?: boolean;
+  /** A built checkout whose programs the hosts start with, instead of this one's. */
+  readonly checkout?: string;
   /** For `init`. */
   readonly initFlags?: readonly string[];
 }
@@ -82,6 +84,7 @@ export class Lab {
     const args = ['up', '--managers', `${managers}`, '--workers', `${workers}`, '--bare'];
     if (disk) args.push('--disk', disk);
     if (options.clocks) args.push('--clocks');
+    if (options.checkout) args.push('--checkout', options.checkout);
     if (IS_IPV6) args.push('--ipv6');
     if (!registry) args.push('--no-registry');
     mustSucceed(await script(...args), args);

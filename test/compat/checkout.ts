@@ -1,0 +1,24 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+const CACHE = '/var/tmp/swarm-ts-releases';
+
+/** `$1` is the commit, `$2` the directory. The marker comes last, so an interrupted build is redone. */
+const BUILD = `
+  [ ! -f "$2/.built" ] || exit 0
+  git cat-file -e "$1^{commit}" || { echo "run: git fetch --unshallow" >&2; exit 1; }
+  rm -rf "$2" && mkdir "$2" && git archive "$1" | tar -x -C "$2" && cd "$2"
+  npm install --no-save --no-audit --no-fund && npm run --silent build
+  [ ! -f test/lab/write-programs.ts ] || node dist/test/lab/write-programs.js dist/programs
+  touch .built`;
+
+/** The directory of a built checkout of `commit`. It is built once per machine, under a lock. */
+export function checkoutOf(commit: string): string {
+  const directory = join(CACHE, commit);
+  mkdirSync(CACHE, { recursive: true });
+  execFileSync('flock', [`${directory}.lock`, 'sh', '-ec', BUILD, 'sh', commit, directory], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  return directory;
+}
