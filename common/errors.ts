@@ -1,7 +1,7 @@
 import { status as Grpc } from '@grpc/grpc-js';
 
 /**
- * The error catalogue: what a code means to an HTTP client and to a gRPC peer. docs/errors.md has a
+ * The error catalogue: what a code means to an HTTP client and to a gRPC peer. docs/reference/errors.md has a
  * row for each; a test compares the two.
  */
 export const errorCatalogue = {

@@ -10,7 +10,7 @@ const PROPOSAL_BUCKETS = [
 /** Of the container that a number is of; what belongs to a task is empty for those without. */
 const CONTAINER_LABELS = ['container', 'service', 'slot', 'task'] as const;
 
-/** Every metric of the daemon; docs/metrics.md explains each. */
+/** Every metric of the daemon; docs/reference/metrics.md explains each. */
 export function createInstruments(registry: Registry) {
   const registers = [registry];
   const gauge = <T extends string>(name: string, help: string, ...labelNames: T[]) =>

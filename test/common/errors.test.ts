@@ -9,10 +9,10 @@ import {
   toServiceError,
 } from '../../common/grpc-errors.ts';
 
-const page = readFileSync('docs/errors.md', 'utf8');
+const page = readFileSync('docs/reference/errors.md', 'utf8');
 const rows = [...page.matchAll(/^\| `(SWM_\w+)` \| (\d+) \|/gm)].map((m) => [m[1], Number(m[2])]);
 
-test('docs/errors.md has a row for each code, with its HTTP status, and no other', () => {
+test('docs/reference/errors.md has a row for each code, with its HTTP status, and no other', () => {
   const catalogue = Object.entries(errorCatalogue).map(([code, entry]) => [code, entry.http]);
   assert.deepEqual(rows.sort(), catalogue.sort());
 });

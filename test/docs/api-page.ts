@@ -1,11 +1,11 @@
-/** `npm run docs:api` writes what docs/api.md has from the code; a test compares the two. */
+/** `npm run docs:api` writes what docs/reference/api.md has from the code; a test compares the two. */
 import { readFile, writeFile } from 'node:fs/promises';
 import type { Known } from '../differential/compare.ts';
 import { engineRoutes } from '../differential/engine-routes.ts';
 import { known } from '../differential/known.ts';
 import { type ApiBench, apiBench } from '../swarmd/api/bench.ts';
 
-export const PAGE = 'docs/api.md';
+export const PAGE = 'docs/reference/api.md';
 
 if (process.argv[2] === '--write') {
   await writeFile(PAGE, await withGenerated(await readFile(PAGE, 'utf8')));

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { PAGE, withGenerated } from './api-page.ts';
 
-test('docs/api.md has the routes and differences that there are (npm run docs:api)', async () => {
+test('docs/reference/api.md has the routes and differences that there are (npm run docs:api)', async () => {
   const page = readFileSync(PAGE, 'utf8');
   assert.equal(page, await withGenerated(page));
 });

@@ -8,7 +8,12 @@ const NAMES = new Set(files.map((path) => basename(path)));
 const FOLDERS = new Set(files.map((path) => path.split('/')[0] ?? ''));
 
 test('there are pages to look at', () => {
-  for (const path of ['README.md', 'HACKING.md', 'docs/limits.md', 'manager/raft/README.md']) {
+  for (const path of [
+    'README.md',
+    'HACKING.md',
+    'docs/reference/state-corruption.md',
+    'manager/raft/README.md',
+  ]) {
     assert.ok(
       pages.some((page) => page.path === path),
       path,

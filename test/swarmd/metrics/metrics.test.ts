@@ -121,7 +121,7 @@ test('a node that is no manager any more has no numbers of one', async () => {
   assert.equal(samples.get('process_cpu_seconds_total'), facts.cpuSeconds, 'not added up');
 });
 
-test('docs/metrics.md has every metric with its kind, and no other', async () => {
+test('docs/reference/metrics.md has every metric with its kind, and no other', async () => {
   const metrics = new Metrics({
     clock: systemClock,
     manager: () => undefined,
@@ -132,7 +132,7 @@ test('docs/metrics.md has every metric with its kind, and no other', async () =>
   const known = Array.from(text.matchAll(/^# TYPE (\S+) (\S+)$/gm), ([, ...type]) =>
     type.join(' '),
   );
-  const docs = await readFile('docs/metrics.md', 'utf8');
+  const docs = await readFile('docs/reference/metrics.md', 'utf8');
   const rows = docs.split('\n').filter((line) => line.startsWith('| `'));
   const documented = rows.flatMap((row) =>
     Array.from(
