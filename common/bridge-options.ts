@@ -9,6 +9,7 @@ export const MASQUERADE_OPTION = 'com.docker.network.bridge.enable_ip_masquerade
 export const HOST_BINDING_OPTION = 'com.docker.network.bridge.host_binding_ipv4';
 const INHIBIT_OPTION = 'com.docker.network.bridge.inhibit_ipv4';
 const TRUSTED_OPTION = 'com.docker.network.bridge.trusted_host_interfaces';
+export const BRIDGES_ONLY = 'it applies to bridge networks only';
 const modeOption = (family: Family) => `com.docker.network.bridge.gateway_mode_ipv${family}`;
 const sourceOption = (family: Family) => `com.docker.network.host_ipv${family}`;
 
@@ -30,48 +31,45 @@ export function sourceAddressOf(options: Options, family: Family): string | unde
   return isAddress && !isAnywhere(address) ? address : undefined;
 }
 
-/**
- * Throws SWM_INVALID_ARGUMENT for options of Docker's bridges that this network would not follow. Those that
- * ask for what it does anyway pass: tools copy them from other networks.
- */
-export function checkBridgeOptions(options: Options, driver: string): void {
-  checkValues(options);
-  const refuse = (name: string, why: string, hint: string) =>
-    new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      `cannot follow the option ${name}=${options[name]}: ${why}`,
-      { hint },
-    );
-  if (YES.includes(options[INHIBIT_OPTION] ?? '')) {
-    throw refuse(
-      INHIBIT_OPTION,
-      'a bridge has the address of its gateway here',
-      'Leave it out; --internal makes a network without a way outside.',
-    );
+/** Warnings for bridge options that have no effect. Values that ask for the default get none: tools copy them between networks. */
+export function bridgeOptionWarnings(options: Options, driver: string): string[] {
+  const differs = (name: string, ...defaults: string[]) =>
+    !['', ...defaults].includes(options[name] ?? '');
+  const inhibit = [INHIBIT_OPTION].filter((name) => differs(name, ...NO));
+  const routing = [
+    ...FAMILIES.map(modeOption).filter((name) => differs(name, 'nat')),
+    ...[TRUSTED_OPTION].filter((name) => differs(name)),
+  ];
+  const ignored = (names: string[], effect: string) =>
+    names.map((name) => ignoredOption(options, name, effect));
+  if (driver === 'bridge') {
+    return [
+      ...ignored(inhibit, 'the bridge gets its gateway address, so containers can reach the host'),
+      ...ignored(
+        routing,
+        'the gateway mode is nat, so the host reaches every container and other machines reach only published ports',
+      ),
+    ];
   }
-  const direct = [
-    ...FAMILIES.map(modeOption).filter((name) => (options[name] || 'nat') !== 'nat'),
-    ...(options[TRUSTED_OPTION] ? [TRUSTED_OPTION] : []),
-  ][0];
-  if (direct) {
-    throw refuse(
-      direct,
-      'the host reaches all containers of its bridges, and other machines their published ports alone',
-      'Leave it out, and publish the ports that others need.',
-    );
-  }
-  if (driver === 'bridge') return;
-  const [ofBridges] = [
-    ...[ICC_OPTION, MASQUERADE_OPTION].filter((name) => isSwitchedOff(options, name)),
-    ...[HOST_BINDING_OPTION, ...FAMILIES.map(sourceOption)].filter(
-      (name) => !['', '0.0.0.0'].includes(options[name] ?? ''),
+  const icc = [ICC_OPTION].filter((name) => differs(name, ...YES));
+  const others = [
+    ...[MASQUERADE_OPTION].filter((name) => differs(name, ...YES)),
+    ...[HOST_BINDING_OPTION, ...FAMILIES.map(sourceOption)].filter((name) =>
+      differs(name, '0.0.0.0'),
     ),
   ];
-  if (ofBridges)
-    throw refuse(ofBridges, 'it is for bridges', 'Leave it out, or say --driver bridge.');
+  return [
+    ...ignored(icc, `${BRIDGES_ONLY}, and containers on this overlay can reach each other`),
+    ...ignored([...inhibit, ...routing, ...others], BRIDGES_ONLY),
+  ];
 }
 
-function checkValues(options: Options): void {
+export function ignoredOption(options: Options, name: string, effect: string): string {
+  return `option ${name}${options[name] ? `=${options[name]}` : ''} is ignored: ${effect}`;
+}
+
+/** Throws SWM_INVALID_ARGUMENT for malformed values, as Docker's bridge driver does. */
+export function checkBridgeOptions(options: Options): void {
   const check = (name: string, what: string, isValid: (value: string) => boolean) => {
     const value = options[name];
     if (!value || isValid(value)) return;

@@ -1,4 +1,9 @@
-import { checkBridgeOptions } from './bridge-options.ts';
+import {
+  BRIDGES_ONLY,
+  bridgeOptionWarnings,
+  checkBridgeOptions,
+  ignoredOption,
+} from './bridge-options.ts';
 import { SwarmError } from './errors.ts';
 
 export const DEVICE_OPTION = 'com.docker.network.bridge.name';
@@ -12,6 +17,7 @@ export const SCHEDULER_OPTION = 'swarm.balancer.scheduler';
 const ENCRYPTED_OPTION = 'encrypted';
 /** Its value; ESP has none, as Docker's. */
 const WIREGUARD = 'wireguard';
+const OVERLAYS_ONLY = 'it applies to overlay networks only';
 
 /** What fits the length field of IP. */
 const MTU_MAX = 65_535;
@@ -50,25 +56,11 @@ export function checkNetworkOptions(
   { ipv6 = false, driver = 'overlay' } = {},
 ): void {
   const { [DEVICE_OPTION]: device = '', [MTU_OPTION]: mtu = '' } = options;
-  checkOverlayOptions(options, driver);
-  checkBridgeOptions(options, driver);
-  const encrypted = options[ENCRYPTED_OPTION] || 'true';
-  if (encrypted !== 'true' && encrypted !== WIREGUARD) {
-    throw invalid(
-      `invalid option ${ENCRYPTED_OPTION}=${encrypted}: give it without a value for ESP, or as ` +
-        `${ENCRYPTED_OPTION}=${WIREGUARD}, or leave it out`,
-    );
-  }
-  if (device && !isDeviceName(device)) {
+  if (driver === 'bridge') checkBridgeOptions(options);
+  if (driver === 'bridge' && device && !isDeviceName(device)) {
     throw invalid(
       `invalid bridge name ${JSON.stringify(device)}: it has 15 characters at most, of which the ` +
         'first is one of [a-zA-Z0-9_] and the others of [a-zA-Z0-9_.@+-]',
-    );
-  }
-  const prefix = options[PREFIX_OPTION];
-  if (prefix && prefix !== devicePrefixOf(options)) {
-    throw invalid(
-      `invalid option ${PREFIX_OPTION}=${prefix}: it has at most 13 letters, digits and [_.@+-]`,
     );
   }
   const min = ipv6 ? IPV6_MTU_MIN : IPV4_MTU_MIN;
@@ -81,18 +73,42 @@ export function checkNetworkOptions(
   }
 }
 
-function checkOverlayOptions(options: Readonly<Record<string, string>>, driver: string): void {
-  const named = [ENCRYPTED_OPTION, SCHEDULER_OPTION].find((name) => name in options);
-  if (named && driver === 'bridge') {
-    throw invalid(
-      `the option ${named} means nothing to a bridge: say --driver overlay, or leave it out`,
+/** Warnings for options that are accepted, as Docker accepts them, but do not do what they say. */
+export function networkOptionWarnings(
+  options: Readonly<Record<string, string>>,
+  driver: string,
+): string[] {
+  const warnings = bridgeOptionWarnings(options, driver);
+  const ignore = (name: string, effect: string) => {
+    if (name in options) warnings.push(ignoredOption(options, name, effect));
+  };
+  const prefix = options[PREFIX_OPTION];
+  if (prefix && prefix !== devicePrefixOf(options)) {
+    ignore(
+      PREFIX_OPTION,
+      'a prefix has at most 13 letters, digits and [_.@+-], so interfaces are named eth0, eth1, …',
     );
   }
-  const { [SCHEDULER_OPTION]: scheduler = 'rr' } = options;
-  if (scheduler === 'rr' || scheduler === 'sh') return;
-  throw invalid(
-    `invalid option ${SCHEDULER_OPTION}=${scheduler}: it is rr for tasks in turn, or sh for one task per client`,
-  );
+  if (driver === 'bridge') {
+    ignore(ENCRYPTED_OPTION, `${OVERLAYS_ONLY}, and traffic on this bridge is not encrypted`);
+    ignore(SCHEDULER_OPTION, OVERLAYS_ONLY);
+    return warnings;
+  }
+  if (options[DEVICE_OPTION]) ignore(DEVICE_OPTION, BRIDGES_ONLY);
+  if (!['rr', 'sh'].includes(options[SCHEDULER_OPTION] ?? 'rr')) {
+    ignore(
+      SCHEDULER_OPTION,
+      'the schedulers are rr (round robin) and sh (source hash); rr is used',
+    );
+  }
+  const encrypted = options[ENCRYPTED_OPTION] || 'true';
+  if (encrypted !== 'true' && encrypted !== WIREGUARD) {
+    warnings.push(
+      `option ${ENCRYPTED_OPTION}=${encrypted} turns encryption on (ESP): as in Docker, the option ` +
+        'counts whatever its value. Omit it for an unencrypted network',
+    );
+  }
+  return warnings;
 }
 
 function invalid(message: string): SwarmError {

@@ -59,7 +59,7 @@ const CHECKS: Record<string, { check: (text: string) => void; right: string[]; w
       ],
     },
     'bridge name': {
-      check: (text) => checkNetworkOptions(device(text)),
+      check: (text) => checkNetworkOptions(device(text), { driver: 'bridge' }),
       right: ['', 'br0', 'docker.5', 'my-bridge_1'],
       wrong: ['br0"', 'br 0', 'br0;', 'br*', '../br', '-br', '.', 'a'.repeat(16), 'br0\n'],
     },

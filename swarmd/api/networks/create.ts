@@ -1,5 +1,6 @@
 import { SwarmError } from '../../../common/errors.ts';
 import type { JsonReader } from '../../../common/json-reader.ts';
+import { networkOptionWarnings } from '../../../common/network-options.ts';
 import { routeConflicts } from '../../../manager/index.ts';
 import {
   configured,
@@ -37,13 +38,21 @@ export async function createNetwork(
   const existing = (await listNetworks(node)).find((network) => network.name === name);
   if (isSwarm && !node.manager) throw noManagerFor(components);
   if (existing) throw conflict(`network with name ${name} already exists`);
-  return isSwarm ? createInSwarm(components, json) : createLocally(components, json, driver);
+  const { id, warnings } = await (isSwarm
+    ? createInSwarm(components, json)
+    : createLocally(components, json, driver));
+  const scope = json.string('Scope');
+  if (!SCOPES.includes(scope)) {
+    warnings.push(
+      `unknown scope "${scope}" is ignored: the scope is ${isSwarm ? 'swarm' : 'local'}`,
+    );
+  }
+  return { id, warning: warnings.join('; ') };
 }
 
 function checkRequest(json: JsonReader, name: string, isSwarm: boolean): void {
   if (name === '') throw badRequest('invalid network name: it must not be empty');
   const scope = json.string('Scope');
-  if (!SCOPES.includes(scope)) throw badRequest(`invalid scope "${scope}": it is local or swarm`);
   const isOperated = ['Attachable', 'Ingress', 'Internal'].some((key) => json.boolean(key));
   if (json.boolean('ConfigOnly') && (isOperated || scope)) {
     throw forbidden(
@@ -79,11 +88,17 @@ function noManagerFor({ node }: ApiComponents): SwarmError {
 }
 
 async function createInSwarm({ node }: ApiComponents, json: JsonReader) {
-  const spec = withSettings(json, node.netdriver.localNetworks());
+  let spec = withSettings(json, node.netdriver.localNetworks());
+  const { name: driver = '', options = {} } = spec.driverConfig ?? {};
+  const warnings = networkOptionWarnings(options, driver);
+  if (driver === 'bridge' && spec.ipv6Enabled && !spec.ipv4Disabled) {
+    spec = { ...spec, ipv6Enabled: false };
+    warnings.push('--ipv6 is ignored: swarm-scoped bridges carry IPv4 only');
+  }
   const manager = requireManager(node);
   const network = await fromManager(manager.control.createNetwork(spec));
   const conflicts = manager.readLocal((tx) => routeConflicts(tx, [network]));
-  return { id: network.id, warning: conflicts.join('; ') };
+  return { id: network.id, warnings: [...warnings, ...conflicts] };
 }
 
 /** With those of the network that `ConfigFrom` names: managers do not know it, since it is this node's own. */
@@ -123,7 +138,9 @@ async function createLocally(
     scope: 'local',
     timeMs: clock.now(),
   });
-  return { id: network.id, warning: '' };
+  // A config-only network has no driver yet: the networks created from it get the warnings.
+  const warnings = network.configOnly ? [] : networkOptionWarnings(network.options, network.driver);
+  return { id: network.id, warnings };
 }
 
 function localSpec(json: JsonReader, driver: NetworkDriverName): LocalNetworkSpec {

@@ -225,7 +225,6 @@ test('names that are taken, predefined or wrong are refused', async () => {
   assert.deepEqual((await refusal({ ...OVERLAY, IPAM }))[0], 400);
   const operated = { Name: 'c', ConfigOnly: true, Internal: true };
   assert.match((await refusal(operated))[1], /^configuration network can only contain/);
-  assert.equal((await refusal({ Name: 's', Scope: 'galaxy' }))[0], 400);
   for (const Driver of ['overlay', 'bridge']) {
     const neither = await refusal({ Name: 'v', Driver, EnableIPv4: false });
     assert.deepEqual(neither, [400, 'IPv4 or IPv6 must be enabled']);
@@ -323,4 +322,28 @@ test('a network of the swarm takes its settings from one of this node', async ()
     [missing.status, missing.json.message],
     [404, 'configuration network "nope" does not exist'],
   );
+});
+
+test('options without effect are accepted, and the warning says what happens', async () => {
+  const bench = await apiBench();
+  const cases = [
+    [{ Driver: 'overlay', Options: { encrypted: 'false' } }, /turns encryption on/],
+    [
+      { Driver: 'overlay', Options: { 'com.docker.network.bridge.enable_icc': 'false' } },
+      /containers on this overlay can reach each other/,
+    ],
+    [{ Options: { encrypted: '' } }, /traffic on this bridge is not encrypted/],
+    [{ Driver: 'bridge', Scope: 'swarm', Options: { encrypted: '' } }, /is not encrypted/],
+    [{ Driver: 'bridge', Scope: 'swarm', EnableIPv6: true }, /--ipv6 is ignored/],
+    [{ Scope: 'global' }, /the scope is local/],
+    [{ Driver: 'overlay', Options: { encrypted: '' } }, /^$/],
+  ] as const;
+  for (const [index, [body, warning]] of cases.entries()) {
+    const { status, json } = await bench.call('POST', '/networks/create', {
+      Name: `net${index}`,
+      ...body,
+    });
+    assert.equal(status, 201, json.message);
+    assert.match(json.Warning, warning);
+  }
 });
