@@ -47,7 +47,7 @@ const requests: readonly Known[] = [
   {
     path: /^status$/,
     theirs: /^"(20[01]|0)"$/,
-    ours: /^"(400|501) (a swarm network cannot|invalid (container|device|mount|signal|specification|tmpfs|user|bind|scope|DNS|hostname|Privileges|placement|generic|pool|com.docker)|unknown templating|bad format|Minimum memory|error looking up volume plugin|.* is not a valid domain|control groups of containers have no|ContainerSpec|TaskSpec|EndpointSpec|sysctl|ulimit|Decoding seccomp|could not parse|the election tick)|^"404 configuration network /,
+    ours: /^"(400|501) (a swarm network cannot|invalid (container|device|mount|signal|specification|tmpfs|user|bind|DNS|hostname|Privileges|placement|generic|pool|com.docker)|unknown templating|bad format|Minimum memory|error looking up volume plugin|.* is not a valid domain|ContainerSpec|TaskSpec|EndpointSpec|sysctl|ulimit|Decoding seccomp|could not parse|the election tick)|^"404 configuration network /,
     reason:
       'What could not work is refused at once; Docker accepts it, and tasks fail or it does nothing.',
   },

@@ -15,6 +15,7 @@ import { withoutUnkept } from './block-limits.ts';
 import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
 import type { EventBus } from './events.ts';
+import { ignoredOptionWarnings } from './ignored-options.ts';
 import type { InjectedFiles } from './injected-files.ts';
 import { withLinkedIds } from './links.ts';
 import { makeMountPoints, prepareVolumes } from './mount-points.ts';
@@ -81,7 +82,8 @@ export class Creator {
       const record = await this.#prepare({ id, name, body: possible, image, options }, undo);
       await table.add(new ContainerEntry(record, { isUntried: true }));
       events.container('create', record);
-      return { id, warnings: [...warnings, ...this.#warnings(image, options.platform)] };
+      warnings.push(...ignoredOptionWarnings(body), ...this.#warnings(image, options.platform));
+      return { id, warnings };
     } catch (error) {
       await undo.unwind();
       throw error;

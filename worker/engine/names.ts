@@ -21,15 +21,13 @@ export function checkName(name: string): void {
   throw new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
-/** Throws SWM_INVALID_ARGUMENT. Volumes with a single character are there from earlier versions. */
-export function checkVolumeName(name: string, { isNew = false } = {}): void {
-  const isTooShort = isNew && name.length === 1;
-  if (!isTooShort && VOLUME.test(name)) return;
-  const why = isTooShort
-    ? 'volume name is too short, names should be at least two alphanumeric characters'
-    : `"${name}" includes invalid characters for a local volume name, only ` +
-      '"[a-zA-Z0-9][a-zA-Z0-9_.-]" are allowed. If you intended to pass a host directory, use ' +
-      'absolute path';
+/** Throws SWM_INVALID_ARGUMENT. Unlike Docker, accepts one-character names. */
+export function checkVolumeName(name: string): void {
+  if (VOLUME.test(name)) return;
+  const why =
+    `"${name}" includes invalid characters for a local volume name, only ` +
+    '"[a-zA-Z0-9][a-zA-Z0-9_.-]" are allowed. If you intended to pass a host directory, use ' +
+    'absolute path';
   throw new SwarmError('SWM_INVALID_ARGUMENT', `create ${name}: ${why}`);
 }
 

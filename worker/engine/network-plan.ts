@@ -132,15 +132,6 @@ export function checkEndpoint(settings: EndpointSettings): void {
       },
     );
   }
-  if (IPAMConfig?.LinkLocalIPs?.length) {
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      'containers have no link-local IP addresses here',
-      {
-        hint: 'Connect the container to a network whose subnet has the address, and give it as its IP.',
-      },
-    );
-  }
   for (const address of [IPAMConfig?.IPv4Address, IPAMConfig?.IPv6Address]) {
     if (!address || isIP(address)) continue;
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid IP address: "${address}"`);

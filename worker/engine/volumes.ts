@@ -59,7 +59,7 @@ export class Volumes implements VolumesApi {
     checkSpec(name, driver, spec.options ?? {});
     const existing = this.#volumes.get(name);
     if (existing) return existing;
-    checkVolumeName(name, { isNew: true });
+    checkVolumeName(name);
     const mountpoint = join(this.#dir, name, '_data');
     const volume: VolumeInfo = {
       name,

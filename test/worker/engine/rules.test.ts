@@ -227,7 +227,7 @@ describe('networks and ports', () => {
     assert.throws(() => of({ MacAddress: '01:11:22:33:44:55' }), /no device can have/);
     assert.throws(() => of({ IPAMConfig: { IPv4Address: '10.0.0.1/8' } }), /invalid IP address/);
     const linkLocal = { IPAMConfig: { LinkLocalIPs: ['169.254.8.8'] } };
-    assert.throws(() => of(linkLocal), /no link-local IP addresses/);
+    assert.deepEqual(of(linkLocal)['a'], linkLocal);
   });
 
   it('are published as asked', () => {
@@ -377,7 +377,6 @@ describe('names', () => {
       assert.throws(() => checkName(bad), /only \[a-zA-Z0-9\]/);
     }
     checkVolumeName('d');
-    assert.throws(() => checkVolumeName('d', { isNew: true }), /volume name is too short/);
     assert.throws(() => checkVolumeName('a/b'), /invalid characters for a local volume name/);
   });
 });

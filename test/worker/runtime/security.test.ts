@@ -46,7 +46,6 @@ describe('security options', () => {
     ['apparmor=', 'SWM_INVALID_ARGUMENT', /invalid --security-opt/],
     ['seccomp=', 'SWM_INVALID_ARGUMENT', /invalid --security-opt/],
     ['seccomp=/etc/passwd', 'SWM_INVALID_ARGUMENT', /Decoding seccomp profile failed/],
-    ['label=type:own_t', 'SWM_NOT_IMPLEMENTED', /asks for an SELinux label/],
     ['apparmor=own', 'SWM_FAILED_PRECONDITION', /"own" cannot be applied: AppArmor is not enabled/],
   ];
   for (const [text, code, message] of refused) {
@@ -80,8 +79,6 @@ describe('isolation that this engine does not have', () => {
     [{ UsernsMode: 'private' }, /invalid user namespace mode: private/],
     [{ DeviceRequests: [{ Driver: 'nvidia' }] }, /devices are given by path/],
     [{ DeviceCgroupRules: ['all'] }, /invalid device cgroup rule format/],
-    [{ StorageOpt: { size: '1G' } }, /has no options here, found size/],
-    [{ CpuRealtimeRuntime: 1000 }, /no real-time share of the processors/],
   ];
   for (const [host, message] of refused) {
     it(`is refused: ${JSON.stringify(host)}`, () => assert.throws(() => of(host), message));

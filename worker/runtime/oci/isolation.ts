@@ -5,13 +5,13 @@ import { parseDeviceRule } from './resources.ts';
 const RUNTIMES = ['', 'runc', 'io.containerd.runc.v2'];
 
 /**
- * Refuses what asks for another kind of isolation, or for devices and limits, that this engine does not
+ * Refuses what asks for another kind of isolation, or for devices, that this engine does not
  * have: a container that was to run in a virtual machine must not run without one. Throws
  * SWM_INVALID_ARGUMENT or SWM_NOT_IMPLEMENTED.
  */
 export function checkIsolation(host: HostConfig): void {
   for (const rule of host.DeviceCgroupRules ?? []) parseDeviceRule(rule);
-  const { DeviceRequests, Isolation = '', Runtime = '', StorageOpt, UsernsMode = '' } = host;
+  const { DeviceRequests, Isolation = '', Runtime = '', UsernsMode = '' } = host;
   if (!RUNTIMES.includes(Runtime)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `unknown or invalid runtime name: ${Runtime}`, {
       hint: 'This engine runs containers with runc.',
@@ -25,13 +25,6 @@ export function checkIsolation(host: HostConfig): void {
   }
   if (DeviceRequests && DeviceRequests.length > 0) {
     throw notDone('devices are given by path (--device), not by driver or capability (--gpus)');
-  }
-  if (host.CpuRealtimePeriod || host.CpuRealtimeRuntime) {
-    throw notDone('control groups of containers have no real-time share of the processors here');
-  }
-  const limits = Object.keys(StorageOpt ?? {});
-  if (limits.length > 0) {
-    throw notDone(`the file system of a container has no options here, found ${limits.join(', ')}`);
   }
 }
 

@@ -42,13 +42,10 @@ function parseOne(option: string): Partial<SecurityOptions> {
     case 'disable':
       if (value === undefined) return {};
       break;
+    // As with Docker on a host without SELinux; creating the container warns.
     case 'label':
-      if (value === 'disable') return {};
-      throw new SwarmError(
-        'SWM_NOT_IMPLEMENTED',
-        `the security option "${option}" asks for an SELinux label, and this engine sets none`,
-        { hint: 'Leave it out, or protect the container with seccomp, AppArmor or a user.' },
-      );
+      if (value) return {};
+      break;
   }
   throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid --security-opt: "${shown(option)}"`, {
     hint: 'There are no-new-privileges, seccomp=…, apparmor=…, writable-cgroups and label=disable.',
