@@ -1,7 +1,14 @@
 import { errorMessage, SwarmError } from './errors.ts';
-import { Template, type TemplateFunction } from './go-template/index.ts';
+import {
+  Budget,
+  joinItems,
+  memberOf,
+  Template,
+  type TemplateFunction,
+  TemplateLimitError,
+} from './go-template/index.ts';
 
-export type { TemplateFunction } from './go-template/index.ts';
+export { Budget, type TemplateFunction } from './go-template/index.ts';
 
 /** What the placeholders of a service spec may refer to. */
 export interface TaskFacts {
@@ -21,6 +28,8 @@ export interface TaskFacts {
 export interface TemplateScope {
   /** What `.` is: `TaskFacts`, or a part of them. */
   readonly data: unknown;
+  /** Shared by all templates of one task. */
+  readonly budget: Budget;
   readonly functions?: Readonly<Record<string, TemplateFunction>>;
 }
 
@@ -30,13 +39,48 @@ export interface TemplateScope {
  */
 export function expandTemplate(text: string, scope: TemplateScope): string {
   if (!text.includes('{{')) return text;
-  const functions = { join, index, ...scope.functions };
-  return refusing(text, () => new Template(text, { functions }).render(scope.data));
+  return refusing(text, () => compile(text, scope).render(scope.data, scope.budget));
 }
 
-/** Throws SWM_INVALID_ARGUMENT for a text that is no template, whatever it may refer to. */
+/**
+ * Throws SWM_INVALID_ARGUMENT for the data of a secret or config that is no template, or is over a limit
+ * even with empty input. Other errors depend on the service that uses it.
+ */
 export function checkTemplate(text: string): void {
-  refusing(text, () => new Template(text));
+  const empty = () => '';
+  const functions = { secret: empty, config: empty, env: empty };
+  const scope = { ...sampleScope({ name: 'service', labels: {} }), functions };
+  refusing(text, () => {
+    const template = compile(text, scope);
+    try {
+      template.render(scope.data, scope.budget);
+    } catch (error) {
+      if (error instanceof TemplateLimitError) throw error;
+    }
+  });
+}
+
+/** A task that has a value for everything, for trying templates before there is a real one. */
+export function sampleScope(service: {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+}): TemplateScope {
+  const data: TaskFacts = {
+    Service: { ID: 'serviceid', Name: service.name, Labels: service.labels },
+    Node: {
+      ID: 'nodeid',
+      Hostname: 'hostname',
+      Platform: { Architecture: 'x86_64', OS: 'linux' },
+    },
+    Task: { ID: 'taskid', Name: 'taskname', Slot: '1' },
+  };
+  return { data, budget: new Budget() };
+}
+
+function compile(text: string, { budget, functions }: TemplateScope): Template {
+  // `join SEPARATOR ITEM…`: not as in the formats of the command line, where the list comes first.
+  const join: TemplateFunction = (separator, ...items) => joinItems(items, `${separator}`, budget);
+  return new Template(text, { functions: { join, index, ...functions } }, budget);
 }
 
 const SHOWN_LENGTH = 80;
@@ -49,13 +93,11 @@ function refusing<T>(text: string, action: () => T): T {
     if (error instanceof SwarmError) throw error;
     const shown = text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text;
     const message = `template "${shown}" cannot be expanded: ${errorMessage(error)}`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    const hint = error instanceof TemplateLimitError ? error.hint : undefined;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
   }
 }
 
-/** `join SEPARATOR ITEM…`: not as in the formats of the command line, where the list comes first. */
-const join: TemplateFunction = (separator, ...items) => items.join(`${separator}`);
-
 /** `index MAP KEY…`: a key that is not there is the empty string, as in a map of strings. */
 const index: TemplateFunction = (map, ...keys) =>
-  keys.reduce<unknown>((item, key) => (item as Record<string, unknown>)?.[`${key}`] ?? '', map);
+  keys.reduce<unknown>((item, key) => memberOf(item, `${key}`) ?? '', map);

@@ -1,3 +1,6 @@
+import type { Budget } from './budget.ts';
+import { TemplateError } from './errors.ts';
+
 /** A template is text and actions; an action is what stands between `{{` and `}}`. */
 export type Piece =
   | { readonly type: 'text'; readonly text: string }
@@ -10,15 +13,17 @@ export interface Token {
   readonly text: string;
 }
 
-export class TemplateError extends Error {}
-
-const ACTION = /\{\{(-\s)?((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)(\s-)?\}\}/g;
+/** The end of an action, or the start of a string, in which `}}` ends nothing. */
+const DELIMITER = /\}\}|["`]/g;
+const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"|`[^`]*`/y;
+const COMMENT = /(?:-\s)?\s*\/\*/y;
 
 const TOKEN =
   /\s*(?:("(?:[^"\\]|\\.)*"|`[^`]*`)|(-?\d+(?:\.\d+)?)|((?:\.[\p{L}_][\p{L}\p{N}_]*)+|\.)|(\$[\p{L}\p{N}_]*(?:\.[\p{L}_][\p{L}\p{N}_]*)*)|([\p{L}_][\p{L}\p{N}_]*)|(:=|[|(),=])|(\S))/uy;
 
 /** Splits a template; `{{-` and `-}}` trim the text beside them; comments vanish. */
-export function splitPieces(template: string): Piece[] {
+export function splitPieces(template: string, budget: Budget): Piece[] {
+  budget.chargeCharacters(template.length);
   const pieces: Piece[] = [];
   let end = 0;
   let trimNext = false;
@@ -27,23 +32,41 @@ export function splitPieces(template: string): Piece[] {
     const trimmed = trimEnd ? started.trimEnd() : started;
     if (trimmed !== '') pieces.push({ type: 'text', text: trimmed });
   };
-  for (const match of template.matchAll(ACTION)) {
-    const [whole, trimLeft, source = '', trimRight] = match;
-    addText(template.slice(end, match.index), trimLeft !== undefined);
-    const action = source.trim();
-    if (!action.startsWith('/*')) pieces.push({ type: 'action', source: action });
-    end = match.index + whole.length;
-    trimNext = trimRight !== undefined;
+  for (let open = template.indexOf('{{'); open >= 0; open = template.indexOf('{{', end)) {
+    const close = endOfAction(template, open + 2, budget);
+    if (close < 0) throw new TemplateError(`unclosed action in "${template.slice(open)}"`);
+    const inside = template.slice(open + 2, close);
+    const trimLeft = /^-\s/.test(inside);
+    addText(template.slice(end, open), trimLeft);
+    trimNext = /\s-/.test(inside.slice(-2));
+    const source = inside.slice(trimLeft ? 2 : 0, trimNext ? -2 : undefined).trim();
+    if (!source.startsWith('/*')) pieces.push({ type: 'action', source });
+    end = close + 2;
   }
-  const rest = template.slice(end);
-  if (rest.includes('{{')) throw new TemplateError(`unclosed action in "${template}"`);
-  addText(rest, false);
+  addText(template.slice(end), false);
   return pieces;
 }
 
-export function tokenize(source: string): Token[] {
+/** The position of the `}}` that closes an action, or -1. */
+function endOfAction(template: string, start: number, budget: Budget): number {
+  COMMENT.lastIndex = start;
+  let position = COMMENT.test(template) ? template.indexOf('*/', COMMENT.lastIndex) : start;
+  while (position >= 0) {
+    budget.chargeSteps();
+    DELIMITER.lastIndex = position;
+    const found = DELIMITER.exec(template);
+    if (!found || found[0] === '}}') return found?.index ?? -1;
+    STRING.lastIndex = found.index;
+    position = STRING.test(template) ? STRING.lastIndex : -1;
+  }
+  return -1;
+}
+
+export function tokenize(action: string, budget: Budget): Token[] {
+  const source = action.trimEnd();
   const tokens: Token[] = [];
-  for (let position = 0; source.slice(position).trim() !== ''; ) {
+  for (let position = 0; position < source.length; ) {
+    budget.chargeSteps();
     TOKEN.lastIndex = position;
     const [all = '', string, number, field, variable, name, mark, other] = TOKEN.exec(source) ?? [];
     position += all.length;

@@ -1,4 +1,7 @@
-import { type Piece, splitPieces, TemplateError, type Token, tokenize } from './lexer.ts';
+import { TEMPLATE_LIMITS } from '../limits/template.ts';
+import type { Budget } from './budget.ts';
+import { checkTemplateLimit, TemplateError } from './errors.ts';
+import { type Piece, splitPieces, type Token, tokenize } from './lexer.ts';
 
 export type Operand =
   | { readonly type: 'literal'; readonly value: unknown }
@@ -29,21 +32,22 @@ export type Node =
 const LITERALS: Record<string, unknown> = { true: true, false: false, nil: undefined };
 
 /** Throws TemplateError. */
-export function parseTemplate(template: string): readonly Node[] {
-  const pieces = splitPieces(template);
-  const reader = { pieces, next: 0 };
-  const { nodes, ended } = parseList(reader);
+export function parseTemplate(template: string, budget: Budget): readonly Node[] {
+  const pieces = splitPieces(template, budget);
+  const reader = { pieces, budget, next: 0 };
+  const { nodes, ended } = parseList(reader, 0);
   if (ended !== undefined) throw new TemplateError(`unexpected {{${ended}}}`);
   return nodes;
 }
 
 interface Reader {
   readonly pieces: readonly Piece[];
+  readonly budget: Budget;
   next: number;
 }
 
 /** Nodes up to `end` or `else`, which is returned as `ended`. */
-function parseList(reader: Reader): { nodes: Node[]; ended: string | undefined } {
+function parseList(reader: Reader, depth: number): { nodes: Node[]; ended: string | undefined } {
   const nodes: Node[] = [];
   while (reader.next < reader.pieces.length) {
     const piece = reader.pieces[reader.next++] as Piece;
@@ -55,40 +59,47 @@ function parseList(reader: Reader): { nodes: Node[]; ended: string | undefined }
     const rest = piece.source.slice(keyword?.length ?? 0).trim();
     if (keyword === 'end') return { nodes, ended: 'end' };
     if (keyword === 'else') return { nodes, ended: `else ${rest}`.trim() };
-    if (keyword) nodes.push(parseBlock(reader, keyword as 'if' | 'range' | 'with', rest));
-    else nodes.push({ type: 'print', pipeline: parsePipeline(piece.source) });
+    if (keyword)
+      nodes.push(parseBlock(reader, keyword as 'if' | 'range' | 'with', rest, depth + 1));
+    else
+      nodes.push({
+        type: 'print',
+        pipeline: new PipelineParser(piece.source, reader.budget).parse(),
+      });
   }
   return { nodes, ended: undefined };
 }
 
-function parseBlock(reader: Reader, type: 'if' | 'range' | 'with', source: string): Node {
-  const pipeline = parsePipeline(source);
-  const { nodes: body, ended } = parseList(reader);
+function parseBlock(
+  reader: Reader,
+  type: 'if' | 'range' | 'with',
+  source: string,
+  depth: number,
+): Node {
+  checkTemplateLimit(TEMPLATE_LIMITS.depth, `{{${type}}}`, depth);
+  const pipeline = new PipelineParser(source, reader.budget).parse();
+  const { nodes: body, ended } = parseList(reader, depth);
   if (ended === undefined) throw new TemplateError(`{{${type} ${source}}} has no {{end}}`);
   if (ended === 'end') return { type, pipeline, body, otherwise: [] };
   const chained = /^else (if|with) (.*)$/.exec(ended);
   if (chained) {
-    const nested = parseBlock(reader, chained[1] as 'if' | 'with', chained[2] as string);
+    const nested = parseBlock(reader, chained[1] as 'if' | 'with', chained[2] as string, depth + 1);
     return { type, pipeline, body, otherwise: [nested] };
   }
-  const { nodes: otherwise, ended: last } = parseList(reader);
+  const { nodes: otherwise, ended: last } = parseList(reader, depth);
   if (last !== 'end') throw new TemplateError(`{{else}} of {{${type} ${source}}} has no {{end}}`);
   return { type, pipeline, body, otherwise };
-}
-
-function parsePipeline(source: string): Pipeline {
-  const parser = new PipelineParser(source);
-  return parser.parse();
 }
 
 class PipelineParser {
   readonly #source: string;
   readonly #tokens: readonly Token[];
   #at = 0;
+  #depth = 0;
 
-  constructor(source: string) {
+  constructor(source: string, budget: Budget) {
     this.#source = source;
-    this.#tokens = tokenize(source);
+    this.#tokens = tokenize(source, budget);
   }
 
   parse(): Pipeline {
@@ -121,10 +132,12 @@ class PipelineParser {
 
   #call(): Call {
     const { kind, text } = this.#token;
-    if (kind !== 'name' || text in LITERALS) return { type: 'operand', operand: this.#operand() };
+    if (kind !== 'name' || Object.hasOwn(LITERALS, text))
+      return { type: 'operand', operand: this.#operand() };
     this.#at += 1;
     const args: Operand[] = [];
     while (this.#startsOperand()) args.push(this.#operand());
+    checkTemplateLimit(TEMPLATE_LIMITS.arguments, text, args.length);
     return { type: 'function', name: text, args };
   }
 
@@ -139,7 +152,8 @@ class PipelineParser {
     this.#at += 1;
     if (kind === 'string') return { type: 'literal', value: unquote(text) };
     if (kind === 'number') return { type: 'literal', value: Number(text) };
-    if (kind === 'name' && text in LITERALS) return { type: 'literal', value: LITERALS[text] };
+    if (kind === 'name' && Object.hasOwn(LITERALS, text))
+      return { type: 'literal', value: LITERALS[text] };
     if (kind === 'field') return { type: 'field', path: splitPath(text) };
     if (kind === 'variable') {
       const [name = '$', ...path] = text.split('.');
@@ -150,7 +164,9 @@ class PipelineParser {
       return { type: 'nested', pipeline: { declares: [], calls: [call] }, path: [] };
     }
     if (text !== '(') throw this.#unexpected(text);
+    checkTemplateLimit(TEMPLATE_LIMITS.depth, 'parentheses', ++this.#depth);
     const pipeline = { declares: [], calls: this.#calls() };
+    this.#depth -= 1;
     if (this.#token.text !== ')') throw this.#unexpected();
     this.#at += 1;
     return { type: 'nested', pipeline, path: this.#pathAfterParenthesis() };

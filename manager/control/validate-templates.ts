@@ -1,20 +1,21 @@
-import { errorMessage } from '../../common/errors.ts';
-import { expandTemplate, type TaskFacts } from '../../common/task-template.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { expandTemplate, sampleScope } from '../../common/task-template.ts';
 import type { ContainerSpec, Mount } from '../../proto/gen/swarm/specs.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
-import { invalid } from './validate-names.ts';
 
 /**
  * Throws SWM_INVALID_ARGUMENT for a placeholder that no node could fill in. It is tried with a task
  * that has a value for everything.
  */
 export function validateTemplates(spec: ContainerSpec, service: Annotations | undefined): void {
-  const data = sample(service);
+  const scope = sampleScope(service ?? { name: '', labels: {} });
   const expand = (what: string, texts: readonly string[]) => {
     try {
-      for (const text of texts) expandTemplate(text, { data });
+      for (const text of texts) expandTemplate(text, scope);
     } catch (error) {
-      throw invalid(`expanding ${what} failed: ${errorMessage(error)}`);
+      const hint = isSwarmError(error) ? error.hint : undefined;
+      const message = `expanding ${what} failed: ${errorMessage(error)}`;
+      throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
     }
   };
   expand('hostname', [spec.hostname]);
@@ -30,16 +31,4 @@ function templatesIn(entry: string): string[] {
 function textsOfMount({ source, target, volumeOptions }: Mount): string[] {
   const { labels = {}, driverConfig } = volumeOptions ?? {};
   return [source, target, ...Object.values(labels), ...Object.values(driverConfig?.options ?? {})];
-}
-
-function sample(service: Annotations | undefined): TaskFacts {
-  return {
-    Service: { ID: 'serviceid', Name: service?.name ?? '', Labels: service?.labels ?? {} },
-    Node: {
-      ID: 'nodeid',
-      Hostname: 'hostname',
-      Platform: { Architecture: 'x86_64', OS: 'linux' },
-    },
-    Task: { ID: 'taskid', Name: 'taskname', Slot: '1' },
-  };
 }

@@ -1,4 +1,5 @@
-import { Template, TemplateError } from '../../common/go-template/index.ts';
+import { Budget, Template, TemplateError } from '../../common/go-template/index.ts';
+import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { renderTable } from './table.ts';
@@ -19,6 +20,10 @@ export interface ListOptions {
   readonly quiet?: boolean;
 }
 
+const FORMAT_LIMITS = {
+  steps: TEMPLATE_LIMITS.formatSteps,
+  characters: TEMPLATE_LIMITS.formatCharacters,
+};
 const TABLE_PREFIX = /^table\s+/;
 
 /** Prints rows as a table, as ids only, as JSON lines, or by a template, as Docker's lists do. */
@@ -63,7 +68,7 @@ export function compile(format: string): Template {
 
 export function render(template: Template, data: unknown): string {
   try {
-    return template.render(data);
+    return template.render(data, new Budget(FORMAT_LIMITS));
   } catch (error) {
     throw templateError(error);
   }

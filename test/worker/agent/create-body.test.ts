@@ -6,7 +6,7 @@ import {
 } from '../../../proto/gen/swarm/types.ts';
 import { createBody } from '../../../worker/agent/container/create-body.ts';
 import { portStatus } from '../../../worker/agent/container/port-status.ts';
-import { taskName } from '../../../worker/agent/container/task-context.ts';
+import { taskName, templateScope } from '../../../worker/agent/container/task-context.ts';
 import type { Container } from '../../../worker/engine/types.ts';
 import { task } from '../../manager/dispatcher/objects.ts';
 
@@ -30,7 +30,7 @@ function body(container: object, fields: Parameters<typeof task>[2] = {}) {
   });
   const runtime = made.spec?.runtime;
   assert.ok(runtime?.$case === 'container');
-  return createBody(made, runtime.container, node);
+  return createBody(made, runtime.container, templateScope(made, node));
 }
 
 test('names and labels say whose container it is, and users cannot say otherwise', () => {

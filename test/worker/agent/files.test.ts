@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Budget } from '../../../common/task-template.ts';
 import { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
 import { injectedFiles } from '../../../worker/agent/container/files.ts';
 
-const scope = { data: { Service: { Name: 'web' } } };
+const scope = { budget: new Budget(), data: { Service: { Name: 'web' } } };
 
 function dependencies(complete = true) {
   const secret = Secret.fromPartial({ id: 's1', spec: { data: Buffer.from('hunter2') } });

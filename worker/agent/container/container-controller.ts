@@ -53,7 +53,7 @@ export class ContainerController implements Controller {
     const { engine, puller, dependencies, random, node } = this.#components;
     const scope = templateScope(this.#task, node());
     // Made before the pull, so that a mistake in the spec shows without waiting for it.
-    const body = createBody(this.#task, this.#spec, node());
+    const body = createBody(this.#task, this.#spec, scope);
     const files = injectedFiles(this.#spec, dependencies, scope);
     const auth = this.#spec.pullOptions?.registryAuth ?? '';
     const onArrival = (arrival: Arrival) => tell(arrivalText(arrival));

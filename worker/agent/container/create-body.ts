@@ -17,11 +17,14 @@ import {
 import type { ContainerCreateBody, HealthcheckConfig, HostConfig } from '../../engine/types.ts';
 import { isPredefined } from './endpoints.ts';
 import { mountConfig } from './mounts.ts';
-import { systemLabels, type TaskNode, templateScope } from './task-context.ts';
+import { systemLabels } from './task-context.ts';
 
 /** What the engine is asked to create for a task: the spec, its placeholders expanded. */
-export function createBody(task: Task, spec: ContainerSpec, node: TaskNode): ContainerCreateBody {
-  const scope = templateScope(task, node);
+export function createBody(
+  task: Task,
+  spec: ContainerSpec,
+  scope: TemplateScope,
+): ContainerCreateBody {
   return {
     Image: spec.image,
     Hostname: expandTemplate(spec.hostname, scope),
@@ -140,7 +143,8 @@ function portBindings(task: Task): NonNullable<HostConfig['PortBindings']> {
     const HostPort = port.publishedPort ? `${port.publishedPort}` : '';
     const key = portKey(port);
     const places = placesOf(port)?.map((HostIp) => ({ HostIp, HostPort, IfPresent: true }));
-    bindings[key] = [...(bindings[key] ?? []), ...(places ?? [{ HostPort }])];
+    bindings[key] ??= [];
+    bindings[key].push(...(places ?? [{ HostPort }]));
   }
   return bindings;
 }

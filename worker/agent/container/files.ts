@@ -92,22 +92,32 @@ function payloadFunctions(
   const text = (data: Uint8Array | undefined) => Buffer.from(data ?? []).toString('utf8');
   const missing = (kind: string, target: unknown) =>
     new SwarmError('SWM_INVALID_ARGUMENT', `template wants ${kind} "${target}", which is not set`);
+  // Maps, since a template may call these thousands of times. The first reference to a name wins.
+  const secretIds = new Map<unknown, string>(
+    spec.secrets.toReversed().map((s) => [s.file?.name || s.secretName, s.secretId]),
+  );
+  const configIds = new Map<unknown, string>(
+    spec.configs
+      .toReversed()
+      .map((c) => [c.target?.$case === 'file' ? c.target.file.name : c.configName, c.configId]),
+  );
+  const variables = new Map(
+    spec.env.flatMap((entry) => {
+      const equals = entry.indexOf('=');
+      return equals < 0 ? [] : [[entry.slice(0, equals), entry.slice(equals + 1)] as const];
+    }),
+  );
   return {
     secret: (target) => {
-      const reference = spec.secrets.find((s) => (s.file?.name || s.secretName) === target);
-      if (!reference) throw missing('secret', target);
-      return text(secrets.get(reference.secretId)?.spec?.data);
+      const id = secretIds.get(target);
+      if (id === undefined) throw missing('secret', target);
+      return text(secrets.get(id)?.spec?.data);
     },
     config: (target) => {
-      const reference = spec.configs.find(
-        (c) => (c.target?.$case === 'file' ? c.target.file.name : c.configName) === target,
-      );
-      if (!reference) throw missing('config', target);
-      return text(configs.get(reference.configId)?.spec?.data);
+      const id = configIds.get(target);
+      if (id === undefined) throw missing('config', target);
+      return text(configs.get(id)?.spec?.data);
     },
-    env: (name) => {
-      const entry = spec.env.findLast((line) => line.startsWith(`${name}=`));
-      return entry?.slice(`${name}=`.length) ?? '';
-    },
+    env: (name) => variables.get(`${name}`) ?? '',
   };
 }

@@ -1,4 +1,4 @@
-import type { TaskFacts, TemplateScope } from '../../../common/task-template.ts';
+import { Budget, type TaskFacts, type TemplateScope } from '../../../common/task-template.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../../proto/gen/swarm/types.ts';
 
@@ -18,7 +18,7 @@ function slotOf(task: Task): string {
   return task.slot > 0 ? `${task.slot}` : task.nodeId;
 }
 
-/** What the placeholders of a task's spec may refer to. */
+/** What the placeholders of a task's spec may refer to, with one budget for all of them. */
 export function templateScope(task: Task, node: TaskNode): TemplateScope {
   const { hostname = '', platform } = node.description ?? {};
   const data: TaskFacts = {
@@ -34,7 +34,7 @@ export function templateScope(task: Task, node: TaskNode): TemplateScope {
     },
     Task: { ID: task.id, Name: taskName(task), Slot: slotOf(task) },
   };
-  return { data };
+  return { data, budget: new Budget() };
 }
 
 /** The labels that say whose container it is; they win over those of users. */
