@@ -52,6 +52,11 @@ const requests: readonly Known[] = [
       'What could not work is refused at once; Docker accepts it, and tasks fail or it does nothing.',
   },
   {
+    path: /^Warnings?\b/,
+    ours: /ignored|turns encryption on/,
+    reason: 'An option without effect gets a warning; Docker accepts it silently.',
+  },
+  {
     path: /^status$/,
     theirs: /^"400 invalid JSON: json: cannot unmarshal/,
     ours: /^"20[01]"$/,
