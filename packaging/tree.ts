@@ -56,6 +56,7 @@ export async function writeCommon(root: string, target: string): Promise<void> {
   put(join(target, 'etc/swarm/swarmd.yaml'), settings);
   const changes = readFileSync(join(root, 'packaging/debian/changelog'));
   put(join(target, DOCUMENTS, 'changelog.gz'), compressed(changes));
+  put(join(target, DOCUMENTS, 'NOTICE'), readFileSync(join(root, 'NOTICE')));
   put(join(target, DOCUMENTS, 'licenses-npm.gz'), compressed(licensesOf(packages)));
 }
 

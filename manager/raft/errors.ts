@@ -16,28 +16,28 @@ export class RaftError extends Error {
 /** The entries asked for are behind the start of the log: a snapshot covers them. */
 export class ErrCompacted extends RaftError {
   constructor() {
-    super('requested index is unavailable due to compaction');
+    super('the log is compacted beyond this index');
   }
 }
 
 /** The entries asked for are not in the log (yet). */
 export class ErrUnavailable extends RaftError {
   constructor() {
-    super('requested entry at index is unavailable');
+    super('the log does not reach this index');
   }
 }
 
 /** A snapshot at this index or a newer one is already there. */
 export class ErrSnapOutOfDate extends RaftError {
   constructor() {
-    super('requested index is older than the existing snapshot');
+    super('the stored snapshot already covers this index');
   }
 }
 
 /** `Storage.snapshot()` has none now; the leader asks again at a later heartbeat. */
 export class ErrSnapshotTemporarilyUnavailable extends RaftError {
   constructor() {
-    super('snapshot is temporarily unavailable');
+    super('no snapshot is ready yet');
   }
 }
 
@@ -51,7 +51,7 @@ export class ErrProposalDropped extends RaftError {
 /** A message that only the local node may create came in through `step`. */
 export class ErrStepLocalMsg extends RaftError {
   constructor() {
-    super('raft: cannot step raft local message');
+    super('raft: a local message type arrived through step()');
   }
 }
 

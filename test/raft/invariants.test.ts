@@ -109,12 +109,12 @@ const DAMAGES: readonly Damage[] = [
   ],
   [
     'a voter without a progress',
-    /no progress for 3/,
+    /member 3 is not tracked/,
     (r) => r.tracker.use(r.tracker.config, new Map([...r.tracker.progress].slice(0, 2))),
   ],
   [
     'a progress for a stranger',
-    /who is no member/,
+    /tracked but not a member/,
     (r) => r.tracker.use(EMPTY_CONFIG, r.tracker.progress),
   ],
   [

@@ -20,7 +20,7 @@ before(() => {
   root = mkdtempSync(join(tmpdir(), 'raft-package-'));
   const packed = join(root, 'package');
   mkdirSync(packed);
-  for (const file of ['package.json', 'README.md', 'LICENSE']) {
+  for (const file of ['package.json', 'README.md', 'LICENSE', 'NOTICE']) {
     cpSync(join(PACKAGE, file), join(packed, file));
   }
   run(process.cwd(), TSC, '-p', PACKAGE, '--outDir', join(packed, 'dist'));
@@ -55,7 +55,12 @@ function run(cwd: string, command: string, ...args: readonly string[]): string {
 
 test('it consists of code, types, README and licence, and of nothing else', () => {
   const others = contents.filter((name) => !/^package\/dist\/.+\.(js|js\.map|d\.ts)$/.test(name));
-  assert.deepEqual(others, ['package/LICENSE', 'package/README.md', 'package/package.json']);
+  assert.deepEqual(others, [
+    'package/LICENSE',
+    'package/NOTICE',
+    'package/README.md',
+    'package/package.json',
+  ]);
   const code = contents.filter((name) => name.endsWith('.js'));
   assert.ok(code.includes('package/dist/index.js'));
   for (const name of code) {

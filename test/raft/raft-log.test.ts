@@ -80,9 +80,12 @@ test('a conflict with committed entries is a fault', () => {
     error instanceof RaftFault && what.test(error.message);
   assert.throws(
     () => log.maybeAppend(1, 1, entries(2, 4), 2),
-    isFault(/^entry 2 conflict with committed entry \[committed\(2\)\]$/),
+    isFault(/would overwrite entry 2, but the log is committed up to 2$/),
   );
-  assert.throws(() => log.append(entries(2, 4)), isFault(/^after\(1\) is out of range/));
+  assert.throws(
+    () => log.append(entries(2, 4)),
+    isFault(/^an append after entry 1 would truncate/),
+  );
 });
 
 test('6: an append that lies entirely within the log changes nothing', () => {
@@ -134,7 +137,7 @@ test('only entries of the own term are committed by counting', () => {
   assert.equal(log.maybeCommit(2, 2), true);
   assert.equal(log.maybeCommit(2, 2), false);
   assert.equal(log.committed, 2);
-  assert.throws(() => log.commitTo(3), /tocommit\(3\) is out of range/);
+  assert.throws(() => log.commitTo(3), /cannot commit entry 3/);
 });
 
 test('compacted entries are gone, the term before the first is known', () => {

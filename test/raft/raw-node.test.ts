@@ -116,7 +116,10 @@ test('a storage without the entries it claims to have halts the node, in a step 
       throw new ErrUnavailable();
     };
     for (let i = 0; i < 20; i++) node[campaign]();
-    assert.match(node.status().fault ?? '', /has entries from 2 to 1, but not the term of 1: req/);
+    assert.match(
+      node.status().fault ?? '',
+      /has entries from 2 to 1, but not the term of 1: the log/,
+    );
     assert.equal(node.hasReady(), false);
     // Nothing happens any more, whatever comes.
     const { term, state } = node.raft;

@@ -10,9 +10,9 @@ export function checkConfig(config: TrackerConfig, progress: ProgressMap): void 
   };
   const { voters, learners, learnersNext, autoLeave } = config;
   const members = new Set([...voterIds(voters), ...learners, ...learnersNext]);
-  for (const id of members) if (!progress.has(id)) fail(`no progress for ${id}`);
+  for (const id of members) if (!progress.has(id)) fail(`member ${id} is not tracked`);
   for (const id of progress.keys()) {
-    if (!members.has(id)) fail(`a progress for ${id}, who is no member,`);
+    if (!members.has(id)) fail(`${id} is tracked but not a member`);
   }
   for (const id of learnersNext) {
     if (!voters.outgoing.includes(id)) fail(`${id} is to be demoted, but is no outgoing voter,`);

@@ -23,9 +23,7 @@ export function appendEntries(r: Raft, entries: readonly NewEntry[]): boolean {
     data,
   }));
   if (!growUncommitted(r, placed)) {
-    r.logger.warn(
-      `${r.name} appending new entries to log would exceed uncommitted entry size limit; dropping proposal`,
-    );
+    r.logger.warn(`${r.name} drops a proposal: too many bytes are uncommitted`);
     return false;
   }
   const last = r.log.append(placed);

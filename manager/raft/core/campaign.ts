@@ -22,14 +22,13 @@ export function isTransferContext(context: Uint8Array | undefined): boolean {
 /** Starts a campaign, unless this node must not be leader. */
 export function hup(r: Raft, kind: CampaignKind): void {
   if (r.isLeader) {
-    r.logger.debug(`${r.name} ignoring MsgHup because already leader`);
+    r.logger.debug(`${r.name} is the leader and does not campaign`);
   } else if (!r.promotable) {
     r.logger.warn(`${r.name} is unpromotable and can not campaign`);
   } else if (hasUnappliedConfChange(r)) {
     // It might win with the votes of a configuration that is no longer in force.
     r.logger.warn(
-      `${r.name} cannot campaign at term ${r.term} since there are still pending ` +
-        'configuration changes to apply',
+      `${r.name} does not campaign in term ${r.term}: a committed membership change is not applied yet`,
     );
   } else {
     r.logger.info(`${r.name} is starting a new election at term ${r.term}`);

@@ -87,7 +87,7 @@ function restore(r: Raft, snapshot: Snapshot): boolean {
   if (r.log.matchTerm(term, index)) {
     // The log has it all already, so it is only news that it is committed.
     r.logger.info(
-      `${r.name} ${position()} fast-forwarded commit to snapshot [index: ${index}, term: ${term}]`,
+      `${r.name} ${position()} has the snapshot's last entry (index ${index}, term ${term}) and commits up to it`,
     );
     r.log.commitTo(index);
     return false;

@@ -20,10 +20,7 @@ import { becomeFollower } from './roles.ts';
 export function refusal(r: Raft, change: ConfChangeV1 | ConfChangeV2): string | undefined {
   if (r.settings.disableConfChangeValidation) return undefined;
   if (r.pendingConfIndex > r.log.applied) {
-    return (
-      `possible unapplied conf change at index ${r.pendingConfIndex} ` +
-      `(applied to ${r.log.applied})`
-    );
+    return `a membership change may be pending up to index ${r.pendingConfIndex}, and only ${r.log.applied} is applied`;
   }
   const joint = isJoint(r.tracker.config.voters);
   const v2 = asV2(change);

@@ -19,8 +19,7 @@ export function propose(r: Raft, entries: readonly Entry[]): void {
   }
   if (r.leadTransferee !== NONE) {
     r.logger.debug(
-      `${r.name} [term ${r.term}] transfer leadership to ${hex(r.leadTransferee)} is in progress; ` +
-        'dropping proposal',
+      `${r.name} drops a proposal: it is handing term ${r.term} over to ${hex(r.leadTransferee)}`,
     );
     throw new ErrProposalDropped();
   }

@@ -57,14 +57,12 @@ function entriesFor(r: Raft, progress: Progress): readonly Entry[] {
 
 function maybeSendSnapshot(r: Raft, to: number, progress: Progress): boolean {
   if (!progress.recentActive) {
-    r.logger.debug(`ignore sending snapshot to ${hex(to)} since it is not recently active`);
+    r.logger.debug(`${r.name} holds back a snapshot: ${hex(to)} has been silent`);
     return false;
   }
   const snapshot = snapshotFor(r, to);
   if (snapshot === undefined) {
-    r.logger.debug(
-      `${r.name} failed to send snapshot to ${hex(to)} because snapshot is temporarily unavailable`,
-    );
+    r.logger.debug(`${r.name} has no snapshot ready for ${hex(to)} and will retry`);
     return false;
   }
   const { index, term } = snapshot.metadata;

@@ -50,8 +50,7 @@ export function maybeLeaveJoint(r: Raft): void {
   } catch (error) {
     if (!(error instanceof ErrProposalDropped)) throw error;
     r.logger.debug(
-      'not initiating automatic transition out of joint configuration ' +
-        `${describeConfig(config)}: ${error.message}`,
+      `${r.name} stays in the joint configuration ${describeConfig(config)} for now: ${error.message}`,
     );
   }
 }

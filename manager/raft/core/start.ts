@@ -35,7 +35,7 @@ function loadHardState(r: Raft, { term, vote, commit }: HardState): void {
   const last = r.log.lastIndex();
   if (committed > last) {
     throw new RaftFault(
-      `${r.name} state.commit ${committed} is out of range [${r.log.committed}, ${last}]`,
+      `${r.name} has a stored commit index of ${committed}, outside its log (${r.log.committed} to ${last})`,
     );
   }
   r.log.committed = committed;

@@ -36,7 +36,7 @@ export function stepCandidate(r: Raft, m: Message): void {
       return;
     case MessageType.TimeoutNow:
       r.logger.debug(
-        `${r.name} [term ${r.term} state ${stateName(r.state)}] ignored MsgTimeoutNow from ${hex(m.from)}`,
+        `${r.name} is campaigning already (${stateName(r.state)}, term ${r.term}): no use for the MsgTimeoutNow of ${hex(m.from)}`,
       );
   }
 }

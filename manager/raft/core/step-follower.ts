@@ -24,10 +24,10 @@ export function stepFollower(r: Raft, m: Message): void {
       forwardProposal(r, m);
       break;
     case MessageType.TransferLeader:
-      forward(r, m, 'leader transfer msg');
+      forward(r, m, 'a leadership transfer');
       break;
     case MessageType.ReadIndex:
-      forward(r, m, 'index reading msg');
+      forward(r, m, 'a read request');
       break;
     case MessageType.ReadIndexResp:
       onReadIndexResponse(r, m);
@@ -59,7 +59,7 @@ function forwardProposal(r: Raft, m: Message): void {
   }
   if (disableProposalForwarding) {
     r.logger.info(
-      `${r.name} not forwarding to leader ${hex(r.lead)} at term ${r.term}; dropping proposal`,
+      `${r.name} drops a proposal: forwarding is disabled (leader ${hex(r.lead)}, term ${r.term})`,
     );
     throw new ErrProposalDropped();
   }
@@ -68,7 +68,7 @@ function forwardProposal(r: Raft, m: Message): void {
 
 function forward(r: Raft, m: Message, what: string): void {
   if (r.lead === NONE) {
-    r.logger.info(`${r.name} no leader at term ${r.term}; dropping ${what}`);
+    r.logger.info(`${r.name} drops ${what}: term ${r.term} has no known leader`);
     return;
   }
   r.send({ ...m, to: r.lead });
@@ -78,8 +78,7 @@ function onReadIndexResponse(r: Raft, m: Message): void {
   const [entry] = m.entries;
   if (entry === undefined || m.entries.length !== 1) {
     r.logger.error(
-      `${r.name} invalid format of MsgReadIndexResp from ${hex(m.from)}, ` +
-        `entries count: ${m.entries.length}`,
+      `${r.name} expected one entry in the MsgReadIndexResp of ${hex(m.from)}, and got ${m.entries.length}`,
     );
     return;
   }

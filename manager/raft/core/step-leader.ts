@@ -40,7 +40,7 @@ export function stepLeader(r: Raft, m: Message): void {
 function stepFromPeer(r: Raft, m: Message): void {
   const progress = r.tracker.progress.get(m.from);
   if (progress === undefined) {
-    r.logger.debug(`${r.name} no progress available for ${hex(m.from)}`);
+    r.logger.debug(`${r.name} ignores ${hex(m.from)}, which is not a member`);
     return;
   }
   switch (m.type) {

@@ -10,24 +10,19 @@ import { maybeLeaveJoint } from './stable.ts';
 export function onTransferLeader(r: Raft, m: Message, progress: Progress): void {
   const to = m.from;
   if (progress.isLearner) {
-    r.logger.debug(`${r.name} is learner. Ignored transferring leadership`);
+    r.logger.debug(`${r.name} does not transfer leadership to a learner`);
     return;
   }
   if (r.leadTransferee === to) {
-    r.logger.info(
-      `${r.name} [term ${r.term}] transfer leadership to ${hex(to)} is in progress, ` +
-        `ignores request to same node ${hex(to)}`,
-    );
+    r.logger.info(`${r.name} is already handing term ${r.term} over to ${hex(to)}`);
     return;
   }
   if (r.leadTransferee !== NONE) {
-    r.logger.info(
-      `${r.name} [term ${r.term}] abort previous transferring leadership to ${hex(r.leadTransferee)}`,
-    );
+    r.logger.info(`${r.name} cancels handing term ${r.term} over to ${hex(r.leadTransferee)}`);
     r.leadTransferee = NONE;
   }
   if (to === r.id) {
-    r.logger.debug(`${r.name} is already leader. Ignored transferring leadership to self`);
+    r.logger.debug(`${r.name} is the target of the transfer, and keeps leading`);
     return;
   }
   start(r, to, progress);
@@ -51,7 +46,7 @@ function start(r: Raft, to: number, progress: Progress): void {
 /** `from` has acknowledged something: if it was to be leader and has everything, now is its time. */
 export function continueTransfer(r: Raft, from: number, progress: Progress): void {
   if (from !== r.leadTransferee || progress.match !== r.log.lastIndex()) return;
-  r.logger.info(`${r.name} sent MsgTimeoutNow to ${hex(from)} after received MsgAppResp`);
+  r.logger.info(`${r.name} tells ${hex(from)}, which has caught up, to campaign`);
   offer(r, from);
 }
 

@@ -106,7 +106,7 @@ export class RaftLog {
     if (conflict !== undefined) {
       if (conflict <= this.committed) {
         throw new RaftFault(
-          `entry ${conflict} conflict with committed entry [committed(${this.committed})]`,
+          `an append would overwrite entry ${conflict}, but the log is committed up to ${this.committed}`,
         );
       }
       this.append(conflict === prevIndex + 1 ? entries : entries.slice(conflict - prevIndex - 1));
@@ -148,7 +148,9 @@ export class RaftLog {
     if (entries.length > 0) {
       const after = entries[0]!.index - 1;
       if (after < this.committed) {
-        throw new RaftFault(`after(${after}) is out of range [committed(${this.committed})]`);
+        throw new RaftFault(
+          `an append after entry ${after} would truncate the log, which is committed up to ${this.committed}`,
+        );
       }
       this.unstable.truncateAndAppend(entries);
     }
@@ -170,8 +172,7 @@ export class RaftLog {
     const last = this.lastIndex();
     if (index > last) {
       throw new RaftFault(
-        `tocommit(${index}) is out of range [lastIndex(${last})]. ` +
-          'Was the raft log corrupted, truncated, or lost?',
+        `cannot commit entry ${index}: the log ends at ${last}, so it has lost acknowledged entries`,
       );
     }
     this.committed = index;
@@ -181,7 +182,7 @@ export class RaftLog {
   appliedTo(index: number, size: number): void {
     if (index > this.committed || index < this.applied) {
       throw new RaftFault(
-        `applied(${index}) is out of range [prevApplied(${this.applied}), committed(${this.committed})]`,
+        `cannot mark entry ${index} as applied: ${this.applied} is applied and ${this.committed} is committed`,
       );
     }
     this.applied = index;

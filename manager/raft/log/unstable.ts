@@ -79,7 +79,7 @@ export class Unstable {
       return;
     }
     if (index < this.offset) {
-      this.#logger.info(`entry at index ${index} matched unstable snapshot; ignoring`);
+      this.#logger.info(`the pending snapshot replaces the stored entry ${index}`);
       return;
     }
     if (found !== term) {
@@ -135,7 +135,7 @@ export class Unstable {
       this.offsetInProgress = from;
       return;
     }
-    this.#logger.info(`truncate the unstable entries before index ${from}`);
+    this.#logger.info(`overwriting unwritten entries, starting at ${from}`);
     this.entries.length = from - this.offset;
     // What was being written from here on is void and must be written again.
     this.offsetInProgress = Math.min(this.offsetInProgress, from);

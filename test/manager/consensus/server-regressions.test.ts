@@ -266,7 +266,7 @@ it('51: a campaign that cannot be is no error, at a manager in whatever state', 
     halted.step(
       message({ type: MessageType.Heartbeat, from: LEADER, to: MEMBER, term: 3, commit: 999 }),
     );
-    assert.match(halted.status().fault ?? '', /out of range/);
+    assert.match(halted.status().fault ?? '', /cannot commit entry/);
     halted.campaign();
     for (let i = 0; i < 100; i++) halted.tick();
     assert.equal(halted.hasReady(), false, 'one that has halted');

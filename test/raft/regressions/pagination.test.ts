@@ -146,5 +146,5 @@ test('entries are handed out to be applied with the Ready that has them written,
 test('a commit index that is behind what was applied is no fault', () => {
   const node = restarted({ applied: 11 });
   assert.equal(node.status().hardState.commit, 11);
-  assert.throws(() => restarted({ applied: 12 }), /out of range/);
+  assert.throws(() => restarted({ applied: 12 }), /outside its log/);
 });

@@ -363,7 +363,7 @@ test('38: a node that has lost acknowledged entries halts and says so', () => {
   const lost = old.member(3);
   const { term } = cluster.member(1);
   lost.node.step(message({ type: MessageType.Heartbeat, from: 1, to: 3, term, commit: 4 }));
-  assert.match(lost.node.status().fault ?? '', /tocommit\(4\) is out of range \[lastIndex\(1\)\]/);
+  assert.match(lost.node.status().fault ?? '', /cannot commit entry 4: the log ends at 1/);
   // From then on it neither votes, nor acknowledges, nor campaigns.
   lost.node.step(
     message({ type: MessageType.Vote, from: 2, to: 3, term: 9, index: 9, logTerm: 9 }),
