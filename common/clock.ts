@@ -5,14 +5,23 @@ export interface Clock {
   /** Never goes back; its zero has no meaning. */
   monotonic(): number;
   /**
-   * Calls `fn` once after `ms`, however long that is; never if it is Infinity. The returned timer does
-   * not keep the process alive.
+   * Calls `fn` once after `timerDelay(ms)`, however long that is; never if it is Infinity. It may fire
+   * less than a millisecond early. The returned timer does not keep the process alive.
    */
   setTimer(ms: number, fn: () => void): Timer;
 }
 
 export interface Timer {
   cancel(): void;
+}
+
+/**
+ * The delay of a timer that is set for `ms`: whole milliseconds, at least one. Node would round down, so
+ * code that waits for the time remaining until a deadline would usually wake before it and run twice.
+ * The minimum guarantees that such code makes progress, however little time remains.
+ */
+export function timerDelay(ms: number): number {
+  return Math.max(1, Math.ceil(ms));
 }
 
 export const systemClock: Clock = {
@@ -25,7 +34,7 @@ export const systemClock: Clock = {
       handle = setTimeout(() => (left > part ? wait(left - part) : fn()), part);
       handle.unref();
     };
-    wait(ms);
+    wait(timerDelay(ms));
     // Of a timer without a reference Node keeps the time, and wakes up then for nothing.
     return { cancel: () => clearTimeout(handle.ref()) };
   },

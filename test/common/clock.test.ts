@@ -46,3 +46,10 @@ test('one that is never due never fires', (t) => {
   systemClock.setTimer(Number.POSITIVE_INFINITY, () => assert.fail('it fired'));
   pass(100 * DAY_MS);
 });
+
+test('a fractional delay is rounded up, to at least one millisecond', (t) => {
+  const timeouts = t.mock.method(globalThis, 'setTimeout');
+  for (const ms of [-3, 0, 1e-12, 1, 1.01, 4_999.5]) systemClock.setTimer(ms, assert.fail).cancel();
+  const delays = timeouts.mock.calls.map((call) => call.arguments[1]);
+  assert.deepEqual(delays, [1, 1, 1, 1, 2, 5_000]);
+});

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../../common/clock.ts';
+import { type Clock, type Timer, timerDelay } from '../../../common/clock.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
-import type { World } from './world.ts';
+import { Violation, type World } from './world.ts';
 
 export interface SimProcessInit {
   readonly name: string;
@@ -14,6 +14,10 @@ export interface SimProcessInit {
 
 /** What a process that starves gets at a time. */
 const MOMENT_MS = 2;
+/** Node counts timers in whole milliseconds, so they can fire early. */
+const EARLY_MAX_MS = 0.5;
+/** So many timers of the shortest delay within one second are a busy loop. */
+const SHORT_TIMERS_MAX = 500;
 const EPOCH_MS = Date.UTC(2026, 0, 1);
 
 /**
@@ -28,6 +32,7 @@ export class SimProcess {
   readonly #onEnd = new Set<() => void>();
   #frozen: (() => void)[] | undefined;
   #ended = false;
+  #shortTimers = { second: 0, count: 0 };
 
   constructor(world: World, init: SimProcessInit) {
     this.#world = world;
@@ -118,6 +123,7 @@ export class SimProcess {
   #newClock({ clockRate: rate = 1, clockOffset = 0, cpuMs = 0 }: SimProcessInit): Clock {
     const start = this.#world.time;
     const elapsed = () => (this.#world.time - start) * rate;
+    const jitter = this.#world.random();
     let last = 0;
     return {
       monotonic: () => {
@@ -127,8 +133,11 @@ export class SimProcess {
       now: () => Math.floor(EPOCH_MS + clockOffset + start + elapsed()),
       setTimer: (ms, fn) => {
         let cancelled = false;
-        const timer = this.schedule(Math.max(0, ms) / rate, () => {
-          if (!cancelled) fn();
+        const delay = timerDelay(ms);
+        const timer = this.schedule((delay - jitter.float() * EARLY_MAX_MS) / rate, () => {
+          if (cancelled) return;
+          if (delay === 1) this.#countShortTimer(fn);
+          fn();
         });
         return {
           cancel: () => {
@@ -138,6 +147,16 @@ export class SimProcess {
         };
       },
     };
+  }
+
+  /** A timer that keeps re-arming for a deadline in the past burns CPU, although time advances. */
+  #countShortTimer(callback: () => void): void {
+    const second = Math.floor(this.#world.time / 1_000);
+    if (second !== this.#shortTimers.second) this.#shortTimers = { second, count: 0 };
+    if (++this.#shortTimers.count <= SHORT_TIMERS_MAX) return;
+    throw new Violation(
+      `busy loop in ${this.name}: over ${SHORT_TIMERS_MAX} timers of 1 ms in a second, the last calls ${callback}`,
+    );
   }
 }
 

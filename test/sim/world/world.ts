@@ -8,6 +8,9 @@ import type { Trace } from './trace.ts';
 /** A violation of what must always hold. The run ends with the first one. */
 export class Violation extends Error {}
 
+/** More events than this within one virtual millisecond mean that time no longer advances. */
+const EVENTS_PER_MS_MAX = 10_000;
+
 /**
  * Virtual time, and everything that is going to happen in it. One event at a time happens, then the
  * code that it set off runs until it waits for something again, so that a run is a function of its
@@ -23,6 +26,7 @@ export class World {
   #streams = 0;
   #time = 0;
   #events = 0;
+  #eventsThisMs = 0;
   #violation: Error | undefined;
 
   constructor(components: { readonly trace: Trace }, init: { readonly seed: number }) {
@@ -91,16 +95,27 @@ export class World {
     while (!this.#violation) {
       const event = this.#queue.take(end);
       if (!event) break;
-      this.#time = Math.max(this.#time, event.at);
+      this.#advanceTo(Math.max(this.#time, event.at));
       this.#events++;
       this.#attempt(() => this.#happen(event));
     }
-    if (!this.#violation) this.#time = end;
+    if (!this.#violation) this.#advanceTo(end);
+  }
+
+  #advanceTo(time: number): void {
+    if (Math.floor(time) > Math.floor(this.#time)) this.#eventsThisMs = 0;
+    this.#time = time;
   }
 
   #happen(event: ScheduledEvent): void {
     event.run();
     drain();
+    if (++this.#eventsThisMs > EVENTS_PER_MS_MAX) {
+      const where = Array.from(this.touched, ({ name }) => `, the last in ${name}`).join('');
+      throw new Violation(
+        `virtual time stands still at ${this.#time.toFixed(3)} ms: over ${EVENTS_PER_MS_MAX} events${where}`,
+      );
+    }
     for (const check of this.#checks) check();
     this.touched.clear();
   }
