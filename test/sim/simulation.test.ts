@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { commandFor } from './batch/report.ts';
 import { runSimulation } from './run.ts';
 
 test('the same seed gives the same run, event for event', async () => {
@@ -15,7 +16,7 @@ test('the same seed gives the same run, event for event', async () => {
 test('clusters survive whatever happens to them', async () => {
   for (let seed = 1_001; seed <= 1_008; seed++) {
     const { failure, elections, operations } = await runSimulation({ seed });
-    if (failure) throw new Error(`npm run sim -- --seed ${seed}`, { cause: failure });
+    if (failure) throw new Error(commandFor({ seed, faults: 'drawn' }), { cause: failure });
     assert.ok(elections > 0 && operations > 20, `seed ${seed} does next to nothing`);
   }
 });

@@ -5,11 +5,14 @@ import type { RunResult } from '../run.ts';
 export interface Order {
   readonly seed: number;
   readonly faults: FaultChoice;
+  /** Prints the trace to standard output. */
+  readonly trace?: boolean;
 }
 
 /** What became of it, as it goes between processes. */
 export interface Outcome extends Omit<RunResult, 'failure'> {
-  readonly failure: string | undefined;
+  readonly failure: Pick<Error, 'message' | 'stack'> | undefined;
+  readonly cpuMs: number;
   /** Of the process that ran it, bytes. */
   readonly rss: number;
 }

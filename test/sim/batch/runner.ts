@@ -2,11 +2,15 @@
 import { runSimulation } from '../run.ts';
 import type { Order, Outcome } from './messages.ts';
 
-process.on('message', async (order: Order) => {
-  const { failure, ...result } = await runSimulation(order);
+process.on('message', async ({ seed, faults, trace }: Order) => {
+  const before = process.cpuUsage();
+  const print = trace ? console.log : undefined;
+  const { failure, ...result } = await runSimulation({ seed, faults, print });
+  const { user, system } = process.cpuUsage(before);
   const outcome: Outcome = {
     ...result,
-    failure: failure && `${failure.message}`,
+    failure: failure && { message: `${failure.message}`, stack: failure.stack },
+    cpuMs: (user + system) / 1_000,
     rss: process.memoryUsage.rss(),
   };
   process.send?.(outcome);
