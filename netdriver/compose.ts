@@ -110,7 +110,7 @@ export function compose(
   const bridges = new Bridges({ kernel, firewall, networks });
   const gateway = new Gateway({ kernel, bridges, networks });
   const records = new Records(components);
-  const ports = new PortPublisher({ kernel, firewall });
+  const ports = new PortPublisher({ ...components, firewall });
   const gate = new IngressGate({ ...components, firewall, gateway });
   const byIpvs = init.balancer === 'ipvs';
   if (byIpvs && !kernel.hasIpvs()) throw noIpvs();

@@ -179,7 +179,7 @@ export class NetDriver implements NetDriverApi {
     try {
       if (mode === 'container') {
         const owner = `container ${containerName} (${containerId.slice(0, 12)})`;
-        sandbox.ports = this.#parts.ports.reserve(containerId, owner, config.ports);
+        sandbox.ports = await this.#parts.ports.reserve(containerId, owner, config.ports);
       }
       await this.#parts.wiring.create(sandbox);
     } catch (error) {
@@ -340,7 +340,7 @@ export class NetDriver implements NetDriverApi {
     this.#sandboxes.set(containerId, sandbox);
     try {
       const owner = `container ${containerName} (${containerId.slice(0, 12)})`;
-      sandbox.ports = this.#parts.ports.reserve(containerId, owner, state.info.ports, {
+      sandbox.ports = await this.#parts.ports.reserve(containerId, owner, state.info.ports, {
         isAdopted: true,
       });
       const endpoints = endpointsOf(state);

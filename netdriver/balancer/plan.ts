@@ -1,10 +1,10 @@
 import { runsOf } from '../../common/runs.ts';
-import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { hostSideOf, hostSideTwinOf } from '../base/host-side.ts';
 import { parseIp } from '../base/ipv4.ts';
 import { protocolName } from '../kernel/protocol.ts';
 import type { EndpointRow } from '../records/endpoint.ts';
 import { withoutStarting } from '../records/new-connections.ts';
+import { type Claim, claimsByRange } from './port-claims.ts';
 import type {
   Backend,
   BalancerPlan,
@@ -68,21 +68,8 @@ function servicesOf(rows: readonly EndpointRow[]): VirtualService[] {
     .sort((a, b) => parseIp(a.vip) - parseIp(b.vip));
 }
 
-/** That a task is behind a published port. */
-interface Claim {
-  readonly row: EndpointRow;
-  readonly port: GossipPort;
-}
-
 function portsOf(rows: readonly EndpointRow[], init: BalancerPlanInit): PublishedPort[] {
-  const claims = rows.flatMap((row) =>
-    row.record.ingressPorts.map((port): Claim => ({ row, port })),
-  );
-  const published = claims.filter(({ port }) => port.publishedPort > 0);
-  const byPort = groupBy(published, ({ port: { protocol, publishedPort } }) => [
-    `${protocol} ${publishedPort}`,
-  ]);
-  const ports = [...byPort.values()].flatMap((claimants) => {
+  const ports = claimsByRange(rows).flatMap((claimants) => {
     const taken = new Set<string>();
     return latestFirst(claimants).flatMap((members) => {
       const places = placesLeft(members, taken);
@@ -95,12 +82,12 @@ function portsOf(rows: readonly EndpointRow[], init: BalancerPlanInit): Publishe
 
 /** Neighbours that lead to the same backends as one. */
 function inRanges(ports: readonly PublishedPort[]): PublishedPort[] {
-  const alike = groupBy(ports, ({ port, ...rest }) => [JSON.stringify(rest)]);
+  const alike = groupBy(ports, ({ port, last, ...rest }) => [JSON.stringify(rest)]);
   return [...alike.values()].flatMap((some) => {
     const sorted = some.sort((a, b) => a.port - b.port);
-    return runsOf(sorted, (a, b) => b.port === a.port + 1).map((run) => {
+    return runsOf(sorted, (a, b) => b.port === (a.last ?? a.port) + 1).map((run) => {
       const [first, last] = [run[0], run.at(-1)] as [PublishedPort, PublishedPort];
-      return first === last ? first : { ...first, last: last.port };
+      return first === last ? first : { ...first, last: last.last ?? last.port };
     });
   });
 }
@@ -128,7 +115,8 @@ function publishedAt(
   const members = [...new Map(claims.map((claim) => [claim.row, claim])).values()];
   const port: PublishedPort = {
     protocol: protocolName(first.port.protocol),
-    port: first.port.publishedPort,
+    port: first.first,
+    ...(first.last > first.first ? { last: first.last } : {}),
     snat: hideClients || claims.every((claim) => claim.port.snat),
     backends: claims.some((claim) => claim.port.preferLocal)
       ? nearestOf(members, nodeId)

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { withPort } from '../../common/ip-port.ts';
 import { isPlace } from '../../common/published-ports.ts';
+import { type Pacing, Slices } from '../../common/slices.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
 import type { PortBinding } from '../types.ts';
 import type { HostFirewall } from './host-firewall.ts';
@@ -15,6 +16,13 @@ interface Owner {
   isOfIpv4: boolean;
 }
 
+/** The state of one `reserve`. */
+interface Search {
+  readonly slices: Slices;
+  /** By range: the first port not tried yet, so that many bindings go through their range once. */
+  readonly next: Map<string, number>;
+}
+
 const ALL_IPV4 = '0.0.0.0';
 const ALL_IPV6 = '::';
 
@@ -25,31 +33,34 @@ const ALL_IPV6 = '::';
 export class PortPublisher {
   readonly #kernel: Kernel;
   readonly #firewall: HostFirewall;
+  readonly #pacing: Pacing;
   readonly #owners = new Map<string, Owner>();
 
-  constructor(components: { kernel: Kernel; firewall: HostFirewall }) {
+  constructor(components: Pacing & { kernel: Kernel; firewall: HostFirewall }) {
+    this.#pacing = components;
     this.#kernel = components.kernel;
     this.#firewall = components.firewall;
   }
 
   /** All or nothing; answers with the host ports filled in. Throws SWM_CONFLICT that names who. */
-  reserve(
+  async reserve(
     id: string,
     name: string,
     wanted: readonly PortBinding[],
     { isAdopted = false } = {},
-  ): readonly PortBinding[] {
+  ): Promise<readonly PortBinding[]> {
     const reservations: Owner['reservations'] = new Map();
+    const search: Search = { slices: new Slices(this.#pacing, 'reserve ports'), next: new Map() };
     try {
       for (const binding of wanted) {
         // An earlier life may have left the port to others by IPv6.
         const held = isAdopted ? withoutIpv6(binding) : binding;
-        const found = held ? this.#reserveFirst(held) : [];
+        const found = held ? await this.#reserveFirst(held, search) : [];
         const { hostPortEnd: _, ...rest } = binding;
         reservations.set({ ...rest, hostPort: found[0]?.port ?? binding.hostPort }, found);
       }
     } catch (error) {
-      releaseAll(reservations);
+      await this.#releaseInSlices(reservations);
       throw error;
     }
     const bindings = [...reservations.keys()];
@@ -62,7 +73,9 @@ export class PortPublisher {
   async publish(id: string, targetIp: string, targetIpv6 = ''): Promise<void> {
     const owner = this.#owners.get(id);
     const bindings = owner?.bindings ?? [];
-    if (owner && (targetIp || targetIpv6)) this.#holdFor(owner, { isOfIpv4: !targetIpv6 });
+    if (owner && (targetIp || targetIpv6)) await this.#holdFor(owner, { isOfIpv4: !targetIpv6 });
+    // Released meanwhile: its rules must not come back.
+    if (owner !== this.#owners.get(id)) return;
     const leadTo = (target: string, some: readonly PortBinding[]) =>
       (target ? some : []).map((binding) => ({
         protocol: binding.protocol,
@@ -79,31 +92,52 @@ export class PortPublisher {
   async release(id: string): Promise<void> {
     const owner = this.#owners.get(id);
     if (!owner) return;
-    await this.publish(id, '');
     this.#owners.delete(id);
-    releaseAll(owner.reservations);
+    try {
+      await this.#firewall.setPorts(id, []);
+    } catch (error) {
+      this.#owners.set(id, owner);
+      throw error;
+    }
+    await this.#releaseInSlices(owner.reservations);
   }
 
   /** Forgets the sockets, for a daemon that goes and leaves its containers running. */
   stop(): void {
-    for (const owner of this.#owners.values()) releaseAll(owner.reservations);
+    for (const { reservations } of this.#owners.values()) {
+      for (const reservation of [...reservations.values()].flat()) reservation.release();
+      reservations.clear();
+    }
     this.#owners.clear();
   }
 
-  /** Who asks a socket of ours that no rule leads past waits for ever; without one it is refused, and asks by IPv4. */
-  #holdFor(owner: Owner, { isOfIpv4 }: Pick<Owner, 'isOfIpv4'>): void {
-    if (owner.isOfIpv4 === isOfIpv4) return;
-    owner.isOfIpv4 = isOfIpv4;
-    for (const [binding, held] of owner.reservations) {
-      if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
-      for (const reservation of held) reservation.release();
-      const both = isOfIpv4 ? undefined : this.#tryReserve(binding);
-      const narrow = withoutIpv6(binding);
-      owner.reservations.set(binding, both ?? (narrow && this.#tryReserve(narrow)) ?? []);
+  async #releaseInSlices(reservations: Owner['reservations']): Promise<void> {
+    const slices = new Slices(this.#pacing, 'release ports');
+    const all = [...reservations.values()].flat();
+    // Ends a `#holdFor` that is between two slices.
+    reservations.clear();
+    for (const reservation of all) {
+      reservation.release();
+      if (slices.isUsedUp) await slices.next();
     }
   }
 
-  /** The rules work without. */
+  /** Who asks a socket of ours that no rule leads past waits for ever; without one it is refused, and asks by IPv4. */
+  async #holdFor(owner: Owner, { isOfIpv4 }: Pick<Owner, 'isOfIpv4'>): Promise<void> {
+    if (owner.isOfIpv4 === isOfIpv4) return;
+    owner.isOfIpv4 = isOfIpv4;
+    const slices = new Slices(this.#pacing, 'reserve ports');
+    for (const [binding, held] of owner.reservations) {
+      if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
+      for (const reservation of held) reservation.release();
+      const both = owner.isOfIpv4 ? undefined : this.#tryReserve(binding);
+      const narrow = withoutIpv6(binding);
+      owner.reservations.set(binding, both ?? (narrow && this.#tryReserve(narrow)) ?? []);
+      if (slices.isUsedUp) await slices.next();
+    }
+  }
+
+  /** Undefined when the port is taken. */
   #tryReserve(binding: PortBinding): PortReservation[] | undefined {
     try {
       return this.#reserveAll(binding);
@@ -114,18 +148,31 @@ export class PortPublisher {
   }
 
   /** The port, or the first of its range that is free on all of its addresses. */
-  #reserveFirst(binding: PortBinding): PortReservation[] {
-    const { hostIp, hostPort, hostPortEnd } = binding;
-    if (hostPortEnd === undefined) return this.#reserveAll(binding);
-    for (let port = hostPort; port <= hostPortEnd; port++) {
-      try {
-        return this.#reserveAll({ ...binding, hostPort: port });
-      } catch (error) {
-        if (!isSwarmError(error, 'SWM_CONFLICT')) throw error;
-      }
+  async #reserveFirst(binding: PortBinding, { next, slices }: Search): Promise<PortReservation[]> {
+    const { hostIp, hostPort, hostPortEnd, protocol } = binding;
+    if (slices.isUsedUp) await slices.next();
+    if (hostPortEnd === undefined) return this.#reserveExact(binding);
+    const range = `${protocol} ${hostIp} ${hostPort}-${hostPortEnd}`;
+    for (let port = next.get(range) ?? hostPort; port <= hostPortEnd; port++) {
+      next.set(range, port + 1);
+      const found = this.#tryReserve({ ...binding, hostPort: port });
+      if (found) return found;
+      if (slices.isUsedUp) await slices.next();
     }
     const where = `${hostIp || '0.0.0.0'}:${hostPort}-${hostPortEnd}`;
     throw new SwarmError('SWM_CONFLICT', `Bind for ${where} failed: all ports are allocated`);
+  }
+
+  /** Only here is the holder of a port looked for, which may take a walk through /proc. */
+  #reserveExact(binding: PortBinding): PortReservation[] {
+    try {
+      return this.#reserveAll(binding);
+    } catch (error) {
+      if (!isSwarmError(error, 'SWM_CONFLICT')) throw error;
+      const holder = this.#holderOf(binding);
+      if (!holder) throw error;
+      throw new SwarmError('SWM_CONFLICT', `${error.message} by ${holder}`, { cause: error.cause });
+    }
   }
 
   #reserveAll(binding: PortBinding): PortReservation[] {
@@ -158,12 +205,8 @@ export class PortPublisher {
     } catch (error) {
       const where = withPort(hostIp || '0.0.0.0', hostPort);
       if (isKernelError(error, 'EADDRINUSE')) {
-        const who = this.#holderOf(binding);
-        throw new SwarmError(
-          'SWM_CONFLICT',
-          `Bind for ${where} failed: port is already allocated${who ? ` by ${who}` : ''}`,
-          { cause: error },
-        );
+        const message = `Bind for ${where} failed: port is already allocated`;
+        throw new SwarmError('SWM_CONFLICT', message, { cause: error });
       }
       if (isKernelError(error, 'EADDRNOTAVAIL')) {
         if (binding.ifPresent) return { port: hostPort, release: () => {} };
@@ -183,10 +226,6 @@ export class PortPublisher {
     }
     return this.#kernel.portOwner(HOST, protocol, hostPort);
   }
-}
-
-function releaseAll(reservations: Owner['reservations']): void {
-  for (const reservation of [...reservations.values()].flat()) reservation.release();
 }
 
 function isAnywhere(hostIp: string): boolean {

@@ -85,12 +85,19 @@ function servicesOf(
   return names.map((name) => {
     const rows = world.rows.filter(({ record }) => record.serviceName === name);
     const first = rows[0]?.record;
-    const ports = rows.flatMap(({ record }) => record.ingressPorts);
-    const texts = ports.map((port) => `Target: ${port.targetPort}, Publish: ${port.publishedPort}`);
+    // Every task repeats the ports of its service.
+    const ports = new Map<number, { targetPort: number; publishedPort: number }>();
+    for (const { record } of rows) {
+      for (const port of record.ingressPorts)
+        ports.set(port.targetPort * 2 ** 16 + port.publishedPort, port);
+    }
+    const texts = [...ports.values()].map(
+      (port) => `Target: ${port.targetPort}, Publish: ${port.publishedPort}`,
+    );
     return {
       name,
       virtualIp: knownAs(network, first?.virtualIp ?? ''),
-      ports: [...new Set(texts)],
+      ports: texts,
       localLBIndex: first?.serviceId ? world.lbIndex(first.serviceId) : 0,
       tasks: rows.map(({ key, owner, record }) => ({
         name: record.name,

@@ -36,11 +36,13 @@ export function namedEndpoints(
               virtualIp: record.virtualIp,
               slot: slotOf(record.name, record.serviceName),
               disabled: record.serviceDisabled,
-              ports: (ports.get(record.containerId) ?? []).map((port) => ({
-                name: port.name,
-                protocol: protocolName(port.protocol),
-                port: port.targetPort,
-              })),
+              ports: (ports.get(record.containerId) ?? [])
+                .filter(({ name }) => name)
+                .map((port) => ({
+                  name: port.name,
+                  protocol: protocolName(port.protocol),
+                  port: port.targetPort,
+                })),
             },
           }
         : {}),
