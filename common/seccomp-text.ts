@@ -1,5 +1,7 @@
 import { errorMessage, SwarmError } from './errors.ts';
 import { JsonReader } from './json-reader.ts';
+import { ENGINE_LIMITS } from './limits/engine.ts';
+import { checkLimit } from './limits/limit.ts';
 import type { SeccompCondition, SeccompProfile, SeccompRule } from './seccomp-profile.ts';
 
 const ACTION = {
@@ -28,6 +30,7 @@ const ARGUMENT_MAX = 5;
  * not understood: it may be the one that protects.
  */
 export function parseSeccompProfile(text: string): SeccompProfile {
+  checkLimit(ENGINE_LIMITS.seccompProfile, 'seccomp profile', text.length);
   try {
     return profileOf(new JsonReader({ profile: JSON.parse(text) }).object('profile'));
   } catch (error) {

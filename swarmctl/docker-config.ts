@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { CONFIG_FILE_LIMITS } from '../common/limits/config-file.ts';
+import { readLimitedFile } from '../common/read-limited-file.ts';
 import { CliError } from './cli-error.ts';
 
 /** Where the `docker` command keeps its logins, contexts and certificates. */
@@ -12,7 +13,7 @@ export function dockerFolder(env: NodeJS.ProcessEnv): string {
 export function readJsonFile<T>(path: string): T | undefined {
   let json: string;
   try {
-    json = readFileSync(path, 'utf8');
+    json = readLimitedFile(path, CONFIG_FILE_LIMITS.clientFile);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;

@@ -17,7 +17,7 @@ export const TEMPLATE_LIMITS = {
   arguments: { subject: 'arguments of one function call', max: 1_000 },
   steps: {
     subject: 'steps of all templates of a task, or of a log tag',
-    max: 100_000,
+    max: 50_000,
     hint: 'Use fewer actions and nested loops.',
   },
   characters: {

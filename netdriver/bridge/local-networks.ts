@@ -2,6 +2,8 @@ import { ICC_OPTION, MASQUERADE_OPTION } from '../../common/bridge-options.ts';
 import type { Clock } from '../../common/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { checkNetworkOptions, DEVICE_OPTION } from '../../common/network-options.ts';
 import type { Random } from '../../common/random.ts';
 import { bridgeDevice, DEFAULT_BRIDGE_DEVICE, GATEWAY_NETWORK } from '../base/names.ts';
@@ -100,6 +102,9 @@ export class LocalNetworks {
   }
 
   async create(wanted: LocalNetworkSpec): Promise<LocalNetwork> {
+    checkLimit(ENGINE_LIMITS.networkName, 'Name', wanted.name.length);
+    checkLimit(ENGINE_LIMITS.networkSubnets, 'IPAM.Config', wanted.subnets.length);
+    checkLimit(ENGINE_LIMITS.networkSize, 'network', JSON.stringify(wanted).length);
     this.#checkName(wanted.name);
     if (wanted.configOnly) return this.#keep(configNetwork(wanted));
     const asked = wanted.configFrom ? configured(wanted, this.find(wanted.configFrom)) : wanted;

@@ -1,4 +1,5 @@
 import { isAlias } from '../../common/container-names.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isPlace } from '../../common/published-ports.ts';
 import type { EndpointGrant, EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { isIp } from '../base/ipv4.ts';
@@ -31,7 +32,6 @@ export interface Endpoint {
 }
 
 const CONTAINER_ID = /^([0-9a-f]{64})?$/;
-const ALIASES_MAX = 64;
 const PORT_MAX = 65_535;
 const PROTOCOLS = 3;
 
@@ -71,7 +71,9 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
   require(virtualIp === '' || isIp(virtualIp), 'virtual address', virtualIp);
   for (const port of ingressPorts) require(isPort(port), 'port', port.publishedPort);
   require(CONTAINER_ID.test(containerId), 'container id', containerId);
-  require(aliases.length <= ALIASES_MAX, 'number of aliases', aliases.length);
+  // The container's short ID is an alias too.
+  require(aliases.length <=
+    ENGINE_LIMITS.overlayAliases.max + 1, 'number of aliases', aliases.length);
   for (const own of [name, hostname, ...aliases]) require(own === '' || isAlias(own), 'name', own);
   return {
     taskId: grant.taskId,

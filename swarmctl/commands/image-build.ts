@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join, relative, resolve, sep } from 'node:path';
 import type { Readable } from 'node:stream';
 import dockerignore from '@balena/dockerignore';
 import type { Command } from 'commander';
+import { BUILD_LIMITS } from '../../common/limits/image.ts';
+import { readLimitedFile } from '../../common/read-limited-file.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 import { type PackOptions, packTree } from '../copy/pack-tree.ts';
@@ -88,22 +90,27 @@ async function buildContext(
   if (dockerfile?.startsWith('../')) {
     throw new CliError(`the Dockerfile ${file} has to be in the folder ${folder}, which is sent`);
   }
-  const omits = await ignoredIn(folder, ['.dockerignore', dockerfile ?? 'Dockerfile']);
+  const omits = ignoredIn(folder, ['.dockerignore', dockerfile ?? 'Dockerfile']);
   const options = { name: '.', followLink: true, keepOwner: false, omits };
   return { dockerfile, tar: packTree(folder, options) };
 }
 
 /** What the folder's `.dockerignore` says, but for the files that the node needs to build. */
-async function ignoredIn(
-  folder: string,
-  needed: readonly string[],
-): Promise<NonNullable<PackOptions['omits']>> {
+function ignoredIn(folder: string, needed: readonly string[]): NonNullable<PackOptions['omits']> {
   const path = join(folder, '.dockerignore');
-  const text = existsSync(path) ? await readFile(path, 'utf8') : '';
+  const text = existsSync(path) ? readIgnoreFile(path) : '';
   const patterns = dockerignore.default().add(text);
   const ignored = text.includes('!') ? 'itself' : 'whole';
   return (one) => {
     const isLeftOut = patterns.ignores(one) && !needed.includes(one);
     return isLeftOut ? ignored : undefined;
   };
+}
+
+function readIgnoreFile(path: string): string {
+  try {
+    return readLimitedFile(path, BUILD_LIMITS.dockerfile);
+  } catch (error) {
+    throw new CliError(`cannot read ${path}: ${(error as Error).message}`);
+  }
 }

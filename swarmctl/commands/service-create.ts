@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { readLimitedFile } from '../../common/read-limited-file.ts';
 import type { ServiceMode, ServiceSpec } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
@@ -176,7 +177,7 @@ export function withOwnValue(entry: string): string[] {
 function readEnvFile(path: string): string[] {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = readLimitedFile(path, CONFIG_FILE_LIMITS.clientFile);
   } catch (error) {
     throw new CliError(`cannot read --env-file ${path}: ${(error as Error).message}`);
   }

@@ -73,8 +73,8 @@ async function rotate(context: Context, flags: CaFlags): Promise<void> {
 }
 
 async function caConfig(before: Swarm['Spec']['CAConfig'], flags: CaFlags) {
-  const SigningCACert = flags.caCert ? await readPem(flags.caCert) : '';
-  const SigningCAKey = flags.caKey ? await readPem(flags.caKey) : '';
+  const SigningCACert = flags.caCert ? readPem(flags.caCert) : '';
+  const SigningCAKey = flags.caKey ? readPem(flags.caKey) : '';
   return {
     SigningCACert,
     SigningCAKey,

@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { readLimitedFile } from '../../common/read-limited-file.ts';
 import { CliError } from '../cli-error.ts';
 
 /**
@@ -27,7 +28,7 @@ export function environment(
 export function readLines(path: string, option: string): string[] {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8').replace(/^\uFEFF/, '');
+    text = readLimitedFile(path, CONFIG_FILE_LIMITS.clientFile).replace(/^\uFEFF/, '');
   } catch (error) {
     throw new CliError(`cannot read ${option} ${path}: ${(error as Error).message}`, 125);
   }

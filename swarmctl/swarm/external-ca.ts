@@ -1,5 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError, Option } from 'commander';
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { readLimitedFile } from '../../common/read-limited-file.ts';
 import type { ExternalCa } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { collectParsed, parseFields } from '../options/parse.ts';
@@ -21,7 +22,7 @@ export async function readExternalCas(
   return Promise.all(
     flags.map(async (flag) => ({
       ...flag,
-      CACert: flag.CACert ? await readPem(flag.CACert) : rootPem,
+      CACert: flag.CACert ? readPem(flag.CACert) : rootPem,
     })),
   );
 }
@@ -50,10 +51,13 @@ function parseExternalCa(text: string): ExternalCaFlag {
 }
 
 /** Throws CliError when the file is no PEM. */
-export async function readPem(file: string): Promise<string> {
-  const text = await readFile(file, 'utf8').catch((error: Error) => {
-    throw new CliError(`cannot read ${file}: ${error.message}`);
-  });
+export function readPem(file: string): string {
+  let text: string;
+  try {
+    text = readLimitedFile(file, CONFIG_FILE_LIMITS.clientFile);
+  } catch (error) {
+    throw new CliError(`cannot read ${file}: ${(error as Error).message}`);
+  }
   if (text.includes('-----BEGIN ')) return text;
   throw new CliError(`${file} is not in PEM: it has no line "-----BEGIN …"`);
 }

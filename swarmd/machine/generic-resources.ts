@@ -1,3 +1,5 @@
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';
 
 const TERM = /^([^=\s]+)=([^=\s]+)$/;
@@ -14,7 +16,9 @@ export function parseGenericResources(terms: readonly string[]): GenericResource
     if (!kind || !value) {
       throw new Error(`A resource is written kind=value (gpu=GPU-1, disk=3), not ${term}.`);
     }
-    values.set(kind, [...(values.get(kind) ?? []), value]);
+    const known = values.get(kind);
+    if (known) known.push(value);
+    else values.set(kind, [value]);
   }
   return [...values].flatMap(([kind, list]) => resourcesOf(kind, list));
 }
@@ -22,6 +26,7 @@ export function parseGenericResources(terms: readonly string[]): GenericResource
 function resourcesOf(kind: string, values: readonly string[]): GenericResource[] {
   const [first = ''] = values;
   if (values.length === 1 && AMOUNT.test(first)) {
+    checkLimit(CONFIG_FILE_LIMITS.resourceAmount, kind, BigInt(first));
     return [{ resource: { $case: 'discrete', discrete: { kind, value: Number(first) } } }];
   }
   if (values.some((value) => AMOUNT.test(value)) || new Set(values).size < values.length) {

@@ -1,5 +1,16 @@
-import { isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument } from 'yaml';
+import {
+  isMap,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+  parseDocument,
+} from 'yaml';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { DaemonOption } from './daemon-option.ts';
 
 /** One value of an option, and where in the file it is. */
@@ -24,6 +35,7 @@ export class ConfigFile {
 
   /** What it says, by option. Throws SWM_INVALID_ARGUMENT for the first fault, with its place. */
   read(options: readonly DaemonOption[]): ReadonlyMap<DaemonOption, unknown> {
+    this.#checkDepth();
     const { contents, errors, warnings } = parseDocument(this.#text, {
       schema: 'failsafe',
       stringKeys: true,
@@ -42,6 +54,15 @@ export class ConfigFile {
       found.set(option, this.#parse(option, this.#valuesOf(option, value ?? key)));
     }
     return found;
+  }
+
+  /** Before the document is composed, which recurses. */
+  #checkDepth(): void {
+    const parser = new Parser();
+    for (const lexeme of new Lexer().lex(this.#text)) {
+      Array.from(parser.next(lexeme));
+      checkLimit(CONFIG_FILE_LIMITS.daemonFileDepth, this.#path, parser.stack.length);
+    }
   }
 
   #parse(option: DaemonOption, values: readonly Value[]): unknown {

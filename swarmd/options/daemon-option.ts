@@ -1,5 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { errorMessage } from '../../common/errors.ts';
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 
 export interface DaemonOptionInit {
   readonly value?: string | number;
@@ -32,6 +34,9 @@ export class DaemonOption extends Option {
     this.argParser<unknown>((text, before) => {
       const all = isList && Array.isArray(before) ? [...before, text] : [text];
       try {
+        checkLimit(CONFIG_FILE_LIMITS.optionValues, 'count', all.length);
+        const length = all.reduce((sum, one) => sum + one.length, 0);
+        checkLimit(CONFIG_FILE_LIMITS.optionLength, 'length', length);
         check?.(text, all);
       } catch (error) {
         throw new InvalidArgumentError(errorMessage(error));

@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { readLimitedFile } from '../../common/read-limited-file.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { ConfigFile } from './config-file.ts';
 import { createDaemonCommand, type DaemonOptions, DEFAULT_FILE, daemonOptions } from './options.ts';
@@ -54,7 +55,7 @@ export function takeOver(before: DaemonOptions, wanted: DaemonOptions): Takeover
 
 function readText(path: string, { isNeeded }: { isNeeded: boolean }): string {
   try {
-    return readFileSync(path, 'utf8');
+    return readLimitedFile(path, CONFIG_FILE_LIMITS.daemonFile);
   } catch (error) {
     if (!isNeeded && errorCode(error) === 'ENOENT') return '';
     throw new SwarmError('SWM_INVALID_ARGUMENT', `cannot read ${path}: ${errorMessage(error)}`);

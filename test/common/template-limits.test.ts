@@ -11,7 +11,7 @@ const service = { name: 'web', labels: { a: '1', b: '2' }, indices: [] };
 const expand = (text: string) => expandTemplate(text, sampleScope(service));
 const refused = (message: RegExp) => ({ code: 'SWM_INVALID_ARGUMENT', message });
 const WIDE = '{{$a := printf "%10000d" 1}}';
-const STEPS = /evaluation: \d+ is over the limit of 100000 /;
+const STEPS = /evaluation: \d+ is over the limit of 50000 /;
 const OUTPUT = /output: \d+ characters is over the limit of 16000000 /;
 
 const excessive: Record<string, [string, RegExp]> = {
@@ -25,7 +25,7 @@ const excessive: Record<string, [string, RegExp]> = {
   'text in a loop': [`${WIDE}{{range split $a ""}}${'x'.repeat(2_000)}{{end}}`, OUTPUT],
   'nested loops': [`${'{{range $.Service.Labels}}'.repeat(18)}${'{{end}}'.repeat(18)}`, STEPS],
   'a split into many parts': [`${WIDE}{{len (split (print${' $a'.repeat(11)}) "")}}`, STEPS],
-  'many actions': ['{{1}}'.repeat(60_000), STEPS],
+  'many actions': ['{{1}}'.repeat(30_000), STEPS],
   'nested blocks': ['{{if 1}}'.repeat(251) + '{{end}}'.repeat(251), /\{\{if\}\}: 251 levels/],
   'else branches': [`{{if 0}}${'{{else if 0}}'.repeat(250)}{{end}}`, /251 levels/],
   parentheses: [`{{${'('.repeat(20_000)}1${')'.repeat(20_000)}}}`, /parentheses: 251 levels/],
@@ -48,7 +48,7 @@ test('templates at the limits are expanded', () => {
   const value = `{{${'(print '.repeat(depth.max)}1${')'.repeat(depth.max)}}}`;
   assert.equal(expand('{{if 1}}'.repeat(depth.max) + value + '{{end}}'.repeat(depth.max)), '1');
   const line = `${'x'.repeat(150)}{{index .Service.Labels "a"}}\n`;
-  assert.equal(expand(line.repeat(5_000)).length, 152 * 5_000);
+  assert.equal(expand(line.repeat(3_000)).length, 152 * 3_000);
 });
 
 test('the templates of one task share a budget', () => {

@@ -2,6 +2,8 @@ import { link, lstat, mkdir, utimes, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { Header } from 'tar-stream';
 import { SwarmError } from '../../common/errors.ts';
+import { ARCHIVE_LIMITS } from '../../common/limits/image.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import type { HeldFile } from '../runtime/held-file.ts';
 import { tarEntries } from '../runtime/image/tar-entries.ts';
@@ -11,6 +13,9 @@ import { type ArchiveEntry, archiveEntry } from './archive-entry.ts';
 import { applyMetadata, makeFile } from './file-header.ts';
 import { removeTree } from './remove-tree.ts';
 import { writeSparse } from './sparse-file.ts';
+
+/** The memory that a remembered directory takes beside its path, about. */
+const DIRECTORY_OVERHEAD = 64;
 
 export interface WriteTreeOptions {
   readonly noOverwriteDirNonDir: boolean;
@@ -33,7 +38,8 @@ export async function writeTree(
   const target = { root, path: posix.normalize(`/${path}`), dir: extractionPoint(root, path) };
   try {
     // A directory's time is set last: its children change it.
-    const directories: { names: string[]; mtime: Date }[] = [];
+    const directories: { path: string; mtime: Date }[] = [];
+    let kept = 0;
     for await (const part of tarEntries(tar)) {
       const entry = archiveEntry(part.header);
       const { header } = entry;
@@ -41,12 +47,15 @@ export async function writeTree(
       const bytes = part as unknown as AsyncIterable<Buffer>;
       if (names.length > 0) await writeEntry(target, names, entry, bytes, options);
       if (names.length > 0 && header.type === 'directory' && header.mtime) {
-        directories.push({ names, mtime: header.mtime });
+        const path = names.join('/');
+        kept += path.length + DIRECTORY_OVERHEAD;
+        checkLimit(ARCHIVE_LIMITS.directories, 'archive', kept);
+        directories.push({ path, mtime: header.mtime });
       }
       for await (const _ of bytes);
     }
-    for (const { names, mtime } of directories.reverse()) {
-      await within(target, names, (dir) => utimes(dir.path, mtime, mtime));
+    for (const { path, mtime } of directories.reverse()) {
+      await within(target, namesOf(path), (dir) => utimes(dir.path, mtime, mtime));
     }
   } finally {
     target.dir.close();
@@ -149,5 +158,7 @@ function checkOverwrite(
 
 /** The parts of an entry's path; ".." cannot lead above the first. */
 function namesOf(path: string): string[] {
-  return posix.normalize(`/${path}`).split('/').filter(Boolean);
+  const names = posix.normalize(`/${path}`).split('/').filter(Boolean);
+  checkLimit(ARCHIVE_LIMITS.depth, 'archive entry', names.length);
+  return names;
 }

@@ -26,6 +26,9 @@ export class AttachStream extends Duplex implements OutputSink {
   readonly #parser: DetachParser | undefined;
   readonly #waiting: (() => void)[] = [];
   #ended = false;
+  /** While the log is replayed: the live output that comes after it. */
+  #held: Buffer[] | undefined;
+  #replayed: Promise<void> = Promise.resolve();
 
   constructor(init: AttachStreamInit) {
     super({ allowHalfOpen: true });
@@ -35,10 +38,33 @@ export class AttachStream extends Duplex implements OutputSink {
 
   accept(stream: LogLine['stream'], chunk: Buffer): boolean {
     if (this.#ended || this.destroyed || !this.#init[stream]) return true;
-    return this.push(this.#init.terminal ? chunk : frame(stream, chunk));
+    const data = this.#init.terminal ? chunk : frame(stream, chunk);
+    if (!this.#held) return this.push(data);
+    this.#held.push(data);
+    return false;
+  }
+
+  /** Sends `lines` before any live output, as fast as the client reads: a log may not fit in memory. */
+  replay(lines: AsyncIterable<LogLine>): void {
+    this.#held = [];
+    this.#replayed = this.#send(lines).catch((error: Error) => void this.destroy(error));
+  }
+
+  async #send(lines: AsyncIterable<LogLine>): Promise<void> {
+    for await (const { stream, data } of lines) {
+      if (this.destroyed) return;
+      if (!this.push(this.#init.terminal ? data : frame(stream, data))) await this.#nextRead();
+    }
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const data of held) this.push(data);
   }
 
   drained(): Promise<void> {
+    return this.#held ? this.#replayed : this.#nextRead();
+  }
+
+  #nextRead(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#ended || this.destroyed) resolve();
       else this.#waiting.push(resolve);
@@ -47,6 +73,7 @@ export class AttachStream extends Duplex implements OutputSink {
 
   finish(): void {
     if (this.#ended) return;
+    if (this.#held) return void this.#replayed.then(() => this.finish());
     this.#ended = true;
     this.push(null);
     this.#wake();

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { SwarmError } from '../../common/errors.ts';
 import { readLog } from '../runtime/io/log-reader.ts';
-import { AttachStream, frame } from './attach-stream.ts';
+import { AttachStream } from './attach-stream.ts';
 import type { ContainerEntry } from './container.ts';
 import { parseDetachKeys } from './detach-keys.ts';
 import type { EventBus } from './events.ts';
@@ -24,6 +24,7 @@ export async function attach(
     const message = `container ${entry.id} is paused, unpause the container before attach`;
     throw new SwarmError('SWM_CONFLICT', message);
   }
+  if (options.logs) checkKeepsLog(entry);
   const terminal = config.Tty ?? false;
   const wantsInput = options.stdin && (config.OpenStdin ?? false);
   const stream = new AttachStream({
@@ -37,7 +38,10 @@ export async function attach(
     onClose: () => entry.output.delete(stream),
   });
   if (options.stream) entry.output.add(stream);
-  if (options.logs) await printLog(components, entry, options, stream, terminal);
+  if (options.logs) {
+    const { stdout, stderr } = options;
+    stream.replay(containerLogs(components, entry, { stdout, stderr, follow: false }));
+  }
   if (!options.stream) stream.finish();
   components.events.container('attach', entry.record);
   return stream;
@@ -49,25 +53,15 @@ export async function* containerLogs(
   entry: ContainerEntry,
   options: LogOptions,
 ): AsyncGenerator<LogLine> {
+  checkKeepsLog(entry);
+  yield* readLog(components.logPath(entry.id), entry.run?.log, options);
+}
+
+function checkKeepsLog(entry: ContainerEntry): void {
   if (!logSettings(entry.record.hostConfig)) {
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',
       'configured logging driver does not support reading',
     );
-  }
-  yield* readLog(components.logPath(entry.id), entry.run?.log, options);
-}
-
-async function printLog(
-  components: AttachComponents,
-  entry: ContainerEntry,
-  options: AttachOptions,
-  stream: AttachStream,
-  terminal: boolean,
-): Promise<void> {
-  const { stdout, stderr } = options;
-  const lines = containerLogs(components, entry, { stdout, stderr, follow: false });
-  for await (const line of lines) {
-    stream.push(terminal ? line.data : frame(line.stream, line.data));
   }
 }

@@ -1,9 +1,12 @@
 import type { Clock } from '../../common/clock.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { IMAGE_LIMITS } from '../../common/limits/image.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { applyChanges } from '../runtime/image/changes.ts';
 import { commitImage } from '../runtime/image/commit.ts';
 import type { StoredImage } from '../runtime/image/store.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { checkRequestLimits } from './check-limits.ts';
 import { mergeConfig } from './config-merge.ts';
 import type { ContainerEntry } from './container.ts';
 import type { Pauses } from './pauses.ts';
@@ -44,6 +47,9 @@ export async function commitContainer(
     throw new SwarmError('SWM_CONFLICT', `container ${entry.id} is being removed`);
   }
   const { author = '', changes = [], comment = '', config, pause } = options;
+  checkLimit(IMAGE_LIMITS.change, 'author', author.length);
+  checkLimit(IMAGE_LIMITS.change, 'comment', comment.length);
+  checkRequestLimits(config ?? {});
   const image = committedConfig(own, config, changes);
   const parent = await runtime.images.resolve(imageId);
   return commitImage(

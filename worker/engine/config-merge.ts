@@ -1,4 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { ContainerConfig, HealthcheckConfig } from './types.ts';
 
 const PORT_MAX = 65_535;
@@ -41,10 +43,14 @@ export function mergeConfig(
 
 /** Images that were not built by Docker may expose `7000-7002/tcp` in one. */
 function eachPort(exposed: Record<string, object>): Record<string, object> {
+  let total = 0;
   const specs = Object.keys(exposed).flatMap((spec) => {
-    const [, first, last, protocol] = /^(\d+)-(\d+)(\/.+)?$/.exec(spec) ?? [];
+    const [, first, last, protocol] = /^(\d+)-(\d+)(\/\w{1,4})?$/.exec(spec) ?? [];
     const count = Number(last) - Number(first) + 1;
-    if (!(count >= 1 && Number(last) <= PORT_MAX)) return [spec];
+    const isRange = count >= 1 && Number(last) <= PORT_MAX;
+    total += isRange ? count : 1;
+    checkLimit(ENGINE_LIMITS.exposedPorts, 'ExposedPorts', total);
+    if (!isRange) return [spec];
     return Array.from({ length: count }, (_, i) => `${Number(first) + i}${protocol ?? '/tcp'}`);
   });
   return Object.fromEntries(specs.map((spec) => [spec, {}]));

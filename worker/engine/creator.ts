@@ -12,6 +12,7 @@ import { chainIds } from '../runtime/image/unpack.ts';
 import { containerSecurity } from '../runtime/oci/security.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { withoutUnkept } from './block-limits.ts';
+import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
 import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
 import type { EventBus } from './events.ts';
@@ -69,6 +70,7 @@ export class Creator {
     options: CreateOptions,
   ): Promise<{ id: string; warnings: string[] }> {
     const { events, logger, random, runtime, table } = this.#parts;
+    checkRequestLimits(body);
     const id = newHexId(random);
     const name = options.name?.replace(/^\//, '') || generateName(random, (n) => table.hasName(n));
     checkName(name);
@@ -110,6 +112,7 @@ export class Creator {
       ...withLinkedIds(givenHost ?? {}, (other) => this.#other(other).id),
     };
     const config = mergeConfig(own, image.config.config ?? {});
+    checkMergedLimits(config, hostConfig);
     validate(config, hostConfig, { cpus: this.#cpus, cpuset: runtime.features.cpuset });
     const { apparmorProfile = '' } = containerSecurity(hostConfig, runtime.features);
     await runtime.apparmor.check(apparmorProfile);

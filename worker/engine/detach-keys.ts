@@ -1,11 +1,15 @@
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 
 const DEFAULT_KEYS = 'ctrl-p,ctrl-q';
 const CONTROL = '@abcdefghijklmnopqrstuvwxyz[\\]^_';
 
 /** Bytes of a sequence as the CLI writes it: `ctrl-p,ctrl-q`, `a,b`, `DEL`. */
 export function parseDetachKeys(text: string = DEFAULT_KEYS): number[] {
-  return (text || DEFAULT_KEYS).split(',').map((key) => {
+  const keys = (text || DEFAULT_KEYS).split(',');
+  checkLimit(ENGINE_LIMITS.detachKeys, 'DetachKeys', keys.length);
+  return keys.map((key) => {
     if (key === 'DEL') return 127;
     if (key.length === 1) return key.charCodeAt(0);
     const code =

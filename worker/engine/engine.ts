@@ -2,6 +2,8 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { privateFolder } from '../../common/private-folder.ts';
 import type { NodeUsage } from '../../common/usage.ts';
 import { unmountBelow } from '../runtime/rootfs.ts';
@@ -12,6 +14,7 @@ import { assemble, type EngineComponents, type EngineInit, type EngineParts } fr
 import { attach, containerLogs } from './attach.ts';
 import type { Builder } from './build/builder.ts';
 import { type Change, containerChanges } from './changes.ts';
+import { checkTerminalSize } from './check-limits.ts';
 import type { ContainerEntry } from './container.ts';
 import type { Images } from './images.ts';
 import { inspectContainer } from './inspect.ts';
@@ -175,6 +178,8 @@ export class Engine implements EngineApi {
 
   async resize(ref: string, height: number, width: number): Promise<void> {
     const entry = this.#entry(ref);
+    checkTerminalSize('h', height);
+    checkTerminalSize('w', width);
     mustBeActive(entry);
     await this.runtime.tasks.resize(entry.id, '', { width, height });
   }
@@ -241,6 +246,7 @@ export class Engine implements EngineApi {
   async top(ref: string, psOptions = ''): Promise<ProcessTable> {
     const entry = this.#entry(ref);
     mustBeActive(entry);
+    checkLimit(ENGINE_LIMITS.argument, 'ps_args', Buffer.byteLength(psOptions));
     const pids = await this.runtime.tasks.pids(entry.id);
     return psOptions ? processesByPs(pids, psOptions) : processTable(pids);
   }

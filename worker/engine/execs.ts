@@ -13,6 +13,7 @@ import { resolveUser } from '../runtime/oci/user.ts';
 import { accountFiles, processRoot } from '../runtime/rootfs.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { AttachStream } from './attach-stream.ts';
+import { checkExecLimits, checkTerminalSize } from './check-limits.ts';
 import type { ContainerEntry, Run } from './container.ts';
 import { parseDetachKeys } from './detach-keys.ts';
 import type { EventBus } from './events.ts';
@@ -63,6 +64,7 @@ export class Execs {
   }
 
   create(entry: ContainerEntry, config: ExecConfig): string {
+    checkExecLimits(config);
     mustRun(entry);
     if (!config.Cmd || config.Cmd.length === 0) {
       throw new SwarmError('SWM_INVALID_ARGUMENT', 'No exec command specified');
@@ -106,6 +108,8 @@ export class Execs {
 
   async resize(id: string, height: number, width: number): Promise<void> {
     const exec = this.#get(id);
+    checkTerminalSize('h', height);
+    checkTerminalSize('w', width);
     await exec.launched.catch(() => {});
     if (exec.state !== 'running') {
       throw new SwarmError('SWM_CONFLICT', `Exec ${id} is not running`);

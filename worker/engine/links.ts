@@ -1,5 +1,7 @@
 import { checkAlias } from '../../common/container-names.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { ContainerRecord } from './record.ts';
 import { type RecordOf, runningContainer } from './shared-namespaces.ts';
 import type { HostConfig } from './types.ts';
@@ -54,6 +56,7 @@ export function linkedHosts(record: ContainerRecord, recordOf: RecordOf): string
  * throws SWM_CONFLICT or SWM_UNAVAILABLE.
  */
 export function linkVariables(record: ContainerRecord, recordOf: RecordOf): string[] {
+  let characters = 0;
   return linksOf(record.hostConfig).flatMap((link) => {
     const other = runningContainer(link.container, { user: record, action: 'link to', recordOf });
     const { ExposedPorts, Env } = other.config;
@@ -66,7 +69,7 @@ export function linkVariables(record: ContainerRecord, recordOf: RecordOf): stri
       })
       .sort((a, b) => Number(a.port) - Number(b.port));
     const [first] = ports;
-    return [
+    const variables = [
       `${name}_NAME=/${record.name}/${link.alias}`,
       ...(first ? [`${name}_PORT=${first.url}`] : []),
       ...ports.flatMap(({ port, protocol, url }) => {
@@ -82,6 +85,9 @@ export function linkVariables(record: ContainerRecord, recordOf: RecordOf): stri
         .filter((entry) => !PRIVATE_VARIABLE.test(entry))
         .map((entry) => `${name}_ENV_${entry}`),
     ];
+    characters += variables.reduce((sum, { length }) => sum + length, 0);
+    checkLimit(ENGINE_LIMITS.linkVariables, 'HostConfig.Links', characters);
+    return variables;
   });
 }
 

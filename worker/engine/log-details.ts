@@ -1,5 +1,8 @@
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import { Template, TemplateError } from '../../common/go-template/index.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { Template } from '../../common/go-template/index.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { matchingTexts } from '../../common/user-pattern.ts';
 import type { ContainerRecord } from './record.ts';
 
 const SHORT_ID = 12;
@@ -29,9 +32,11 @@ function chosen(
   key: 'env' | 'labels',
   entries: readonly Entry[],
 ): Entry[] {
-  const names = (options[key] ?? '').split(',');
+  const names = new Set((options[key] ?? '').split(','));
   const pattern = patternOf(options, `${key}-regex`);
-  return entries.filter(([name]) => names.includes(name) || pattern?.test(name));
+  const all = entries.map(([name]) => name);
+  const matching = new Set(pattern && matchingTexts(pattern, all, `log option ${key}-regex`));
+  return entries.filter(([name]) => names.has(name) || matching.has(name));
 }
 
 function patternOf(
@@ -64,10 +69,12 @@ function tagOf(text: string, record: Parameters<typeof logDetails>[0]): string {
     DaemonName: 'docker',
   };
   try {
-    return new Template(text).render(data);
+    const tag = new Template(text).render(data);
+    checkLimit(ENGINE_LIMITS.logTag, 'log option tag', tag.length);
+    return tag;
   } catch (error) {
-    if (error instanceof TemplateError) throw invalid('tag', error);
-    throw error;
+    // A function may also throw a TypeError at a value of the wrong kind.
+    throw isSwarmError(error) ? error : invalid('tag', error);
   }
 }
 

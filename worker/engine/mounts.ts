@@ -1,5 +1,8 @@
 import { posix } from 'node:path';
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { checkPath } from './check-limits.ts';
 import { checkVolumeName } from './names.ts';
 import type { ContainerRecord } from './record.ts';
 import type { ContainerConfig, HostConfig, MountConfig, MountPoint } from './types.ts';
@@ -63,13 +66,14 @@ export function mountRequests(
   for (const { target } of requests) targets.add(target);
   const volumes = Object.keys(config.Volumes ?? {}).map((path) => posix.normalize(path));
   const missing = volumes.filter((target) => !targets.has(target));
+  checkLimit(ENGINE_LIMITS.mounts, 'Mounts', requests.length + missing.length);
   return [...requests, ...missing.map((target) => request({ type: 'volume', target }))];
 }
 
 /** The mounts that the API lists: memory that `HostConfig.Tmpfs` names is told there alone. */
 export function shownMounts({ hostConfig, mounts }: ContainerRecord): MountPoint[] {
-  const named = Object.keys(hostConfig.Tmpfs ?? {}).map(cleanPath);
-  return mounts.filter(({ destination, type }) => type !== 'tmpfs' || !named.includes(destination));
+  const named = new Set(Object.keys(hostConfig.Tmpfs ?? {}).map(cleanPath));
+  return mounts.filter(({ destination, type }) => type !== 'tmpfs' || !named.has(destination));
 }
 
 const cleanPath = (path: string) => posix.normalize(path).replace(/(.)\/$/, '$1');
@@ -189,6 +193,9 @@ function tmpfsOptions({ TmpfsOptions, ReadOnly }: MountConfig): string {
 function request(
   parts: Partial<MountRequest> & { type: MountRequest['type']; target: string },
 ): MountRequest {
+  for (const field of ['source', 'target', 'subpath'] as const) {
+    checkPath(`mount ${field}`, parts[field] ?? '');
+  }
   if (!parts.target.startsWith('/')) {
     throw invalid(`invalid mount path: '${parts.target}' mount path must be absolute`);
   }

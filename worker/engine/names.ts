@@ -1,4 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { type Random, randomInt } from '../../common/random.ts';
 
 const VALID = /^[a-zA-Z0-9][a-zA-Z0-9_.-]+$/;
@@ -16,6 +18,7 @@ const THINGS =
 
 /** Throws SWM_INVALID_ARGUMENT for a name that Docker would not take either. */
 export function checkName(name: string): void {
+  checkLimit(ENGINE_LIMITS.containerName, 'name', name.length);
   if (VALID.test(name)) return;
   const message = `Invalid container name (${name}), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`;
   throw new SwarmError('SWM_INVALID_ARGUMENT', message);
@@ -23,6 +26,7 @@ export function checkName(name: string): void {
 
 /** Throws SWM_INVALID_ARGUMENT. Unlike Docker, accepts one-character names. */
 export function checkVolumeName(name: string): void {
+  checkLimit(ENGINE_LIMITS.pathComponent, 'volume name', Buffer.byteLength(name));
   if (VOLUME.test(name)) return;
   const why =
     `"${name}" includes invalid characters for a local volume name, only ` +

@@ -3,6 +3,8 @@ import { HOST_BINDING_OPTION } from '../../common/bridge-options.ts';
 import { checkAlias } from '../../common/container-names.ts';
 import { checkEndpointOptions } from '../../common/endpoint-options.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { canonicalPlace } from '../../common/published-ports.ts';
 import type {
   EndpointConfig,
@@ -118,6 +120,8 @@ function checkJoinedEndpoints(endpoints: Readonly<Record<string, EndpointSetting
 export function checkEndpoint(settings: EndpointSettings): void {
   const { Aliases, IPAMConfig, Links, MacAddress } = settings;
   checkEndpointOptions(settings.DriverOpts ?? {});
+  checkLimit(ENGINE_LIMITS.aliases, 'Aliases', Aliases?.length ?? 0);
+  checkLimit(ENGINE_LIMITS.links, 'Links', Links?.length ?? 0);
   for (const alias of Aliases ?? []) checkAlias(alias);
   for (const link of Links ?? []) parseLink(link);
   if (MacAddress && !MAC_ADDRESS.test(MacAddress)) {
@@ -151,12 +155,18 @@ export function portBindings(config: ContainerConfig, host: HostConfig): PortBin
     }
   }
   if (!host.PublishAllPorts) return bound;
+  const known = new Set(bound.map(portKey));
   for (const spec of Object.keys(config.ExposedPorts ?? {})) {
     const { port, protocol } = parsePort(spec);
-    const known = bound.some((one) => one.containerPort === port && one.protocol === protocol);
-    if (!known) bound.push({ protocol, containerPort: port, hostPort: 0, hostIp: '' });
+    const binding = { protocol, containerPort: port, hostPort: 0, hostIp: '' };
+    if (!known.has(portKey(binding))) bound.push(binding);
+    known.add(portKey(binding));
   }
   return bound;
+}
+
+function portKey({ containerPort, protocol }: PortBinding): string {
+  return `${containerPort}/${protocol}`;
 }
 
 /** The networks of a container, those first that it prefers as its way outside. */
@@ -184,12 +194,8 @@ export function checkIpv6Ports(
   networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'name' | 'subnets'>[],
 ): void {
   // Files that name each family are meant to work wherever they are started.
-  const isHalfOfBoth = ({ containerPort, hostIp, protocol }: PortBinding) =>
-    hostIp === '::' &&
-    ports.some(
-      (one) =>
-        one.containerPort === containerPort && one.protocol === protocol && isIP(one.hostIp) !== 6,
-    );
+  const onIpv4 = new Set(ports.filter(({ hostIp }) => isIP(hostIp) !== 6).map(portKey));
+  const isHalfOfBoth = (one: PortBinding) => one.hostIp === '::' && onIpv4.has(portKey(one));
   const port = ports.find((one) => isIP(one.hostIp) === 6 && !isHalfOfBoth(one));
   const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
   const [first] = bridges;

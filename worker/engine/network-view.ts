@@ -111,7 +111,8 @@ function portsView(
   for (const { containerPort, hostIp, hostPort, protocol } of bindings) {
     const key = `${containerPort}/${protocol}`;
     const view = { HostIp: hostIp || '0.0.0.0', HostPort: String(hostPort) };
-    ports[key] = [...(ports[key] ?? []), view];
+    ports[key] ??= [];
+    ports[key].push(view);
   }
   return ports;
 }

@@ -1,4 +1,7 @@
+import { checkConfigSize } from '../../common/config-size.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { EndpointInfo, NetDriverApi } from '../../netdriver/index.ts';
 import type { ContainerEntry } from './container.ts';
@@ -28,6 +31,7 @@ export class Networking {
 
   async connect(entry: ContainerEntry, network: string, settings: EndpointSettings): Promise<void> {
     const { attachments, events, sandboxes, table } = this.#parts;
+    checkConfigSize('EndpointConfig', settings);
     checkEndpoint(settings);
     await entry.lock.run(async () => {
       const local = sandboxes.findLocal(network);
@@ -47,6 +51,7 @@ export class Networking {
           'container sharing network namespace with another container or host cannot be connected to any other network',
         );
       }
+      checkLimit(ENGINE_LIMITS.networks, 'networks', Object.keys(entry.record.networks).length + 1);
       const name = local?.name ?? network;
       if (!entry.active) {
         if (!local && !attachments.attacher) throw notFound(network);

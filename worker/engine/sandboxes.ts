@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { deviceWishes } from '../../common/endpoint-options.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type {
@@ -238,6 +240,7 @@ export class Sandboxes {
       ...(settings.GwPriority ? { gatewayPriority: settings.GwPriority } : {}),
     };
     if (!local) {
+      checkLimit(ENGINE_LIMITS.overlayAliases, 'Aliases', aliases.length - 1);
       if (macAddress) throw noMacAddress(network, macAddress);
       const endpoint = await this.#attachments.take(entry, { network, aliases, addresses });
       return { ...endpoint, endpointId, ...wishes };

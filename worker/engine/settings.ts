@@ -3,6 +3,7 @@ import { checkIsolation } from '../runtime/oci/isolation.ts';
 import { resources } from '../runtime/oci/resources.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { withoutUnkept } from './block-limits.ts';
+import { checkRequestLimits } from './check-limits.ts';
 import type { ContainerEntry } from './container.ts';
 import type { EventBus } from './events.ts';
 import { withoutLink } from './links.ts';
@@ -75,6 +76,7 @@ export class Settings {
   /** Limits take effect at once, a restart policy with the next exit. Resolves with warnings. */
   async update(entry: ContainerEntry, wanted: Partial<HostConfig>): Promise<string[]> {
     const { events, runtime, table } = this.#parts;
+    checkRequestLimits({ HostConfig: wanted });
     checkIsolation(wanted);
     const { host: change, warnings } = withoutUnkept(wanted, runtime.features.blockIo);
     await entry.lock.run(async () => {

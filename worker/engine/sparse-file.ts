@@ -1,9 +1,8 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { SwarmError } from '../../common/errors.ts';
+import { ARCHIVE_LIMITS } from '../../common/limits/image.ts';
 
 const BLOCK = 512;
-/** A hundred thousand pieces. */
-const MAP_BYTES_MAX = 2 * 1024 * 1024;
 
 /** A piece that has data; between them are holes. Bytes. */
 export interface Extent {
@@ -56,7 +55,8 @@ async function readMap(data: Data, name: string): Promise<Extent[]> {
     blocks.push(block);
     lines += block.filter((byte) => byte === 0x0a).length;
     if (blocks.length === 1) wanted = 1 + 2 * Number.parseInt(block.toString('latin1'), 10);
-    if (Number.isNaN(wanted) || blocks.length * BLOCK > MAP_BYTES_MAX) throw damaged(name);
+    if (Number.isNaN(wanted) || blocks.length * BLOCK > ARCHIVE_LIMITS.sparseMap.max)
+      throw damaged(name);
   }
   const text = Buffer.concat(blocks).toString('latin1').split('\n');
   return extentsOf(text.slice(1, wanted).map(Number));

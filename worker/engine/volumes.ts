@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { mkdir, opendir } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import type { Clock } from '../../common/clock.ts';
+import { checkConfigSize } from '../../common/config-size.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';
@@ -56,6 +57,7 @@ export class Volumes implements VolumesApi {
     const { clock, database, events, random } = this.#components;
     const name = spec.name || newHexId(random);
     const driver = spec.driver || 'local';
+    checkConfigSize('volume', { Driver: driver, Labels: spec.labels, DriverOpts: spec.options });
     checkSpec(name, driver, spec.options ?? {});
     const existing = this.#volumes.get(name);
     if (existing) return existing;

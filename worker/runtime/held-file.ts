@@ -1,11 +1,10 @@
 import { closeSync, constants, fstatSync, openSync, type Stats } from 'node:fs';
 import { type FileHandle, open, readdir } from 'node:fs/promises';
+import { ARCHIVE_LIMITS } from '../../common/limits/image.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { O_PATH, readLink, systemError } from './libc.ts';
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
-/** Deeper directories have no name that a system call would take. */
-const DEPTH_MAX = 2048;
 
 /** Text is taken as UTF-8. */
 export type FileName = string | Buffer;
@@ -81,7 +80,7 @@ export class HeldFile {
   }
 
   #open(name: FileName, flags: number): HeldFile {
-    if (this.#depth === DEPTH_MAX) throw systemError('ENAMETOOLONG', `open ${name}`);
+    if (this.#depth === ARCHIVE_LIMITS.depth.max) throw systemError('ENAMETOOLONG', `open ${name}`);
     return new HeldFile(openSync(this.child(name), flags | O_NOFOLLOW, 0o600), this.#depth + 1);
   }
 }

@@ -1,6 +1,7 @@
 import { mkdirSync, realpathSync, rmdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { SwarmError } from '../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
 import { HeldFile } from './held-file.ts';
 import { MountFlag, mount, unmount } from './libc.ts';
@@ -8,13 +9,10 @@ import { mountedPlaces } from './mount-table.ts';
 import type { AccountFiles } from './oci/user.ts';
 import { RootedFs } from './rooted-fs.ts';
 
-/** Room for a hundred thousand users. */
-const ACCOUNTS_BYTES_MAX = 8 * 1024 * 1024;
-
 export async function accountFiles(root: RootedFs): Promise<AccountFiles> {
   const [passwd, group] = await Promise.all([
-    root.readText('/etc/passwd', ACCOUNTS_BYTES_MAX),
-    root.readText('/etc/group', ACCOUNTS_BYTES_MAX),
+    root.readText('/etc/passwd', ENGINE_LIMITS.accountFile.max),
+    root.readText('/etc/group', ENGINE_LIMITS.accountFile.max),
   ]);
   return { passwd, group };
 }

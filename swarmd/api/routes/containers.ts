@@ -1,4 +1,6 @@
 import { isSwarmError } from '../../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { RouteGroup } from '../components.ts';
 import { CONTAINER_FILTERS, CONTAINER_WORDS, selectContainers } from '../container-filters.ts';
 import { containerCreateFromApi, hostConfigFromApi } from '../convert/container-create.ts';
@@ -162,6 +164,7 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 function stopOptions(request: ConstructorParameters<typeof Query>[0]) {
   const query = new Query(request);
   const timeout = query.integer('t');
+  checkLimit(ENGINE_LIMITS.duration, 't', timeout ?? 0);
   const signal = query.string('signal');
   return { ...(timeout === undefined ? {} : { timeout }), ...(signal ? { signal } : {}) };
 }

@@ -26,6 +26,6 @@ test('documents of an archive are kept, as long as they can be those of images',
   // A few hundred kilobytes, that would become 70 MiB of memory.
   await assert.rejects(readArchive(nowhere, archive(10, 7 << 20), 'lease'), {
     code: 'SWM_INVALID_ARGUMENT',
-    message: /more than 64 MiB beside layers/,
+    message: /archive: \d+ bytes is over the limit of 67108864 bytes/,
   });
 });

@@ -152,7 +152,7 @@ describe('a repository at its registry', () => {
     };
     const digest = `sha256:${'0'.repeat(64)}`;
     handler = (_, response) => void flood(response).catch(() => undefined);
-    const tooLarge = { code: 'SWM_INVALID_ARGUMENT', message: /is larger than 8 MiB/ };
+    const tooLarge = { code: 'SWM_INVALID_ARGUMENT', message: /over the limit of 8388608 bytes/ };
     await assert.rejects(open().manifest('latest'), tooLarge);
     await assert.rejects(open().json(digest), tooLarge);
     handler = (_, response) => void flood(response, 500).catch(() => undefined);

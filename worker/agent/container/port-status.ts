@@ -11,10 +11,23 @@ import type { Container } from '../../engine/types.ts';
 export function portStatus(task: Task, container: Container): PortStatus | undefined {
   const wanted = (task.endpoint?.ports ?? []).filter((port) => !isIngressPort(port));
   if (wanted.length === 0) return undefined;
-  return { ports: wanted.flatMap((port) => bound(port, container)) };
+  const hostPorts = hostPortsOf(container);
+  return { ports: wanted.flatMap((port) => bound(port, container, hostPorts)) };
 }
 
-function bound(port: PortConfig, container: Container): PortConfig[] {
+/** By `<container port>/<protocol>`, in the order of the bindings. */
+type HostPorts = ReadonlyMap<string, ReadonlySet<number>>;
+
+function hostPortsOf({ ports }: Container): HostPorts {
+  const found = new Map<string, Set<number>>();
+  for (const { containerPort, hostPort, protocol } of ports) {
+    const key = `${containerPort}/${protocol}`;
+    found.set(key, (found.get(key) ?? new Set<number>()).add(hostPort));
+  }
+  return found;
+}
+
+function bound(port: PortConfig, container: Container, hostPorts: HostPorts): PortConfig[] {
   if (container.hostConfig.NetworkMode === 'host') {
     // Nothing leads there: the task listens on the node itself.
     return container.state.status === 'running'
@@ -22,11 +35,8 @@ function bound(port: PortConfig, container: Container): PortConfig[] {
       : [];
   }
   const protocol = (Protocol[port.protocol] ?? 'TCP').toLowerCase();
-  const binding = container.ports.find(
-    ({ containerPort, hostPort, protocol: p }) =>
-      containerPort === port.targetPort &&
-      p === protocol &&
-      (port.publishedPort === 0 || port.publishedPort === hostPort),
-  );
-  return binding ? [{ ...port, publishedPort: binding.hostPort }] : [];
+  const bound = hostPorts.get(`${port.targetPort}/${protocol}`);
+  const [first = 0] = bound ?? [];
+  const publishedPort = port.publishedPort || first;
+  return bound?.has(publishedPort) ? [{ ...port, publishedPort }] : [];
 }

@@ -1,3 +1,5 @@
+import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Platform } from '../../runtime/image/types.ts';
 
 /** An image that a Dockerfile begins with or copies from. */
@@ -18,11 +20,11 @@ export interface DockerfileInit {
   readonly platform: Platform;
 }
 
-type Variables = Record<string, string>;
+type Values = Record<string, string>;
 
 /** The images that have to be there before a build: all but `scratch` and the stages themselves. */
 export function baseImages(dockerfile: string, init: DockerfileInit): BaseImage[] {
-  const variables = platformVariables(init);
+  const variables = new Variables(platformVariables(init));
   const found = new Map<string, BaseImage>();
   const stages = new Set<string>();
   const target = init.target.toLowerCase();
@@ -39,13 +41,14 @@ export function baseImages(dockerfile: string, init: DockerfileInit): BaseImage[
       if (target !== '' && stages.has(target)) break;
       const [, platform = '', word = '', alias] =
         /^(?:--platform=(\S+)\s+)?(\S+)(?:\s+as\s+(\S+))?/i.exec(rest) ?? [];
-      add(word, expand(word, variables), expand(platform, variables));
+      add(word, variables.expand(word), variables.expand(platform));
       stages.add(String(count++));
       if (alias) stages.add(alias.toLowerCase());
     }
     const [, from] = FROM_OPTION[instruction]?.exec(rest) ?? [];
     if (from) add(from, from);
   }
+  checkLimit(BUILD_LIMITS.baseImages, 'Dockerfile', found.size);
   return [...found.values()];
 }
 
@@ -56,7 +59,7 @@ const FROM_OPTION: Readonly<Record<string, RegExp>> = {
 
 /** Lines that go on are joined; comments, also between those, are left out. */
 function instructions(dockerfile: string): string[] {
-  const [, mark = '\\'] = /^\s*#\s*escape\s*=\s*(\S)\s*$/im.exec(dockerfile) ?? [];
+  const [, mark = '\\'] = /^[ \t]*#[ \t]*escape[ \t]*=[ \t]*(\S)[ \t]*$/im.exec(dockerfile) ?? [];
   const joined: string[] = [];
   let open = '';
   for (const line of dockerfile.split(/\r?\n/)) {
@@ -76,28 +79,46 @@ function instructions(dockerfile: string): string[] {
 function declare(rest: string, variables: Variables, args: Readonly<Record<string, string>>): void {
   for (const word of rest.match(/(?:[^\s"']+|"[^"]*"|'[^']*')+/g) ?? []) {
     const [, name = '', value] = /^([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
-    const given = args[name] ?? (value && expand(value.replace(/["']/g, ''), variables));
-    if (given !== undefined) variables[name] = given;
+    const given =
+      (Object.hasOwn(args, name) ? args[name] : undefined) ??
+      (value && variables.expand(value.replace(/["']/g, '')));
+    if (given !== undefined) variables.set(name, given);
   }
 }
 
-/** `$a`, `${a}`, `${a:-b}` and `${a:+b}`. */
-function expand(text: string, variables: Variables): string {
-  return text.replace(
-    /\$(?:(\w+)|\{(\w+)(?::?([-+])([^}]*))?\})/g,
-    (_, plain, braced, operator, word = '') => {
-      const value = variables[plain ?? braced] ?? '';
-      if (operator === '+') return value && expand(word, variables);
-      return value || expand(word, variables);
-    },
-  );
+/** The variables of a Dockerfile. Their expansions are counted, since each `ARG a=$a$a` doubles one. */
+class Variables {
+  readonly #values: Map<string, string>;
+  #expanded = 0;
+
+  constructor(values: Values) {
+    this.#values = new Map(Object.entries(values));
+  }
+
+  set(name: string, value: string): void {
+    this.#values.set(name, value);
+  }
+
+  /** `$a`, `${a}`, `${a:-b}` and `${a:+b}`. Throws SWM_INVALID_ARGUMENT over the limit. */
+  expand(text: string): string {
+    // The brace is optional, so that text after an unclosed one is not searched again and again.
+    const variable = /\$(?:(\w+)|\{(\w+)(?::?([-+])([^}]*))?(\})?)/g;
+    return text.replace(variable, (all, plain, braced, operator, word = '', brace) => {
+      if (braced && !brace) return all;
+      const value = this.#values.get(plain ?? braced) ?? '';
+      const result = operator === '+' ? value && this.expand(word) : value || this.expand(word);
+      this.#expanded += result.length;
+      checkLimit(BUILD_LIMITS.expansion, 'Dockerfile', this.#expanded);
+      return result;
+    });
+  }
 }
 
-function platformVariables({ host, platform }: DockerfileInit): Variables {
+function platformVariables({ host, platform }: DockerfileInit): Values {
   return { ...named('BUILD', host), ...named('TARGET', platform) };
 }
 
-function named(prefix: string, { architecture, os, variant = '' }: Platform): Variables {
+function named(prefix: string, { architecture, os, variant = '' }: Platform): Values {
   return {
     [`${prefix}PLATFORM`]: [os, architecture, variant].filter(Boolean).join('/'),
     [`${prefix}OS`]: os,

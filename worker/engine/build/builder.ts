@@ -5,6 +5,8 @@ import { pipeline } from 'node:stream/promises';
 import dockerignore from '@balena/dockerignore';
 import type { Clock } from '../../../common/clock.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import { withinPatternLimit } from '../../../common/user-pattern.ts';
 import { parsePlatform } from '../../runtime/image/platform.ts';
 import { familiarReference, parseReference } from '../../runtime/image/reference.ts';
 import type { Platform } from '../../runtime/image/types.ts';
@@ -23,11 +25,10 @@ import type {
   Progress,
 } from '../types.ts';
 import { type BaseImage, baseImages } from './base-images.ts';
+import { checkBuildLimits } from './build-limits.ts';
 import { Buildah } from './buildah.ts';
 import { type BuildPlaces, buildArguments } from './buildah-arguments.ts';
 import type { StepNetworks } from './step-networks.ts';
-
-const DOCKERFILE_BYTES_MAX = 1024 * 1024;
 
 export interface BuilderComponents {
   readonly clock: Clock;
@@ -94,6 +95,7 @@ export class Builder implements BuilderApi {
     options: BuildOptions,
     init: Progressing,
   ): Promise<BuiltImage> {
+    checkBuildLimits(options);
     const names = options.tags.map(nameOf);
     const tmpDir = await mkdtemp(join(this.#init.dir, 'build-'));
     try {
@@ -244,7 +246,7 @@ async function unpack(
   const root = RootedFs.at(places.context);
   try {
     await writeTree(root, '/', tar, { noOverwriteDirNonDir: false });
-    const dockerfile = await root.readText(path, DOCKERFILE_BYTES_MAX);
+    const dockerfile = await root.readText(path, BUILD_LIMITS.dockerfile.max);
     if (dockerfile.trim() === '') {
       const message = `the build context has no Dockerfile at "${path}", or an empty one`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
@@ -262,11 +264,12 @@ async function unpack(
  * not see them then.
  */
 async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<void> {
-  const ignored = dockerignore
-    .default()
-    .add(await root.readText('.dockerignore', DOCKERFILE_BYTES_MAX));
-  for (const path of paths.map((one) => posix.join('/', one).slice(1))) {
-    if (!ignored.ignores(path)) continue;
+  const patterns = await root.readText('.dockerignore', BUILD_LIMITS.dockerfile.max);
+  const inside = paths.map((one) => posix.join('/', one).slice(1));
+  const ignored = withinPatternLimit('.dockerignore', () =>
+    inside.filter((path) => dockerignore.default().add(patterns).ignores(path)),
+  );
+  for (const path of ignored) {
     const folder = root.directory(posix.dirname(path));
     try {
       await rm(folder.child(posix.basename(path)), { force: true });

@@ -1,13 +1,13 @@
 import { posix } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
+import { ARCHIVE_LIMITS, IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { formatOf, layerMediaType, peek } from './compression.ts';
 import type { ContentStore } from './content.ts';
-import { DOCUMENT_BYTES_MAX, readDocument } from './documents.ts';
+import { readDocument } from './documents.ts';
 import { tarEntries } from './tar-entries.ts';
 import type { Descriptor } from './types.ts';
 
-/** Of documents and names together: an archive of many images has a few MiB. */
-const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 /** What an entry takes beside its name and content, about. */
 const ENTRY_BYTES = 256;
 const BLOB = /^blobs\/sha256\/([0-9a-f]{64})$/;
@@ -36,7 +36,7 @@ export async function readArchive(
   let kept = 0;
   const keep = (bytes: number) => {
     kept += bytes;
-    if (kept > KEPT_BYTES_MAX) throw tooMuch();
+    checkLimit(ARCHIVE_LIMITS.metadata, 'archive', kept);
   };
   for await (const entry of tarEntries(tar)) {
     const { name, size = 0, type, linkname } = entry.header;
@@ -52,7 +52,7 @@ export async function readArchive(
       continue;
     }
     const hex = BLOB.exec(path)?.[1];
-    const isLayer = hex !== undefined || size > DOCUMENT_BYTES_MAX || path.endsWith('.tar');
+    const isLayer = hex !== undefined || size > IMAGE_LIMITS.document.max || path.endsWith('.tar');
     const bytes = entry as unknown as AsyncIterable<Buffer>;
     if (isLayer) {
       blobs.set(path, await storeBlob(content, { entry: bytes, path, size, hex, lease }));
@@ -65,12 +65,6 @@ export async function readArchive(
     throw new SwarmError('SWM_INVALID_ARGUMENT', 'the archive is empty or is no tar archive');
   }
   return { documents, blobs, resolve: (path) => follow(links, path) };
-}
-
-function tooMuch(): SwarmError {
-  const max = `${KEPT_BYTES_MAX / 1024 / 1024} MiB`;
-  const message = `the archive has more than ${max} beside layers: no archive of images has that`;
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
 async function storeBlob(

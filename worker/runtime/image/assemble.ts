@@ -1,5 +1,7 @@
 import type { ContentStore } from './content.ts';
+import { parseImageConfig, parseManifest } from './documents.ts';
 import { labelImage } from './gc-labels.ts';
+import { checkConfigLimits, checkJsonLimits, checkManifestLimits } from './image-limits.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import { type Descriptor, type Manifest, MediaType } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
@@ -37,13 +39,26 @@ export class Assembler {
     return this.finish(target, lease);
   }
 
+  /** Reads an arriving image whose manifest and config are stored. Throws SWM_INVALID_ARGUMENT over a limit. */
+  async admit(target: Descriptor): Promise<StoredImage> {
+    const { content, images } = this.#parts;
+    const data = await content.read(target.digest);
+    checkJsonLimits(data, 'manifest');
+    const manifest = parseManifest(data);
+    checkManifestLimits(manifest);
+    const config = await content.read(manifest.config.digest);
+    checkJsonLimits(config, 'image config');
+    checkConfigLimits(parseImageConfig(config, manifest));
+    return images.load(target);
+  }
+
   /**
    * Unpacks an image whose manifest and config are stored, and records it under its id. Its layers
    * may still be on their way: each is waited for by `before`.
    */
   async finish(target: Descriptor, lease: string, hooks: LayerHooks = {}): Promise<StoredImage> {
     const { content, images, unpacker, snapshotter } = this.#parts;
-    const image = await images.load(target);
+    const image = await this.admit(target);
     const { manifest, config } = image;
     const diffIds = config.rootfs.diff_ids;
     const chain = chainIds(diffIds);

@@ -1,5 +1,7 @@
 import { posix } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { ContainerConfig } from '../config-types.ts';
 import { healthcheckOf } from './healthcheck.ts';
 
@@ -10,10 +12,13 @@ type Draft = Partial<ContainerConfig>;
  * SWM_INVALID_ARGUMENT.
  */
 export function applyChanges(changes: readonly string[], base: Draft = {}): Draft {
+  checkLimit(IMAGE_LIMITS.changes, 'changes', changes.length);
   const given = changes.map(parseChange);
   const sets = (name: string) => given.some((change) => change.name === name);
   // The command of before belongs to the entry point of before.
-  let config: Draft = sets('ENTRYPOINT') && !sets('CMD') ? { ...base, Cmd: null } : base;
+  const start = sets('ENTRYPOINT') && !sets('CMD') ? { ...base, Cmd: null } : base;
+  // A copy, whose maps the instructions extend in place: they may be large.
+  let config: Draft = structuredClone(start);
   for (const { argument, instruction } of given) {
     config = { ...config, ...instruction(argument, config) };
   }
@@ -21,6 +26,7 @@ export function applyChanges(changes: readonly string[], base: Draft = {}): Draf
 }
 
 function parseChange(change: string) {
+  checkLimit(IMAGE_LIMITS.change, 'changes', change.length);
   const [, word = '', argument = ''] = /^\s*(\w+)\s+(.*)$/s.exec(change) ?? [];
   const name = word.toUpperCase();
   const instruction = instructions[name];
@@ -33,22 +39,23 @@ const instructions: Readonly<Record<string, (argument: string, config: Draft) =>
   ENTRYPOINT: (argument) => ({ Entrypoint: command(argument) }),
   ENV: (argument, { Env }) => {
     const given = pairs(argument);
-    const isReplaced = (entry: string) => given.some(([key]) => entry.startsWith(`${key}=`));
+    const replaced = new Set(given.map(([key]) => `${key}=`));
+    const isReplaced = (entry: string) => replaced.has(entry.slice(0, entry.indexOf('=') + 1));
     const kept = (Env ?? []).filter((entry) => !isReplaced(entry));
     return { Env: [...kept, ...given.map(([key, value]) => `${key}=${value}`)] };
   },
   EXPOSE: (argument, { ExposedPorts }) => ({
-    ExposedPorts: { ...ExposedPorts, ...keys(argument.split(/\s+/).map(withProtocol)) },
+    ExposedPorts: Object.assign(ExposedPorts ?? {}, keys(argument.split(/\s+/).map(withProtocol))),
   }),
   LABEL: (argument, { Labels }) => ({
-    Labels: { ...Labels, ...Object.fromEntries(pairs(argument)) },
+    Labels: Object.assign(Labels ?? {}, Object.fromEntries(pairs(argument))),
   }),
   HEALTHCHECK: (argument) => ({ Healthcheck: healthcheckOf(argument, command) }),
   ONBUILD: (argument, { OnBuild }) => ({ OnBuild: [...(OnBuild ?? []), argument] }),
   STOPSIGNAL: (argument) => ({ StopSignal: argument }),
   USER: (argument) => ({ User: argument }),
   VOLUME: (argument, { Volumes }) => ({
-    Volumes: { ...Volumes, ...keys(jsonList(argument) ?? argument.split(/\s+/)) },
+    Volumes: Object.assign(Volumes ?? {}, keys(jsonList(argument) ?? argument.split(/\s+/))),
   }),
   WORKDIR: (argument, { WorkingDir }) => ({
     WorkingDir: posix.resolve('/', WorkingDir ?? '', argument),

@@ -10,7 +10,7 @@ import {
 } from '../../../proto/gen/containerd/content.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { callMessage, isAlreadyExists, isNotFound, isRefused } from '../containerd/errors.ts';
-import { readDocument } from './documents.ts';
+import { parseDocument, readDocument } from './documents.ts';
 import type { Descriptor } from './types.ts';
 
 /** Below gRPC's limits, and large enough that the round trip for each does not matter. */
@@ -64,7 +64,7 @@ export class ContentStore {
   }
 
   async readJson<T>(digest: string): Promise<T> {
-    return JSON.parse((await this.read(digest)).toString('utf8')) as T;
+    return parseDocument(await this.read(digest), digest) as T;
   }
 
   async *stream(digest: string): AsyncGenerator<Buffer> {

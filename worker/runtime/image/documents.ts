@@ -1,22 +1,37 @@
 import type { Response } from 'undici';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { JsonReader } from '../../../common/json-reader.ts';
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
 import { readAtMost } from '../../../common/read-at-most.ts';
-import type { Descriptor, ImageConfig, Manifest } from './types.ts';
-
-/** What registries and other engines allow for a manifest or the config of an image, and more than any has. */
-export const DOCUMENT_BYTES_MAX = 8 * 1024 * 1024;
-/** Tokens, and what went wrong. */
-const ANSWER_BYTES_MAX = 1024 * 1024;
+import { checkJsonLimits } from './image-limits.ts';
+import type { Descriptor, ImageConfig, Index, Manifest } from './types.ts';
 
 /** A document of an image, which is kept in memory. Throws SWM_INVALID_ARGUMENT when it is too large. */
 export function readDocument(source: AsyncIterable<Uint8Array>, name: string): Promise<Buffer> {
-  return readAtMost(source, DOCUMENT_BYTES_MAX, () => tooLarge(name));
+  const { document } = IMAGE_LIMITS;
+  return readAtMost(source, document.max, () => limitExceeded(document, name, document.max + 1));
 }
 
-export function tooLarge(name: string): SwarmError {
-  const max = `${DOCUMENT_BYTES_MAX / 1024 / 1024} MiB`;
-  return new SwarmError('SWM_INVALID_ARGUMENT', `${name} is larger than ${max}: no image has that`);
+/** A document as it arrives. Throws SWM_INVALID_ARGUMENT when it is no JSON, or is over a limit. */
+export function parseDocument(data: Buffer, name: string): unknown {
+  checkJsonLimits(data, name);
+  try {
+    return JSON.parse(data.toString('utf8'));
+  } catch {
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `${name} is not valid JSON`);
+  }
+}
+
+/** Throws SWM_INVALID_ARGUMENT. */
+export function parseIndex(data: Buffer, name = 'the index of the image'): Index {
+  const index = parseDocument(data, name) as Partial<Index> | null;
+  const manifests = index?.manifests;
+  if (!Array.isArray(manifests) || !manifests.every((one) => typeof one?.digest === 'string')) {
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `${name} is malformed`);
+  }
+  checkLimit(IMAGE_LIMITS.indexEntries, name, manifests.length);
+  return index as Index;
 }
 
 /**
@@ -88,5 +103,7 @@ export function bytesOf({ body }: Response): AsyncIterable<Uint8Array> {
 export async function readAnswer(response: Response): Promise<string> {
   const tooLong = () =>
     new SwarmError('SWM_UNAVAILABLE', `the answer of ${new URL(response.url).host} has no end`);
-  return (await readAtMost(bytesOf(response), ANSWER_BYTES_MAX, tooLong)).toString('utf8');
+  return (await readAtMost(bytesOf(response), IMAGE_LIMITS.registryReply.max, tooLong)).toString(
+    'utf8',
+  );
 }

@@ -1,3 +1,5 @@
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { callMessage, isCallFailure } from '../containerd/errors.ts';
 import { withLease } from '../containerd/lease.ts';
@@ -24,6 +26,7 @@ export async function importRootfs(
   init: { leaseId: string; message?: string; changes?: readonly string[] },
 ): Promise<StoredImage> {
   const { client, content, assembler, platform, now } = components;
+  checkLimit(IMAGE_LIMITS.change, 'message', init.message?.length ?? 0);
   const config = applyChanges(init.changes ?? []);
   return withLease(client, init.leaseId, now(), async (lease) => {
     const source = await decompressed(tar);

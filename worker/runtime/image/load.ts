@@ -1,9 +1,13 @@
 import { SwarmError } from '../../../common/errors.ts';
+import { JsonReader } from '../../../common/json-reader.ts';
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { withLease } from '../containerd/lease.ts';
 import { type ArchiveContent, readArchive } from './archive-reader.ts';
 import type { Assembler } from './assemble.ts';
 import type { ContentStore } from './content.ts';
+import { parseDocument, parseIndex } from './documents.ts';
 import { noRoomFor } from './no-room.ts';
 import { selectManifest } from './platform.ts';
 import { canonicalName, familiarReference, parseReference } from './reference.ts';
@@ -44,11 +48,11 @@ export async function loadArchive(
   const { client, content, now } = components;
   const loading = withLease(client, init.leaseId, now(), async (lease) => {
     const archive = await readArchive(content, tar, lease);
-    const docker = documentOf<DockerImage[]>(archive, 'manifest.json') ?? [];
-    const index = documentOf<Index>(archive, 'index.json');
+    const docker = dockerImages(archive);
+    const index = archive.documents.get('index.json');
     const loader = new Loader(components, archive, lease);
     const loaded = index
-      ? await loader.fromIndex(index, docker)
+      ? await loader.fromIndex(parseIndex(index, 'index.json in the archive'), docker)
       : await loader.fromDockerManifest(docker);
     if (loaded.length > 0) return loaded;
     const message = 'the archive has neither manifest.json nor index.json: it holds no image';
@@ -72,42 +76,44 @@ class Loader {
 
   /** An OCI layout; names may stand in Docker's file beside it. */
   async fromIndex(index: Index, docker: readonly DockerImage[]): Promise<string[]> {
-    const loaded: string[] = [];
+    const loaded: string[][] = [];
+    const byId = new Map(docker.toReversed().map((one) => [this.#digestOf(one.Config), one]));
     for (const descriptor of index.manifests) {
       const target = await this.#manifestOf(descriptor);
       if (!target) continue;
       const image = await this.#parts.assembler.finish(target, this.#lease);
       const own = NAME_ANNOTATIONS.map((key) => descriptor.annotations?.[key]).find(isReference);
-      const same = docker.find(({ Config }) => this.#digestOf(Config) === image.id);
-      loaded.push(...(await this.#name(image, same?.RepoTags ?? (own ? [own] : []))));
+      const same = byId.get(image.id);
+      loaded.push(await this.#name(image, same?.RepoTags ?? (own ? [own] : [])));
     }
-    return [...new Set(loaded)];
+    return [...new Set(loaded.flat())];
   }
 
   async fromDockerManifest(docker: readonly DockerImage[]): Promise<string[]> {
-    const loaded: string[] = [];
+    const loaded: string[][] = [];
     for (const { Config, RepoTags, Layers } of docker) {
       const config = await this.#document(Config);
       const layers = Layers.map((path) => this.#layer(path));
       const image = await this.#parts.assembler.build(config, layers, this.#lease);
-      loaded.push(...(await this.#name(image, RepoTags ?? [])));
+      loaded.push(await this.#name(image, RepoTags ?? []));
     }
-    return loaded;
+    return loaded.flat();
   }
 
   /** The manifest for this machine; undefined for what is no image, as attestations. */
-  async #manifestOf(descriptor: Descriptor): Promise<Descriptor | undefined> {
+  async #manifestOf(descriptor: Descriptor, depth = 1): Promise<Descriptor | undefined> {
     const { content, platform } = this.#parts;
     const { digest, mediaType, size } = descriptor;
     if (!(await content.has(digest))) return undefined;
     if (isIndexType(mediaType)) {
-      const index = await content.readJson<Index>(digest);
+      checkLimit(IMAGE_LIMITS.indexDepth, `index ${digest}`, depth + 1);
+      const index = parseIndex(await content.read(digest));
       const chosen = selectManifest(index.manifests, platform) ?? index.manifests[0];
-      return chosen && this.#manifestOf(chosen);
+      return chosen && this.#manifestOf(chosen, depth + 1);
     }
     if (!isManifestType(mediaType)) return undefined;
-    const manifest = await content.readJson<Manifest>(digest);
-    const isImage = /image\.config|container\.image/.test(manifest.config.mediaType);
+    const manifest = await content.readJson<Partial<Manifest> | null>(digest);
+    const isImage = /image\.config|container\.image/.test(manifest?.config?.mediaType ?? '');
     return isImage ? { digest, mediaType, size } : undefined;
   }
 
@@ -141,14 +147,20 @@ class Loader {
   }
 }
 
-function documentOf<T>(archive: ArchiveContent, path: string): T | undefined {
-  const document = archive.documents.get(path);
-  if (!document) return undefined;
-  try {
-    return JSON.parse(document.toString('utf8')) as T;
-  } catch {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `${path} in the archive is not valid JSON`);
-  }
+/** The images of docker save's manifest.json; none without that file. */
+function dockerImages({ documents }: ArchiveContent): DockerImage[] {
+  const data = documents.get('manifest.json');
+  if (!data) return [];
+  const json = new JsonReader({
+    'manifest.json': parseDocument(data, 'manifest.json in the archive'),
+  });
+  const images = json.objects('manifest.json');
+  checkLimit(IMAGE_LIMITS.indexEntries, 'manifest.json', images.length);
+  return images.map((image) => ({
+    Config: image.string('Config'),
+    RepoTags: image.has('RepoTags') ? image.strings('RepoTags') : null,
+    Layers: image.strings('Layers'),
+  }));
 }
 
 /** OCI layouts may carry a bare tag there, which names nothing by itself. */

@@ -10,8 +10,9 @@ import { Arrivals } from './arrivals.ts';
 import type { Assembler } from './assemble.ts';
 import { BlobFetcher } from './blob-fetcher.ts';
 import { type ContentStore, sha256 } from './content.ts';
-import { DOCUMENT_BYTES_MAX, parseManifest, tooLarge } from './documents.ts';
+import { parseIndex, parseManifest } from './documents.ts';
 import { CONTENT_REFERENCE } from './gc-labels.ts';
+import { checkJsonLimits, checkManifestLimits } from './image-limits.ts';
 import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { noRoomFor } from './no-room.ts';
@@ -31,14 +32,7 @@ import type { RegistryHostInit } from './registry-host.ts';
 import { SharedWork } from './shared-work.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import type { Arrival, Progress, ProgressMessage, RegistryAuth } from './types.ts';
-import {
-  type Descriptor,
-  type ImageConfig,
-  type Index,
-  isIndexType,
-  type Manifest,
-  type Platform,
-} from './types.ts';
+import { type Descriptor, type ImageConfig, isIndexType, type Platform } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
 
 const PARALLEL_DOWNLOADS = 4;
@@ -204,7 +198,7 @@ export class Puller {
     platform: Platform,
   ): Promise<FetchedManifest> {
     if (!isIndexType(top.descriptor.mediaType)) return top;
-    const index = JSON.parse(top.data.toString('utf8')) as Index;
+    const index = parseIndex(top.data);
     const chosen = selectManifest(index.manifests, platform);
     if (chosen) return source.manifest(chosen.digest);
     throw new SwarmError(
@@ -218,7 +212,9 @@ export class Puller {
     const { assembler, clock, content, exchange, unpacker } = this.#parts;
     const { labels, lease, progress, signal, source } = context;
     const { origin, repository } = source;
+    checkJsonLimits(fetched.data, 'manifest');
     const manifest = parseManifest(fetched.data);
+    checkManifestLimits(manifest);
     const arrivals = new Arrivals(manifest.layers, context.onArrival);
     const digests = [manifest.config, ...manifest.layers].map(({ digest }) => digest);
     const init = { lease, repository, signal, survey: exchange?.survey(digests, origin) };
@@ -227,11 +223,9 @@ export class Puller {
         new LayerProgress({ progress, now: () => clock.monotonic() }, { digest, total: size }),
     );
     for (const line of lines) line.status('Pulling fs layer');
-    if (manifest.config.size > DOCUMENT_BYTES_MAX)
-      throw tooLarge(`config ${manifest.config.digest}`);
     await this.#fetcher.fetch(manifest.config, init);
     await content.writeBuffer(fetched.data, fetched.descriptor.mediaType, { labels, lease });
-    const image = await this.#parts.images.load(fetched.descriptor);
+    const image = await assembler.admit(fetched.descriptor);
     const chain = chainIds(image.config.rootfs.diff_ids);
     const limit = new Limit(PARALLEL_DOWNLOADS);
     const downloads = manifest.layers.map((layer, index) =>
@@ -273,12 +267,13 @@ async function describe(
   readConfig: (digest: string) => Promise<ImageConfig>,
 ): Promise<Distribution> {
   const { mediaType, digest, size } = descriptor;
-  const document = JSON.parse(data.toString('utf8')) as Index & Manifest;
   if (isIndexType(mediaType)) {
-    const platforms = document.manifests.flatMap(({ platform }) => (platform ? [platform] : []));
+    const platforms = parseIndex(data).manifests.flatMap(({ platform }) =>
+      platform ? [platform] : [],
+    );
     return { mediaType, digest, size, platforms };
   }
-  const { architecture, os, variant } = await readConfig(document.config.digest);
+  const { architecture, os, variant } = await readConfig(parseManifest(data).config.digest);
   const platforms = [{ architecture, os, ...(variant ? { variant } : {}) }];
   return { mediaType, digest, size, platforms };
 }

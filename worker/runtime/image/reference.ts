@@ -1,4 +1,5 @@
 import { SwarmError } from '../../../common/errors.ts';
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 
 /** A reference in full: `domain/path`, then a tag, a digest or both. */
 export interface Reference {
@@ -12,7 +13,6 @@ export interface Reference {
 export const DOCKER_HUB = 'docker.io';
 const OFFICIAL_PREFIX = 'library/';
 const DEFAULT_TAG = 'latest';
-const NAME_LENGTH_MAX = 255;
 
 const COMPONENT = /^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*$/;
 const DOMAIN =
@@ -110,8 +110,8 @@ function checkName(domain: string, path: string): void {
   }
   const wellFormed = DOMAIN.test(domain) && path.split('/').every((part) => COMPONENT.test(part));
   if (!wellFormed) throw invalid('invalid reference format');
-  if (domain.length + path.length + 1 > NAME_LENGTH_MAX) {
-    throw invalid(`repository name must not be more than ${NAME_LENGTH_MAX} characters`);
+  if (domain.length + path.length + 1 > IMAGE_LIMITS.name.max) {
+    throw invalid(`repository name must not be more than ${IMAGE_LIMITS.name.max} characters`);
   }
 }
 

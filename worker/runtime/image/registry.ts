@@ -1,7 +1,8 @@
 import type { Response } from 'undici';
 import { SwarmError } from '../../../common/errors.ts';
 import { sha256 } from './content.ts';
-import { bytesOf, readDocument } from './documents.ts';
+import { bytesOf, parseDocument, readDocument } from './documents.ts';
+import { checkJsonLimits } from './image-limits.ts';
 import { familiarName, type Reference } from './reference.ts';
 import { readErrors } from './registry-errors.ts';
 import { RegistrySession, type SessionInit } from './registry-session.ts';
@@ -35,6 +36,7 @@ export class Repository {
     const response = await this.#session.request(`manifests/${tagOrDigest}`, { headers });
     if (!response.ok) throw await this.#failure(response, tagOrDigest);
     const data = await readDocument(bytesOf(response), `manifest ${tagOrDigest}`);
+    checkJsonLimits(data, `manifest ${tagOrDigest}`);
     const digest = sha256(data);
     const wanted = tagOrDigest.startsWith('sha256:') ? tagOrDigest : digest;
     if (digest !== wanted) {
@@ -66,7 +68,7 @@ export class Repository {
   /** A blob that is a small document, as an image's config. */
   async json<T>(digest: string): Promise<T> {
     const data = await readDocument(this.blob(digest, 0), `config ${digest}`);
-    if (sha256(data) === digest) return JSON.parse(data.toString('utf8')) as T;
+    if (sha256(data) === digest) return parseDocument(data, `config ${digest}`) as T;
     throw new SwarmError('SWM_INTERNAL', `blob verification failed for digest ${digest}`);
   }
 

@@ -1,6 +1,8 @@
 import { Readable } from 'node:stream';
 import { type ExtractEvents, extract } from 'tar-stream';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { decompressed } from './compression.ts';
 
 type Entry = ExtractEvents['entry'][1];
@@ -23,11 +25,15 @@ export async function* tarEntries(tar: AsyncIterable<Uint8Array>): AsyncGenerato
   let lastSize = 0;
   try {
     for await (const entry of entries) {
+      const { name, linkname } = entry.header;
+      const longest = Math.max(name.length, linkname?.length ?? 0);
+      checkLimit(ARCHIVE_LIMITS.entryName, 'archive entry', longest);
       lastSize = entry.header.size ?? 0;
       yield entry;
     }
     if (filledUp > toBlock(lastSize)) throw new Error('Unexpected end of data');
   } catch (error) {
+    if (isSwarmError(error)) throw error;
     // Whoever sends it may be gone, which says nothing of the archive.
     if (source.errored && !isBadGzip(source.errored)) throw error;
     throw notTar(errorMessage(error), error);

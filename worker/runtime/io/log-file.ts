@@ -153,9 +153,10 @@ export class LogFile {
     const name = (age: number) => (age === 0 ? this.path : `${this.path}.${age}`);
     try {
       if (this.#maxFiles <= 1) unlinkSync(this.path);
-      for (let age = this.#maxFiles - 2; age >= 0; age--) {
-        if (existsSync(name(age))) renameSync(name(age), name(age + 1));
-      }
+      // Only up to the first free name: `maxFiles` may be far more than there are.
+      let free = 0;
+      while (free < this.#maxFiles - 1 && existsSync(name(free))) free++;
+      for (let age = free; age > 0; age--) renameSync(name(age - 1), name(age));
       const fd = openSync(this.path, 'a', 0o640);
       closeSync(this.#fd);
       this.#fd = fd;

@@ -1,0 +1,65 @@
+import type { LimitTable } from './limit.ts';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/**
+ * Images are checked when they arrive: by pull, load, import, commit or build. The defaults that an
+ * image gives its containers are subject to the [engine limits](#engine-limits). Layers are streamed,
+ * and limited only by disk space.
+ */
+export const IMAGE_LIMITS = {
+  document: { subject: 'manifest, index or config of an image', max: 8 * MIB, unit: 'bytes' },
+  documentValues: { subject: 'JSON values in such a document', max: 200_000 },
+  documentDepth: { subject: 'JSON nesting in such a document', max: 64, unit: 'levels' },
+  layers: {
+    subject: 'layers of an image, as overlayfs allows',
+    max: 500,
+    hint: 'Flatten the image with `export` and `import`.',
+  },
+  history: { subject: 'history entries of an image', max: 10_000 },
+  indexEntries: { subject: 'entries of an index, or images in an archive', max: 10_000 },
+  indexDepth: { subject: 'nesting of indexes in an archive', max: 8, unit: 'levels' },
+  name: { subject: 'repository name', max: 255, unit: 'characters' },
+  registryReply: { subject: 'token or error reply of a registry', max: MIB, unit: 'bytes' },
+  changes: { subject: '`--change` instructions of a commit or import', max: 256 },
+  change: {
+    subject: 'one such instruction, or the message or author',
+    max: 64 * KIB,
+    unit: 'characters',
+  },
+} as const satisfies LimitTable;
+
+/** Tar archives of `load`, `cp` and build contexts. File contents are streamed, and limited only by disk space. */
+export const ARCHIVE_LIMITS = {
+  metadata: {
+    subject: 'names and documents in an image archive, without layers',
+    max: 64 * MIB,
+    unit: 'bytes',
+  },
+  entryName: { subject: 'path or link target of an entry', max: 64 * KIB, unit: 'characters' },
+  depth: { subject: 'directory nesting', max: 2_048, unit: 'levels' },
+  directories: {
+    subject: 'paths of all directories in an archive, plus 64 characters for each',
+    max: 128 * MIB,
+    unit: 'characters',
+    hint: 'Split the archive.',
+  },
+  sparseMap: { subject: 'map of a sparse file', max: 2 * MIB, unit: 'bytes' },
+} as const satisfies LimitTable;
+
+export const BUILD_LIMITS = {
+  dockerfile: { subject: 'Dockerfile or `.dockerignore`', max: MIB, unit: 'bytes' },
+  expansion: {
+    subject: 'all variables expanded in `FROM` and in the `ARG`s before it',
+    max: MIB,
+    unit: 'characters',
+  },
+  baseImages: { subject: 'images that a Dockerfile refers to', max: 256 },
+  entries: {
+    subject: 'tags, build arguments, labels, cache sources, extra hosts or ulimits of a build',
+    max: 1_024,
+  },
+  option: { subject: 'one build option', max: 120 * KIB, unit: 'bytes' },
+  options: { subject: 'all options of a build, as JSON', max: MIB, unit: 'bytes' },
+} as const satisfies LimitTable;
