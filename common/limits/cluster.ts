@@ -46,6 +46,11 @@ export const CLUSTER_LIMITS = {
     max: 5_000,
     hint: 'Publish a wider range with mode=host, or run the service with --network host.',
   },
+  ingressPortRanges: {
+    subject: 'ranges of consecutive ingress ports of a service: each node has rules for each',
+    max: 512,
+    hint: 'Publish consecutive ports.',
+  },
   ingressPortBytes: {
     subject: 'size of the ingress ports of a service, with their names and addresses',
     max: 62 * KIB,
@@ -81,7 +86,6 @@ export const CLUSTER_LIMITS = {
   },
   integer: { subject: 'any other integer in a spec', max: Number.MAX_SAFE_INTEGER },
   uint32: { subject: 'file modes and health check retries', max: 2 ** 32 - 1 },
-  requestListEntries: { subject: 'entries of any list in a request that has a spec', max: 65_536 },
   dnsName: { subject: 'name of a service or a network', max: 63, unit: 'characters' },
 
   // Networks, secrets, configs, nodes

@@ -86,9 +86,23 @@ export function decodeTransaction(index: number, data: Uint8Array, shared: Share
   return actions;
 }
 
-/** Some objects of a snapshot: a `StoreSnapshotChunk`. */
-export function encodeObjects(kind: Kind, objects: readonly AnyObject[]): Uint8Array {
-  return encodeItems(objects.map((object) => encodeObject(kind, object)));
+/** Objects of a snapshot as `StoreSnapshotChunk`s. A chunk ends with the object that fills it. */
+export function* encodeObjects(
+  kind: Kind,
+  objects: readonly AnyObject[],
+  full: { readonly objects: number; readonly bytes: number },
+): Iterable<Uint8Array> {
+  let chunk: Uint8Array[] = [];
+  let bytes = 0;
+  for (const object of objects) {
+    const encoded = encodeObject(kind, object);
+    bytes += encoded.length;
+    if (chunk.push(encoded) < full.objects && bytes < full.bytes) continue;
+    yield encodeItems(chunk);
+    chunk = [];
+    bytes = 0;
+  }
+  if (chunk.length > 0) yield encodeItems(chunk);
 }
 
 /** A chunk of a snapshot that has requests and no objects. */

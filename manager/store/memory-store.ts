@@ -28,6 +28,8 @@ const BATCH_BYTES = 0.75 * MAX_BYTES;
 const BATCH_MS = 5;
 /** Transactions of one batch that may be in flight. */
 const BATCH_IN_FLIGHT = 64;
+/** Batches wait while more is in flight: Raft refuses every proposal, users' too, at four times as much. */
+const PENDING_BYTES = 16 * 1024 * 1024;
 
 export interface MemoryStoreComponents extends Pacing {
   readonly proposer: Proposer;
@@ -61,6 +63,7 @@ export class MemoryStore implements Store, StateMachine {
   readonly #listeners = new Set<(commit: Commit) => void>();
   readonly #applied = new AppliedIndex();
   #writing = false;
+  #pendingBytes = 0;
   /** The outcome of the newest proposal, which is that of everything below it as well. */
   #newest: Promise<void> = Promise.resolve();
   #tables: Tables = newTables();
@@ -117,6 +120,7 @@ export class MemoryStore implements Store, StateMachine {
     for (let item = queue.next(); !item.done; ) {
       item = this.#proposeSome(queue, item, write, inFlight);
       if (inFlight.length >= BATCH_IN_FLIGHT) await inFlight.shift();
+      if (this.#pendingBytes > PENDING_BYTES) await this.#newest;
       if (!item.done) await this.#pacing.yieldTurn('store: batch');
     }
     await Promise.all(inFlight);
@@ -138,6 +142,7 @@ export class MemoryStore implements Store, StateMachine {
 
   discardProposals(): void {
     this.#pending.clear();
+    this.#pendingBytes = 0;
     this.#overlay.clear();
     this.#requested.clear();
     this.#newest = Promise.resolve();
@@ -181,6 +186,7 @@ export class MemoryStore implements Store, StateMachine {
     }
     const { index, committed } = this.#proposer.propose(data);
     this.#pending.set(index, { writer: tx, actions: tx.seal(index), data, request });
+    this.#pendingBytes += data.length;
     if (request) this.#requested.set(keyOf(request), request.objectId);
     this.#newest = committed;
     return committed;
@@ -246,6 +252,7 @@ export class MemoryStore implements Store, StateMachine {
       return undefined;
     }
     this.#pending.delete(index);
+    this.#pendingBytes -= proposed.length;
     if (request) this.#requested.delete(keyOf(request));
     for (const { kind, id } of actions) this.#overlay.release(kind, id, writer);
     return pending;

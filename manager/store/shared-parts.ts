@@ -1,5 +1,5 @@
 import { Endpoint, Network } from '../../proto/gen/swarm/objects.ts';
-import { TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { EndpointSpec, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
 
 /** Bytes of encoded values that one generation of an `Interner` remembers. */
@@ -18,6 +18,14 @@ export function encodingOf<T extends object>(value: T, encode: (value: T) => Uin
   const bytes = encode(value);
   encodings.set(value, bytes);
   return bytes;
+}
+
+const NO_ENDPOINT = EndpointSpec.fromPartial({});
+
+/** Asked for each task, so the ports of a spec are encoded only once. */
+export function isSameEndpointSpec(a = NO_ENDPOINT, b = NO_ENDPOINT): boolean {
+  const encode = (spec: EndpointSpec) => EndpointSpec.encode(spec).finish();
+  return a === b || Buffer.compare(encodingOf(a, encode), encodingOf(b, encode)) === 0;
 }
 
 /** Undefined for a value that was never decoded as a shared part. */

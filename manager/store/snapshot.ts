@@ -8,7 +8,7 @@ import { newTables, type Tables, tableOf } from './table.ts';
 import type { Kind, ObjectTypes } from './types.ts';
 
 /** Objects in one chunk; at 2 KiB an object this is 128 KiB. */
-const CHUNK_OBJECTS = 64;
+const CHUNK = { objects: 64, bytes: 512 * 1024 };
 
 /** All that is replicated. */
 export interface StoreState {
@@ -55,8 +55,8 @@ async function* encodeChunks(
   const slices = new Slices(pacing, 'store: encode a snapshot');
   if (requests.length > 0) yield framed(requests);
   for (const [kind, objects] of captured) {
-    for (let at = 0; at < objects.length; at += CHUNK_OBJECTS) {
-      yield framed(encodeObjects(kind, objects.slice(at, at + CHUNK_OBJECTS)));
+    for (const chunk of encodeObjects(kind, objects, CHUNK)) {
+      yield framed(chunk);
       if (slices.isUsedUp) await slices.next();
     }
   }

@@ -63,8 +63,10 @@ export class Table<K extends Kind> {
     const before = old ? keysOf(this.#kind, old) : [];
     const after = next ? keysOf(this.#kind, next) : [];
     if (before.length === after.length && before.every((key, i) => key === after[i])) return;
-    for (const key of before) if (!after.includes(key)) this.#unlist(key, id);
-    for (const key of after) if (!before.includes(key)) this.#list(key, id);
+    const wasListed = memberOf(before);
+    const staysListed = memberOf(after);
+    for (const key of before) if (!staysListed(key)) this.#unlist(key, id);
+    for (const key of after) if (!wasListed(key)) this.#list(key, id);
   }
 
   #list(key: string, id: string): void {
@@ -79,6 +81,13 @@ export class Table<K extends Kind> {
     if (bucket === undefined || typeof bucket === 'string') this.#index.delete(key);
     else if (bucket.delete(id) && bucket.size === 0) this.#index.delete(key);
   }
+}
+
+/** A task has a few keys, for which a scan is fastest; a service has one per published port. */
+function memberOf(keys: readonly string[]): (key: string) => boolean {
+  if (keys.length <= 32) return (key) => keys.includes(key);
+  const set = new Set(keys);
+  return (key) => set.has(key);
 }
 
 export type Tables = { readonly [K in Kind]: Table<K> };

@@ -1,3 +1,5 @@
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { limitExceeded } from '../../common/limits/limit.ts';
 import type { StoreRequest } from '../../proto/gen/swarm/store.ts';
 import type { Meta } from '../../proto/gen/swarm/types.ts';
 import { type Action, atVersion, encodeAction, encodeRemoval, encodeTransaction } from './codec.ts';
@@ -136,6 +138,10 @@ export class Transaction implements WriteTx {
     const own: AnyObject = { ...object, meta };
     const existed = this.#existed(kind, object.id);
     const bytes = encodeAction(kind, own, !existed);
+    // Here and not at the commit, so that a batch can report the object and go on with the others.
+    if (bytes.length > CLUSTER_LIMITS.objectBytes.max) {
+      throw limitExceeded(CLUSTER_LIMITS.objectBytes, `${kind} ${own.id}`, bytes.length);
+    }
     this.#write({ kind, id: own.id, object: own, existed, bytes });
   }
 
