@@ -30,8 +30,17 @@ export interface Pool {
   readonly withheld: ReadonlySet<bigint>;
 }
 
-export function poolsOf(network: Network): Pool[] {
+/** Each task asks for the pools, and they may have many auxiliary addresses to parse. */
+const parsedPools = new WeakMap<readonly IPAMConfig[], readonly Pool[]>();
+
+export function poolsOf(network: Network): readonly Pool[] {
   const configs = network.ipam?.configs ?? [];
+  const pools = parsedPools.get(configs) ?? parsePools(configs);
+  parsedPools.set(configs, pools);
+  return pools;
+}
+
+function parsePools(configs: readonly IPAMConfig[]): Pool[] {
   const ipv6 = configs.filter(({ subnet }) => subnet.includes(':'));
   const ipv4 = configs.filter((config) => !ipv6.includes(config));
   if (ipv4.length === 0) return ipv6.flatMap((config) => poolOf(config) ?? []);

@@ -119,18 +119,16 @@ export class Allocator implements Startable {
     }
   }
 
-  /** `exhausted`: the networks that had no address left for another task of this pass. */
+  /** `exhausted`: by `templateOf`, the tasks for which this pass found no address left. */
   #allocateTask(tx: WriteTx, id: string, exhausted: Map<string, AddressesExhausted>): void {
     const task = tx.get('task', id);
     if (!task || !isNew(task)) return;
     try {
-      for (const { target } of task.spec?.networks ?? []) {
-        const known = exhausted.get(target);
-        if (known) throw known;
-      }
+      const known = exhausted.get(templateOf(task));
+      if (known) throw known;
       this.#admit(tx, task);
     } catch (error) {
-      if (error instanceof AddressesExhausted) exhausted.set(error.networkId, error);
+      if (error instanceof AddressesExhausted) exhausted.set(templateOf(task), error);
       if (!isSwarmError(error)) this.#logger.error({ err: error, task: id }, 'allocation failed');
       this.#backlog.wait(id);
       this.#explain(tx, task, errorMessage(error));
@@ -160,4 +158,9 @@ export class Allocator implements Startable {
     const timestamp = new Date(this.#clock.now());
     return { appliedBy: '', ...task.status, state, message, err, timestamp };
   }
+}
+
+/** Equal for tasks that need the same networks, the ingress included. */
+function templateOf({ id, serviceId, specVersion }: Task): string {
+  return serviceId ? `${serviceId}/${specVersion?.index}` : id;
 }

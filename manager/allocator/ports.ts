@@ -1,4 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
+import { groupBy } from '../../common/group-by.ts';
 import { isIngressPort, mayMeet, placesOf } from '../../common/published-ports.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
@@ -19,9 +20,10 @@ export function allocatePorts(tx: ReadTx, service: Service): PortConfig[] {
   refuseDuplicates(wanted);
   for (const port of wanted) refuseTaken(tx, service, port);
   const own = new Set(wanted.filter(isExplicit).map(portKey));
+  const choose = portChooser(tx, service, own);
   return wanted.map((port) => {
     if (!isIngressPort(port) || isExplicit(port)) return port;
-    const publishedPort = openPort(tx, service, port, own);
+    const publishedPort = choose(port);
     const chosen = { ...port, publishedPort };
     own.add(portKey(chosen));
     return chosen;
@@ -74,36 +76,55 @@ function usersOf(tx: ReadTx, except: string, wanted: PortConfig) {
     .find('service', { publishedPort: { protocol, port: publishedPort } })
     .filter(({ id }) => id !== except)
     .flatMap((service) => {
-      const all = [...(service.endpoint?.ports ?? []), ...(service.spec?.endpoint?.ports ?? [])];
-      const ports = all.filter(
-        (port) => portKey(port) === portKey(wanted) && mayMeet(port, wanted),
-      );
+      const ports =
+        portsByKey(service)
+          .get(portKey(wanted))
+          ?.filter((port) => mayMeet(port, wanted)) ?? [];
       return ports.length > 0 ? [{ service, ports }] : [];
     });
 }
 
-function openPort(tx: ReadTx, service: Service, wanted: PortConfig, own: Set<string>): number {
-  const isFree = (publishedPort: number) => {
-    const port = { ...wanted, publishedPort };
-    return !own.has(portKey(port)) && usersOf(tx, service.id, port).length === 0;
-  };
-  const held = service.endpoint?.ports.find((port) => isSamePort(port, wanted))?.publishedPort;
-  if (held && isFree(held)) return held;
-  for (let port = DYNAMIC_FIRST; port <= DYNAMIC_LAST; port += 1) if (isFree(port)) return port;
-  throw new SwarmError(
-    'SWM_RESOURCE_EXHAUSTED',
-    `no free ${protocolName(wanted)} port left between ${DYNAMIC_FIRST} and ${DYNAMIC_LAST}`,
-    { hint: 'Publish the service on a port of your choice.' },
-  );
+const indexes = new WeakMap<Service, ReadonlyMap<string, readonly PortConfig[]>>();
+
+/** The ports that a service has or asks for. */
+function portsByKey(service: Service): ReadonlyMap<string, readonly PortConfig[]> {
+  const { endpoint, spec } = service;
+  const index =
+    indexes.get(service) ??
+    groupBy([...(endpoint?.ports ?? []), ...(spec?.endpoint?.ports ?? [])], portKey);
+  indexes.set(service, index);
+  return index;
 }
 
-function isSamePort(a: PortConfig, b: PortConfig): boolean {
-  return (
-    a.name === b.name &&
-    a.protocol === b.protocol &&
-    a.targetPort === b.targetPort &&
-    isIngressPort(a) === isIngressPort(b)
-  );
+/** Chooses the numbers of open ports. Each search goes on where the last one ended. */
+function portChooser(tx: ReadTx, service: Service, own: ReadonlySet<string>) {
+  const held = groupBy(service.endpoint?.ports ?? [], identityOf);
+  const offsets = new Map<Protocol, number>();
+  return (wanted: PortConfig): number => {
+    const isFree = (publishedPort: number) => {
+      const port = { ...wanted, publishedPort };
+      return !own.has(portKey(port)) && usersOf(tx, service.id, port).length === 0;
+    };
+    const before = held.get(identityOf(wanted))?.[0]?.publishedPort;
+    if (before && isFree(before)) return before;
+    const size = DYNAMIC_LAST - DYNAMIC_FIRST + 1;
+    const start = offsets.get(wanted.protocol) ?? 0;
+    for (let offset = start; offset < start + size; offset += 1) {
+      const port = DYNAMIC_FIRST + (offset % size);
+      if (!isFree(port)) continue;
+      offsets.set(wanted.protocol, offset + 1);
+      return port;
+    }
+    throw new SwarmError(
+      'SWM_RESOURCE_EXHAUSTED',
+      `no free ${protocolName(wanted)} port left between ${DYNAMIC_FIRST} and ${DYNAMIC_LAST}`,
+      { hint: 'Publish the service on a port of your choice.' },
+    );
+  };
+}
+
+function identityOf(port: PortConfig): string {
+  return `${port.protocol}/${port.targetPort}/${isIngressPort(port)}/${port.name}`;
 }
 
 function protocolName({ protocol }: PortConfig): string {

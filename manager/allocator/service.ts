@@ -2,10 +2,10 @@ import { SwarmError } from '../../common/errors.ts';
 import { VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
 import type { Network, Service, VirtualIP } from '../../proto/gen/swarm/objects.ts';
 import {
-  EndpointSpec,
   type NetworkAttachmentConfig,
   EndpointSpec_ResolutionMode as ResolutionMode,
 } from '../../proto/gen/swarm/specs.ts';
+import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { heldAddressOf, takeAddresses, takeRequested } from './addresses.ts';
 import { findIngress, findNetwork, isAllocated, isOverlay } from './networks.ts';
@@ -61,9 +61,7 @@ function chosenAddresses(tx: ReadTx, service: Service): ReadonlyMap<string, stri
 export function isServiceAllocated(tx: ReadTx, service: Service): boolean {
   const { endpoint } = service;
   if (!endpoint) return false;
-  const same = EndpointSpec.encode(endpoint.spec ?? NO_ENDPOINT).finish();
-  const wanted = EndpointSpec.encode(service.spec?.endpoint ?? NO_ENDPOINT).finish();
-  if (Buffer.compare(same, wanted) !== 0) return false;
+  if (!isSameEndpointSpec(endpoint.spec, service.spec?.endpoint)) return false;
   const networks = virtualIpNetworks(tx, service);
   const chosen = chosenAddresses(tx, service);
   const held = new Map(endpoint.virtualIps.map(({ networkId, addr }) => [networkId, addr]));
@@ -76,8 +74,6 @@ export function isServiceAllocated(tx: ReadTx, service: Service): boolean {
     })
   );
 }
-
-const NO_ENDPOINT = EndpointSpec.fromPartial({});
 
 function virtualIpNetworks(tx: ReadTx, service: Service): Network[] {
   const endpoint = service.spec?.endpoint;

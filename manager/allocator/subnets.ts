@@ -61,15 +61,22 @@ function localPool(cluster: Cluster | undefined): Subnet {
   return subnetAt({ family: 6, value }, 48);
 }
 
+/** A new network is compared with all others, once for each of its subnets. */
+const parsedSubnets = new WeakMap<Network, readonly Taken[]>();
+
 function subnetsInUse(tx: ReadTx): Taken[] {
   const taken: Taken[] = [];
   for (const network of tx.all('network')) {
-    for (const config of network.ipam?.configs ?? []) {
-      const subnet = parseSubnet(config.subnet);
-      if (subnet) taken.push({ subnet, network });
-    }
+    const own = parsedSubnets.get(network) ?? subnetsOf(network);
+    parsedSubnets.set(network, own);
+    for (const subnet of own) taken.push(subnet);
   }
   return taken;
+}
+
+function subnetsOf(network: Network): Taken[] {
+  const subnets = (network.ipam?.configs ?? []).flatMap(({ subnet }) => parseSubnet(subnet) ?? []);
+  return subnets.map((subnet) => ({ subnet, network }));
 }
 
 /** Goes through the pool in steps of one subnet, past each one in use at once. */
