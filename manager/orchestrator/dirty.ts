@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { EndpointSpec, TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import { satisfies } from './constraints.ts';
 
 /** True when the task is not what the service asks for now, so that an update must replace it. */
@@ -8,9 +9,9 @@ export function isDirty(service: Service, task: Task, node: Node | undefined): b
   if (sameVersion(service, task)) return false;
   const wanted = service.spec?.task;
   const endpoint = task.endpoint?.spec;
-  if (endpoint && !sameEndpoint(service.spec?.endpoint, endpoint)) return true;
+  if (endpoint && !isSameEndpointSpec(service.spec?.endpoint, endpoint)) return true;
   if (!wanted || !task.spec) return true;
-  if (sameBytes(comparable(wanted), comparable(task.spec))) return false;
+  if (isComparablySame(wanted, task.spec)) return false;
   return !differsInMetConstraints(wanted, task.spec, node);
 }
 
@@ -27,7 +28,7 @@ function differsInMetConstraints(
 ): boolean {
   const constraints = wanted.placement?.constraints ?? [];
   if (!node || isDeepStrictEqual(constraints, current.placement?.constraints ?? [])) return false;
-  if (!sameBytes(unconstrained(wanted), unconstrained(current))) return false;
+  if (!isSameUnconstrained(wanted, current)) return false;
   return satisfies(node, constraints);
 }
 
@@ -45,12 +46,16 @@ function unconstrained(spec: TaskSpec): TaskSpec {
   return { ...comparable(spec), placement };
 }
 
-function sameBytes(a: TaskSpec, b: TaskSpec): boolean {
-  return a === b || Buffer.compare(TaskSpec.encode(a).finish(), TaskSpec.encode(b).finish()) === 0;
-}
+const isComparablySame = comparerOf(comparable);
+const isSameUnconstrained = comparerOf(unconstrained);
 
-const NO_ENDPOINT = EndpointSpec.fromPartial({});
-
-function sameEndpoint(a: EndpointSpec = NO_ENDPOINT, b: EndpointSpec): boolean {
-  return isDeepStrictEqual(EndpointSpec.encode(a).finish(), EndpointSpec.encode(b).finish());
+/** Compares what `part` leaves of two specs. All tasks of a version share one, which is encoded once. */
+function comparerOf(part: (spec: TaskSpec) => TaskSpec): (a: TaskSpec, b: TaskSpec) => boolean {
+  const encodings = new WeakMap<TaskSpec, Uint8Array>();
+  const encode = (spec: TaskSpec) => {
+    const bytes = encodings.get(spec) ?? TaskSpec.encode(part(spec)).finish();
+    encodings.set(spec, bytes);
+    return bytes;
+  };
+  return (a, b) => a === b || Buffer.compare(encode(a), encode(b)) === 0;
 }

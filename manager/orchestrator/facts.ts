@@ -1,4 +1,5 @@
 import { durationMs } from '../../common/duration.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,
@@ -71,10 +72,12 @@ export interface Restart {
 }
 
 export function restartOf(policy: RestartPolicy | undefined): Restart {
+  const attempts = policy?.maxAttempts ?? 0;
   return {
     condition: policy?.condition ?? Condition.ANY,
     delayMs: durationMs(policy?.delay, DEFAULT_RESTART_DELAY_MS),
-    maxAttempts: policy?.maxAttempts ?? 0,
+    // Each attempt is a stored task, so a number that an earlier release stored may be too high to count to.
+    maxAttempts: attempts > CLUSTER_LIMITS.restartAttempts.max ? 0 : attempts,
     windowMs: durationMs(policy?.window, 0),
   };
 }

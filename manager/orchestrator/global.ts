@@ -3,18 +3,20 @@ import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/spe
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { satisfies } from './constraints.ts';
 import { isInvalid } from './facts.ts';
-import type { Place, Plan } from './plan.ts';
+import type { Place, Plan, Steps } from './plan.ts';
 import { isExhausted } from './restart.ts';
 
 /** One task on every node that takes part, none elsewhere. */
-export function spreadGlobally(plan: Plan): void {
+export function* spreadGlobally(plan: Plan): Steps {
   const { view, service } = plan;
   for (const key of plan.slots.keys()) {
+    yield;
     const node = view.node(key);
     if (node && keepsTasks(service, node)) continue;
     for (const task of plan.runnable(key)) plan.desire(task, TaskState.SHUTDOWN);
   }
   for (const node of view.nodes()) {
+    yield;
     if (!takesTasks(service, node)) continue;
     const slot = plan.slots.get(node.id) ?? [];
     if (plan.runnable(node.id).length > 0 || isExhausted(slot)) continue;

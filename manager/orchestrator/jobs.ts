@@ -2,7 +2,7 @@ import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { hasEnded, isRunnable, stateOf } from './facts.ts';
 import { mayRestartOn, takesTasks } from './global.ts';
-import type { Plan } from './plan.ts';
+import type { Plan, Steps } from './plan.ts';
 import { isExhausted, restartTasks } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
 
@@ -11,16 +11,18 @@ import type { StartTimes } from './start-times.ts';
  * under way until its restart policy gives up, and keeps its place then: a job that cannot succeed
  * stands still, for somebody to look at.
  */
-export function runReplicatedJob(plan: Plan, starts: StartTimes): void {
+export function* runReplicatedJob(plan: Plan, starts: StartTimes): Steps {
   const mode = plan.service.spec?.mode;
   if (mode?.$case !== 'replicatedJob') return;
-  removeOtherIterations(plan);
-  restartTasks(plan, starts);
+  yield* removeOtherIterations(plan);
+  yield* restartTasks(plan, starts);
   const { totalCompletions, maxConcurrent } = mode.replicatedJob;
-  const completed = count(plan, isComplete);
-  const underWay = count(plan, (tasks) => !isComplete(tasks) && isTaken(tasks));
-  const room = Math.min(maxConcurrent - underWay, totalCompletions - completed - underWay);
-  for (let slot = 0, added = 0; added < room; slot++) {
+  const completed = yield* count(plan, isComplete);
+  const underWay = yield* count(plan, (tasks) => !isComplete(tasks) && isTaken(tasks));
+  const missing = Math.min(maxConcurrent - underWay, totalCompletions - completed - underWay);
+  const allowed = plan.allowedSlots(missing);
+  for (let slot = 0, added = 0; added < allowed; slot++) {
+    yield;
     const tasks = plan.slots.get(`${slot}`) ?? [];
     if (isComplete(tasks) || isTaken(tasks)) continue;
     plan.create({ slot, nodeId: '' }, TaskState.COMPLETE);
@@ -29,17 +31,19 @@ export function runReplicatedJob(plan: Plan, starts: StartTimes): void {
 }
 
 /** Runs a job to completion once on every node that can take it. */
-export function runGlobalJob(plan: Plan, starts: StartTimes): void {
-  removeOtherIterations(plan);
+export function* runGlobalJob(plan: Plan, starts: StartTimes): Steps {
+  yield* removeOtherIterations(plan);
   for (const key of plan.slots.keys()) {
+    yield;
     const node = plan.view.node(key);
     if (node && takesTasks(plan.service, node)) continue;
     for (const task of plan.runnable(key)) {
       if (!hasEnded(task)) plan.desire(task, TaskState.SHUTDOWN);
     }
   }
-  restartTasks(plan, starts, (place) => mayRestartOn(plan, place));
+  yield* restartTasks(plan, starts, (place) => mayRestartOn(plan, place));
   for (const node of plan.view.nodes()) {
+    yield;
     if (node.status?.state !== NodeState.READY || !takesTasks(plan.service, node)) continue;
     const tasks = plan.slots.get(node.id) ?? [];
     if (isComplete(tasks) || isTaken(tasks)) continue;
@@ -48,12 +52,13 @@ export function runGlobalJob(plan: Plan, starts: StartTimes): void {
 }
 
 /** Every update of a job is a new run: the tasks of the one before count for nothing. */
-function removeOtherIterations(plan: Plan): void {
+function* removeOtherIterations(plan: Plan): Steps {
   const iteration = plan.service.jobStatus?.jobIteration?.index ?? 0;
+  const isCurrent = (task: Task) => (task.jobIteration?.index ?? 0) === iteration;
   for (const [key, tasks] of plan.slots) {
-    const current = tasks.filter((task) => (task.jobIteration?.index ?? 0) === iteration);
-    for (const task of tasks) if (!current.includes(task)) plan.desire(task, TaskState.REMOVE);
-    plan.slots.set(key, current);
+    for (const task of tasks) if (!isCurrent(task)) plan.desire(task, TaskState.REMOVE);
+    plan.slots.set(key, tasks.filter(isCurrent));
+    yield;
   }
 }
 
@@ -65,6 +70,11 @@ function isTaken(tasks: readonly Task[]): boolean {
   return tasks.some(isRunnable) || isExhausted(tasks);
 }
 
-function count(plan: Plan, counts: (tasks: readonly Task[]) => boolean): number {
-  return [...plan.slots.values()].filter(counts).length;
+function* count(plan: Plan, counts: (tasks: readonly Task[]) => boolean): Steps<number> {
+  let slots = 0;
+  for (const tasks of plan.slots.values()) {
+    if (counts(tasks)) slots++;
+    yield;
+  }
+  return slots;
 }

@@ -8,9 +8,10 @@ import { Service } from '../../proto/gen/swarm/objects.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
 import { applyAction } from './apply.ts';
 import { isGlobal } from './facts.ts';
-import { Plan, type ServiceView } from './plan.ts';
-import { reconcileService, removeTasks, ServiceMemory } from './reconcile.ts';
+import type { Plan, ServiceView, Steps } from './plan.ts';
+import { reconcileService, removeService, ServiceMemory } from './reconcile.ts';
 import { concernsNode, concernsTask } from './relevance.ts';
+import { SlotQuota } from './slot-quota.ts';
 
 export interface OrchestratorComponents extends Pacing {
   readonly store: Store;
@@ -20,6 +21,8 @@ export interface OrchestratorComponents extends Pacing {
 }
 
 const RETRY_MS = 1_000;
+/** A step costs less than a look at the clock. */
+const STEPS_PER_CHECK = 64;
 
 /** One service under reconciliation. */
 interface Desk {
@@ -46,6 +49,7 @@ export class Orchestrator implements Startable {
   readonly #dueNodes = new Set<string>();
   readonly #running = new Set<Promise<void>>();
   readonly #ledSince: number;
+  readonly #quota: SlotQuota;
   #pumping = false;
   #unsubscribe: () => void = () => undefined;
   #stopped = false;
@@ -53,6 +57,7 @@ export class Orchestrator implements Startable {
   constructor(components: OrchestratorComponents) {
     this.#components = components;
     this.#slices = new Slices(components, 'orchestrator');
+    this.#quota = new SlotQuota(components);
     this.#ledSince = components.clock.monotonic();
   }
 
@@ -162,7 +167,8 @@ export class Orchestrator implements Startable {
     const { store, clock, logger } = this.#components;
     try {
       desk.dirty = false;
-      const plan = store.view((tx) => this.#decide(tx, serviceId, desk));
+      const steps = store.view((tx) => this.#decide(tx, serviceId, desk));
+      const plan = steps && (await this.#run(steps));
       if (plan && plan.actions.length > 0) await store.batch(plan.actions, applyAction);
       this.#wakeAt(serviceId, desk, plan?.wakeAt ?? Infinity);
       if (!plan && !desk.dirty) this.#desks.delete(serviceId);
@@ -171,6 +177,7 @@ export class Orchestrator implements Startable {
       logger.warn({ serviceId, err: errorMessage(error) }, 'service not reconciled, trying again');
       this.#wakeAt(serviceId, desk, clock.monotonic() + RETRY_MS);
     }
+    this.#quota.release(serviceId);
     desk.busy = false;
     if (desk.dirty) this.#lookAt(serviceId);
   }
@@ -182,25 +189,35 @@ export class Orchestrator implements Startable {
   }
 
   /** Undefined when nothing is left of the service. */
-  #decide(tx: ReadTx, serviceId: string, desk: Desk): Plan | undefined {
+  #decide(tx: ReadTx, serviceId: string, desk: Desk): Steps<Plan> | undefined {
     const service = tx.get('service', serviceId);
     const tasks = tx.find('task', { serviceId });
     if (!service && tasks.length === 0) return undefined;
     const view = this.#viewOf(tx, service ?? Service.fromPartial({ id: serviceId }), tasks);
-    if (service) return reconcileService(view, desk.memory);
-    const plan = new Plan(view);
-    removeTasks(plan);
-    return plan;
+    return service ? reconcileService(view, desk.memory) : removeService(view);
+  }
+
+  /** What changes between two slices marks the service dirty, as it does while a plan is written. */
+  async #run(steps: Steps<Plan>): Promise<Plan> {
+    for (let count = 1; ; count++) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      if (count % STEPS_PER_CHECK !== 0 || !this.#slices.isUsedUp) continue;
+      await this.#slices.next();
+      if (this.#stopped) throw new Error('the orchestrator was stopped');
+    }
   }
 
   #viewOf(tx: ReadTx, service: Service, tasks: ServiceView['tasks']): ServiceView {
+    const { store } = this.#components;
     const [cluster] = tx.all('cluster');
     return {
       service,
       tasks,
       cluster,
-      node: (id) => tx.get('node', id),
-      nodes: () => tx.all('node'),
+      claimSlots: (wanted) => this.#quota.claim(service.id, wanted),
+      node: (id) => store.view((now) => now.get('node', id)),
+      nodes: () => store.view((now) => [...now.all('node')]),
       now: this.#components.clock.monotonic(),
       ledSince: this.#ledSince,
       wallTime: this.#components.clock.now(),

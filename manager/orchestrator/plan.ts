@@ -1,6 +1,6 @@
 import { newId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';
-import type { Cluster, Node, Service } from '../../proto/gen/swarm/objects.ts';
+import type { Cluster, Endpoint, Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
@@ -20,7 +20,12 @@ export interface ServiceView {
   /** When this manager began to lead. */
   readonly ledSince: number;
   readonly random: Random;
+  /** How many of `wanted` slots may be added now, within the limits of the store. */
+  readonly claimSlots: (wanted: number) => number;
 }
+
+/** Work over all slots of a service. It yields after each, where its caller may give the event loop a turn. */
+export type Steps<T = void> = Generator<void, T, void>;
 
 export type Action =
   | { readonly kind: 'create'; readonly task: Task }
@@ -28,6 +33,8 @@ export type Action =
   | { readonly kind: 'remove'; readonly taskId: string }
   /** Applies only while the service has the spec and the update status of `base`. */
   | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
+
+const QUOTA_RETRY_MS = 30_000;
 
 /** By times of the store, what the monotonic clock showed then. */
 export type Moments = ReadonlyMap<number, number>;
@@ -56,13 +63,33 @@ export class Plan {
   /** Those that it needed, for the next plan. */
   readonly moments = new Map<number, number>();
   readonly #earlier: Moments;
+  #endpoint: Endpoint | undefined;
 
   constructor(view: ServiceView, earlier: Moments = new Map()) {
     this.#earlier = earlier;
     this.logicalTime = nextLogicalTime(view.service, view.tasks, view.wallTime);
     this.view = view;
     this.service = view.service;
-    for (const task of [...view.tasks].sort(byAge)) this.#slot(task).push(task);
+  }
+
+  /** Fills `slots`. Comes before any decision. */
+  *load(): Steps {
+    for (const task of this.view.tasks) {
+      this.#slot(task).push(task);
+      yield;
+    }
+    for (const slot of this.slots.values()) {
+      slot.sort(byAge);
+      yield;
+    }
+  }
+
+  /** How many of `wanted` new slots the quota allows. No event tells when it grows, so a timer does. */
+  allowedSlots(wanted: number): number {
+    if (wanted <= 0) return 0;
+    const allowed = this.view.claimSlots(wanted);
+    if (allowed < wanted) this.wake(this.view.now + QUOTA_RETRY_MS);
+    return allowed;
   }
 
   create(place: Place, desiredState: TaskState): Task {
@@ -73,6 +100,7 @@ export class Plan {
       desiredState,
       now: new Date(view.wallTime),
       logicalTime: this.logicalTime,
+      endpoint: this.#newEndpoint(),
     });
     this.actions.push({ kind: 'create', task });
     this.#slot(task).push(task);
@@ -134,6 +162,15 @@ export class Plan {
     return moment;
   }
 
+  /** One for all new tasks, so that the store encodes its ports once. */
+  #newEndpoint(): Endpoint {
+    const spec = this.service.spec?.endpoint;
+    if (!this.#endpoint || this.#endpoint.spec !== spec) {
+      this.#endpoint = { spec, ports: [], virtualIps: [] };
+    }
+    return this.#endpoint;
+  }
+
   #slot(task: Task): Task[] {
     const key = slotKey(this.service, task);
     const slot = this.slots.get(key) ?? [];
@@ -145,7 +182,13 @@ export class Plan {
 function newTask(
   service: Service,
   cluster: Cluster | undefined,
-  init: Place & { id: string; desiredState: TaskState; now: Date; logicalTime: number },
+  init: Place & {
+    id: string;
+    desiredState: TaskState;
+    now: Date;
+    logicalTime: number;
+    endpoint: Endpoint;
+  },
 ): Task {
   const spec = service.spec?.task;
   const { id, slot, nodeId, desiredState, now, logicalTime } = init;
@@ -154,7 +197,7 @@ function newTask(
     serviceAnnotations: service.spec?.annotations,
     spec,
     specVersion: service.specVersion,
-    endpoint: { spec: service.spec?.endpoint, ports: [], virtualIps: [] },
+    endpoint: init.endpoint,
     logDriver: spec?.logDriver ?? cluster?.spec?.taskDefaults?.logDriver,
     jobIteration: service.jobStatus?.jobIteration,
     status: {

@@ -11,6 +11,8 @@ export interface SlotView {
   /** All tasks of one slot (or node of a global service). */
   readonly tasks: readonly Task[];
   readonly node: (id: string) => Node | undefined;
+  /** The store is at its limit of tasks: no history is kept. */
+  readonly isStoreFull?: boolean;
 }
 
 /**
@@ -18,12 +20,14 @@ export interface SlotView {
  * the oldest of those that ended, so that the slot keeps no more than its history. However short
  * that is, it has what the restart policy goes by.
  */
-export function reapSlot({ service, cluster, tasks, node }: SlotView): Task[] {
+export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotView): Task[] {
   const isLost = (task: Task) => !service || (isGlobal(service) && !node(task.nodeId));
-  const removed = tasks.filter((task) => isRemoved(task) || (isLost(task) && hasEnded(task)));
-  const limit = cluster?.spec?.orchestration?.taskHistoryRetentionLimit ?? DEFAULT_HISTORY_LIMIT;
+  const isOver = (task: Task) => isRemoved(task) || (isLost(task) && hasEnded(task));
+  const removed = tasks.filter(isOver);
+  const wanted = cluster?.spec?.orchestration?.taskHistoryRetentionLimit ?? DEFAULT_HISTORY_LIMIT;
+  const limit = isStoreFull ? 0 : wanted;
   if (limit < 0) return removed;
-  const kept = tasks.filter((task) => !removed.includes(task)).sort(byAge);
+  const kept = tasks.filter((task) => !isOver(task)).sort(byAge);
   const needed = new Set(remembered(kept));
   const historic = kept
     .filter((task) => isHistoric(task, node) && !needed.has(task))

@@ -2,7 +2,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { modeOf } from './facts.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
-import { type Moments, Plan, type ServiceView } from './plan.ts';
+import { type Moments, Plan, type ServiceView, type Steps } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
@@ -19,44 +19,53 @@ export class ServiceMemory {
  * Everything that has to be done for one service now, and when to look again. Deterministic but for
  * the ids of new tasks; calling it again on the outcome, at the same time, does nothing.
  */
-export function reconcileService(view: ServiceView, memory: ServiceMemory): Plan {
+export function* reconcileService(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
+  if (view.service.pendingDelete) return yield* removeService(view);
   const plan = new Plan(view, memory.moments);
-  if (view.service.pendingDelete) {
-    removeTasks(plan);
-    return plan;
-  }
+  yield* plan.load();
   switch (modeOf(view.service)) {
     case 'replicated':
-      restartTasks(plan, memory.starts);
-      scaleReplicas(plan);
-      updateTasks(plan, memory.starts, memory.update);
+      yield* restartTasks(plan, memory.starts);
+      yield* scaleReplicas(plan);
+      yield* updateTasks(plan, memory.starts, memory.update);
       break;
     case 'global':
-      restartTasks(plan, memory.starts, (place) => mayRestartOn(plan, place));
-      spreadGlobally(plan);
-      updateTasks(plan, memory.starts, memory.update);
+      yield* restartTasks(plan, memory.starts, (place) => mayRestartOn(plan, place));
+      yield* spreadGlobally(plan);
+      yield* updateTasks(plan, memory.starts, memory.update);
       break;
     case 'replicatedJob':
-      runReplicatedJob(plan, memory.starts);
+      yield* runReplicatedJob(plan, memory.starts);
       break;
     case 'globalJob':
-      runGlobalJob(plan, memory.starts);
+      yield* runGlobalJob(plan, memory.starts);
       break;
   }
-  startTasks(plan, memory.starts);
-  forget(plan, memory);
+  yield* startTasks(plan, memory.starts);
+  yield* forget(plan, memory);
   return plan;
 }
 
 /** The service is gone or going: its tasks end, and the reaper deletes them. */
-export function removeTasks(plan: Plan): void {
-  for (const tasks of [...plan.slots.values()]) {
-    for (const task of tasks) plan.desire(task, TaskState.REMOVE);
+export function* removeService(view: ServiceView): Steps<Plan> {
+  const plan = new Plan(view);
+  // Not by slot: without its service, all tasks of a global service are in one.
+  for (const { id, desiredState } of view.tasks) {
+    if (desiredState < TaskState.REMOVE) {
+      plan.actions.push({ kind: 'desire', taskId: id, state: TaskState.REMOVE });
+    }
+    yield;
   }
+  return plan;
 }
 
-function forget(plan: Plan, memory: ServiceMemory): void {
-  const ids = new Set([...plan.slots.values()].flat().map(({ id }) => id));
-  for (const id of memory.starts.keys()) if (!ids.has(id)) memory.starts.delete(id);
+function* forget(plan: Plan, memory: ServiceMemory): Steps {
   memory.moments = plan.moments;
+  const gone = new Set(memory.starts.keys());
+  if (gone.size === 0) return;
+  for (const tasks of plan.slots.values()) {
+    for (const { id } of tasks) gone.delete(id);
+    yield;
+  }
+  for (const id of gone) memory.starts.delete(id);
 }

@@ -19,20 +19,21 @@ import {
   stateOf,
   stateSince,
 } from './facts.ts';
-import type { Place, Plan } from './plan.ts';
+import type { Place, Plan, Steps } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
 
 /**
  * Replaces the tasks that ended and those whose node is lost to them, as the restart policy says.
  * `mayPlace` tells whether a slot can have another task (the node of a global service may refuse).
  */
-export function restartTasks(
+export function* restartTasks(
   plan: Plan,
   starts: StartTimes,
   mayPlace: (place: Place) => boolean = () => true,
-): void {
+): Steps {
   for (const key of [...plan.slots.keys()]) {
     for (const task of plan.runnable(key)) restartTask(plan, starts, key, task, mayPlace);
+    yield;
   }
 }
 

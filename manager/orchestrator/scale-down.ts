@@ -1,17 +1,20 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { attributeOf } from '../scheduler/constraint.ts';
+import { Heap } from '../scheduler/heap.ts';
 import { spreadLabels } from '../scheduler/spread-tree.ts';
 import { stateOf } from './facts.ts';
-import type { Plan } from './plan.ts';
+import type { Plan, Steps } from './plan.ts';
+
+const WORST_RANK = 2;
 
 interface Candidate {
   readonly key: string;
   readonly slot: number;
   /** 0 for the best kept: it runs; 1 on its way; 2 has no node or does not settle. */
   readonly rank: number;
-  /** From the widest placement preference down to the node. */
-  readonly branches: readonly string[];
+  /** From the widest placement preference down to the node. Slots without one share a branch. */
+  readonly branches: readonly (string | undefined)[];
 }
 
 /**
@@ -20,18 +23,32 @@ interface Candidate {
  * that the scheduler, spreading by the same tree, would have filled last: scaling down and up again
  * comes back to where it was.
  */
-export function slotsToKeep(
+export function* slotsToKeep(
   plan: Plan,
   taken: ReadonlyMap<string, readonly Task[]>,
   keep: number,
-): Set<string> {
-  let left = [...taken].map(([key, tasks]) => candidate(plan, key, tasks));
-  while (left.length > keep) {
-    const worst = Math.max(...left.map(({ rank }) => rank));
-    const victim = fullestBranch(left, worst);
-    left = left.filter((other) => other !== victim);
+): Steps<Set<string>> {
+  const kept = new Set<string>();
+  if (keep === 0) return kept;
+  const candidates: Candidate[] = [];
+  for (const [key, tasks] of taken) {
+    candidates.push(candidate(plan, key, tasks));
+    kept.add(key);
+    yield;
   }
-  return new Set(left.map(({ key }) => key));
+  candidates.sort((a, b) => a.slot - b.slot);
+  for (let rank = WORST_RANK; rank >= 0 && kept.size > keep; rank--) {
+    const tree = new Branch(kept);
+    for (const candidate of candidates) {
+      if (candidate.rank <= rank) tree.add(candidate, candidate.rank === rank);
+      yield;
+    }
+    while (kept.size > keep && tree.highestSlot() !== undefined) {
+      tree.dropOne();
+      yield;
+    }
+  }
+  return kept;
 }
 
 function candidate(plan: Plan, key: string, tasks: readonly Task[]): Candidate {
@@ -41,7 +58,7 @@ function candidate(plan: Plan, key: string, tasks: readonly Task[]): Candidate {
     key,
     slot: Number(key),
     rank: rankOf(tasks),
-    branches: node ? branchesOf(plan, node) : [],
+    branches: node ? branchesOf(plan, node) : [undefined],
   };
 }
 
@@ -57,30 +74,59 @@ function branchesOf(plan: Plan, node: Node): string[] {
   return [...labels.map((label) => attributeOf(node, label) ?? ''), node.id];
 }
 
-/** A slot of `rank` in the fullest branch of the fullest branch …; the highest slot of the last. */
-function fullestBranch(candidates: readonly Candidate[], rank: number): Candidate | undefined {
-  let inside = candidates.filter((candidate) => candidate.rank === rank);
-  let all = candidates;
-  const depth = Math.max(...inside.map(({ branches }) => branches.length));
-  for (let level = 0; level < depth; level++) {
-    const branch = fullest(all, inside, level);
-    inside = inside.filter(({ branches }) => branches[level] === branch);
-    all = all.filter(({ branches }) => branches[level] === branch);
-  }
-  return inside.reduce((a, b) => (b.slot > a.slot ? b : a));
-}
+/** A subtree of the placement tree, while the slots of one rank are dropped from `kept`. */
+class Branch {
+  readonly #kept: Set<string>;
+  readonly #children = new Map<string | undefined, Branch>();
+  /** Its slots of that rank, lowest first. Dropped ones are removed when they come last. */
+  readonly #droppable: Candidate[] = [];
+  /** Its slots of any rank. */
+  #size = 0;
+  /** The children with a droppable slot: the fullest first, then the one with the youngest slot. */
+  #fullest: Heap<Branch> | undefined;
 
-/** Fullness counts every slot of the branch; only branches with something to give are asked. */
-function fullest(
-  all: readonly Candidate[],
-  inside: readonly Candidate[],
-  level: number,
-): string | undefined {
-  const counts = new Map<string | undefined, number>();
-  for (const { branches } of all) {
-    counts.set(branches[level], (counts.get(branches[level]) ?? 0) + 1);
+  constructor(kept: Set<string>) {
+    this.#kept = kept;
   }
-  // Ties go to the branch with the highest slot, i.e. the youngest.
-  const order = [...inside].sort((a, b) => b.slot - a.slot).map(({ branches }) => branches[level]);
-  return order.reduce((a, b) => ((counts.get(b) ?? 0) > (counts.get(a) ?? 0) ? b : a));
+
+  /** In the order of the slot numbers, and before the first `dropOne`. */
+  add(candidate: Candidate, isDroppable: boolean, level = 0): void {
+    this.#size++;
+    if (isDroppable) this.#droppable.push(candidate);
+    if (level === candidate.branches.length) return;
+    const name = candidate.branches[level];
+    const child = this.#children.get(name) ?? new Branch(this.#kept);
+    this.#children.set(name, child);
+    child.add(candidate, isDroppable, level + 1);
+  }
+
+  /** Undefined when it has nothing to drop. */
+  highestSlot(): number | undefined {
+    const slots = this.#droppable;
+    while (slots.length > 0 && !this.#kept.has(slots.at(-1)?.key ?? '')) slots.pop();
+    return slots.at(-1)?.slot;
+  }
+
+  /** Drops the highest slot of the fullest branch of the fullest branch … */
+  dropOne(): void {
+    this.#size--;
+    this.#fullest ??= this.#rankChildren();
+    const child = this.#fullest.pop();
+    if (!child) {
+      this.#kept.delete(this.#droppable.pop()?.key ?? '');
+      return;
+    }
+    child.dropOne();
+    if (child.highestSlot() !== undefined) this.#fullest.push(child);
+  }
+
+  #rankChildren(): Heap<Branch> {
+    const heap = new Heap<Branch>(
+      (a, b) => b.#size - a.#size || (b.highestSlot() ?? 0) - (a.highestSlot() ?? 0),
+    );
+    for (const child of this.#children.values()) {
+      if (child.highestSlot() !== undefined) heap.push(child);
+    }
+    return heap;
+  }
 }

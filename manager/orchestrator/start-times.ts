@@ -10,7 +10,7 @@ import {
   restartOf,
   slotKey,
 } from './facts.ts';
-import type { Plan } from './plan.ts';
+import type { Plan, Steps } from './plan.ts';
 
 /**
  * When tasks in desired state READY may start, by task id, on the monotonic clock. In memory
@@ -23,9 +23,10 @@ const OLD_TASK_PATIENCE_MS = 60_000;
 const GRACE_DEFAULT_MS = 10_000;
 
 /** Lets the tasks start whose delay is over and whose predecessors have stopped. */
-export function startTasks(plan: Plan, starts: StartTimes): void {
+export function* startTasks(plan: Plan, starts: StartTimes): Steps {
   const { now } = plan.view;
   for (const [key] of plan.slots) {
+    yield;
     for (const task of plan.runnable(key)) {
       if (task.desiredState !== TaskState.READY) continue;
       const due = startTime(plan, starts, task);

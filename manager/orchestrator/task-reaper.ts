@@ -1,12 +1,14 @@
 import type { Clock, Timer } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { groupBy } from '../../common/group-by.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Pacing, Slices } from '../../common/slices.ts';
 import type { Startable } from '../../common/startable.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
-import { hasEnded, isRunnable, slotKey, stateOf } from './facts.ts';
+import { hasEnded, isGlobal, isRunnable, stateOf } from './facts.ts';
 import { reapSlot } from './reap.ts';
 
 export interface TaskReaperComponents extends Pacing {
@@ -25,6 +27,7 @@ export class TaskReaper implements Startable {
   #timer: Timer | undefined;
   #unsubscribe: () => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
+  #isStoreFull = false;
   #stopped = false;
 
   constructor(components: TaskReaperComponents) {
@@ -45,7 +48,9 @@ export class TaskReaper implements Startable {
   }
 
   #onCommit({ changes, restored }: Commit): void {
-    if (restored) this.#noteAll();
+    const wasFull = this.#isStoreFull;
+    this.#isStoreFull = this.#components.store.view(isFull);
+    if (restored || (this.#isStoreFull && !wasFull)) this.#noteAll();
     for (const change of changes) {
       if (change.kind === 'task' && change.type !== 'remove' && !isRunnable(change.object)) {
         this.#note(change.object.serviceId);
@@ -104,31 +109,43 @@ export class TaskReaper implements Startable {
     const slices = new Slices(this.#components, 'task reaper');
     const doomed: Task[] = [];
     for (const id of serviceIds) {
-      for (const task of this.#components.store.view((tx) => reapService(tx, id)))
-        doomed.push(task);
-      if (slices.isUsedUp) await slices.next();
+      for (const tasks of reapService(this.#components.store, id)) {
+        for (const task of tasks) doomed.push(task);
+        if (slices.isUsedUp) await slices.next();
+      }
     }
     return doomed;
   }
 }
 
-function reapService(tx: ReadTx, serviceId: string): Task[] {
-  if (serviceId === '') return reapAttachments(tx);
-  const service = tx.get('service', serviceId);
-  const [cluster] = tx.all('cluster');
-  const slots = new Map<string, Task[]>();
-  for (const task of tx.find('task', { serviceId })) {
-    const key = service ? slotKey(service, task) : `${task.slot}/${task.nodeId}`;
-    slots.set(key, [...(slots.get(key) ?? []), task]);
+function isFull(tx: ReadTx): boolean {
+  return tx.count('task') >= CLUSTER_LIMITS.storedTasks.max;
+}
+
+/** The tasks to delete, slot by slot. The caller may let others run between two. */
+function* reapService(store: Store, serviceId: string): Iterable<readonly Task[]> {
+  if (serviceId === '') {
+    yield store.view(reapAttachments);
+    return;
   }
-  const node = (id: string) => tx.get('node', id);
-  return [...slots.values()].flatMap((tasks) => reapSlot({ service, cluster, tasks, node }));
+  const { service, cluster, all, isStoreFull } = store.view((tx) => ({
+    service: tx.get('service', serviceId),
+    cluster: [...tx.all('cluster')][0],
+    all: tx.find('task', { serviceId }),
+    isStoreFull: isFull(tx),
+  }));
+  const node = (id: string) => store.view((tx) => tx.get('node', id));
+  const slots = groupBy(all, (task) =>
+    service && !isGlobal(service) ? task.slot : `${task.slot}/${task.nodeId}`,
+  );
+  yield [];
+  for (const tasks of slots.values())
+    yield reapSlot({ service, cluster, tasks, node, isStoreFull });
 }
 
 /** The attachment of a container whose node is given up serves nobody. */
 function reapAttachments(tx: ReadTx): Task[] {
-  return [...tx.all('task')].filter((task) => {
-    if (task.serviceId !== '') return false;
+  return tx.find('task', { serviceId: '' }).filter((task) => {
     const removed = task.desiredState === TaskState.REMOVE && !isHeld(task);
     return removed || stateOf(task) === TaskState.ORPHANED;
   });

@@ -11,7 +11,7 @@ import {
 import { taskTime, updateTime } from '../store/logical-time.ts';
 import { isDirty } from './dirty.ts';
 import { endedByItself, hasEnded, isRunnable, stateOf } from './facts.ts';
-import type { Plan } from './plan.ts';
+import type { Plan, Steps } from './plan.ts';
 import { isExhausted, isOnItsWayOut, placeOf } from './restart.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 
@@ -43,28 +43,33 @@ interface Progress {
  * Moves a rolling update on by as much as may happen now: replaces the next slots, counts failures
  * and acts on them, and ends the update. All it knows comes from the store and `memory`.
  */
-export function updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemory): void {
+export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
   const state = plan.service.updateStatus?.state ?? UpdateState.UNKNOWN;
-  retireReplaced(plan);
+  yield* retireReplaced(plan);
   if (!isUnderWay(state)) {
     memory.clear();
     if (
       state !== UpdateState.UNKNOWN ||
-      progressOf(plan).every(({ dirty }) => dirty.length === 0)
+      (yield* progressOf(plan)).every(({ dirty }) => dirty.length === 0)
     ) {
       return;
     }
     setStatus(plan, UpdateState.UPDATING, 'update in progress');
   }
-  const slots = progressOf(plan);
-  observe(plan, slots, memory);
+  const slots = yield* progressOf(plan);
+  yield* observe(plan, slots, memory);
   if (haltOnFailure(plan, slots, memory)) return;
-  const busy = slots.filter((slot) => isBusy(plan, slot, memory)).length;
+  let busy = 0;
+  for (const slot of slots) {
+    if (isBusy(plan, slot, memory)) busy++;
+    yield;
+  }
   const { parallelism } = configOf(plan.service);
   const room = parallelism === 0 ? Infinity : parallelism - busy;
   const waiting = slots.filter(({ dirty, created }) => dirty.length > 0 && !created);
   for (const slot of waiting.sort(brokenFirst).slice(0, Math.max(0, room))) {
     replace(plan, starts, slot);
+    yield;
   }
   if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, memory);
 }
@@ -82,8 +87,9 @@ function configOf(service: Service): UpdateConfig {
  * Ends what is left over in slots with several tasks. With start-first, an old task goes when the
  * new one runs (and is healthy, if it can tell); of two that are as they should be, one goes.
  */
-function retireReplaced(plan: Plan): void {
+function* retireReplaced(plan: Plan): Steps {
   for (const key of plan.slots.keys()) {
+    yield;
     const runnable = plan.runnable(key);
     if (runnable.length < 2) continue;
     const fit = runnable.filter((task) => !isOnItsWayOut(plan, task));
@@ -95,9 +101,10 @@ function retireReplaced(plan: Plan): void {
   }
 }
 
-function progressOf(plan: Plan): Progress[] {
+function* progressOf(plan: Plan): Steps<Progress[]> {
   const progress: Progress[] = [];
   for (const [key, tasks] of plan.slots) {
+    yield;
     const live = tasks.some(isRunnable) || isExhausted(tasks);
     if (!live) continue;
     const current = tasks.some(isRunnable) ? tasks.filter(isRunnable) : tasks.slice(-1);
@@ -134,9 +141,10 @@ function isDirtyNow(plan: Plan, task: Task): boolean {
 }
 
 /** Notes which of the new tasks run, and which failed within the time they are monitored. */
-function observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): void {
+function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): Steps {
   const monitor = durationMs(configOf(plan.service).monitor, DEFAULT_MONITOR_MS);
   for (const { created } of slots) {
+    yield;
     if (!created || memory.failed.has(created.id)) continue;
     const ran = memory.runningSince.get(created.id);
     if (stateOf(created) === TaskState.RUNNING) {
@@ -229,7 +237,7 @@ function isQuiet(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): 
     const since = created && memory.runningSince.get(created.id);
     return since === undefined ? [] : [since + durationMs(monitor, DEFAULT_MONITOR_MS)];
   });
-  const until = Math.max(0, ...lasts);
+  const until = lasts.reduce((latest, last) => Math.max(latest, last), 0);
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
 }

@@ -6,6 +6,7 @@ import { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { replicated } from './specs.ts';
+import { finish } from './steps.ts';
 
 /** `layout` is one task per entry, in slots from 1: its node, and its state if it does not run. */
 function kept(
@@ -44,8 +45,10 @@ function kept(
     wallTime: 0,
     ledSince: 0,
     random: seededRandom(1),
+    claimSlots: (wanted) => wanted,
   });
-  return [...slotsToKeep(plan, plan.slots, keep)].map(
+  finish(plan.load());
+  return [...finish(slotsToKeep(plan, plan.slots, keep)).value].map(
     (slot) => `${slot}@${layout[Number(slot) - 1]}`,
   );
 }
@@ -64,4 +67,10 @@ test('zones are evened out before nodes', () => {
   const zones = { a: 'east', b: 'east', c: 'east', d: 'west' };
   assert.deepEqual(kept(['a', 'b', 'c', 'd', 'd', 'd'], 4, zones), ['1@a', '2@b', '4@d', '5@d']);
   assert.deepEqual(kept(['a', 'b', 'c', 'd', 'd', 'd'], 2, zones), ['1@a', '4@d']);
+});
+
+test('thousands of slots go evenly from all nodes', () => {
+  const layout = Array.from({ length: 5_000 }, (_, i) => `n${i % 50}`);
+  const first = layout.slice(0, 100).map((node, i) => `${i + 1}@${node}`);
+  assert.deepEqual(kept(layout, 100), first);
 });
