@@ -1,6 +1,7 @@
 import { isIngressPort, mayMeet } from '../../common/published-ports.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { type GenericResource, type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
+import { taskBytes } from '../store/sizes.ts';
 import { noneReserved, type Reserved } from './resources.ts';
 
 /** For how long, in milliseconds, a failure is held against a node. */
@@ -38,6 +39,8 @@ export function portKey({ protocol, publishedPort }: PortConfig): string {
 export class NodeInfo {
   node: Node;
   readonly reserved: Reserved = noneReserved();
+  /** Size of the service tasks that occupy the node. */
+  taskBytes = 0;
   readonly #tasks = new Map<string, Occupant>();
   readonly #perService = new Map<string, number>();
   /** Several hold one port on different addresses. */
@@ -124,6 +127,7 @@ export class NodeInfo {
       if (sign > 0) reserved.generic.push(resource);
       else reserved.generic.splice(reserved.generic.indexOf(resource), 1);
     }
+    if (task.serviceId !== '') this.taskBytes += sign * taskBytes(task);
     const count = this.countOf(task.serviceId) + sign;
     if (count > 0) this.#perService.set(task.serviceId, count);
     else this.#perService.delete(task.serviceId);

@@ -1,5 +1,6 @@
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { addressFilter } from './filters/address.ts';
+import { capacityFilter } from './filters/capacity.ts';
 import { constraintFilter } from './filters/constraint.ts';
 import { encryptionFilter } from './filters/encryption.ts';
 import type { Check, Filter, FilterContext } from './filters/filter.ts';
@@ -24,6 +25,7 @@ const FILTERS: readonly Filter[] = [
   maxReplicasFilter,
   volumeFilter,
   addressFilter,
+  capacityFilter,
 ];
 
 /** Every filter that has something to say about one task. */

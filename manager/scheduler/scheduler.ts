@@ -1,5 +1,6 @@
 import { type Clock, sleep } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { groupBy } from '../../common/group-by.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { type Pacing, Slices } from '../../common/slices.ts';
 import type { Startable } from '../../common/startable.ts';
@@ -23,6 +24,8 @@ const DEBOUNCE_MS = 10;
 const SLICE_TASKS = 500;
 /** Rejections that are kept on a task; on a large cluster, `explainTask` has them all. */
 const MAX_REJECTIONS = 20;
+/** Tasks of one group that keep rejections: each manager would hold a copy for each task. */
+const EXPLAINED_TASKS = 100;
 /** Before everything is looked at again, after a write failed. */
 const RETRY_MS = 1000;
 
@@ -176,8 +179,7 @@ export class Scheduler implements Startable {
   #explain(tx: WriteTx, id: string, { summary, rejections }: Explanation): void {
     const task = tx.get('task', id);
     if (!task || !isWaiting(task) || task.status?.err === summary) return;
-    const kept = representatives(rejections);
-    tx.update('task', { ...this.#withStatus(task, { err: summary }), rejections: kept });
+    tx.update('task', { ...this.#withStatus(task, { err: summary }), rejections });
   }
 
   #retire(tx: WriteTx, id: string): void {
@@ -221,9 +223,13 @@ class Round {
   }
 
   /** Tasks that say the same already are left alone. */
-  explain(tasks: Iterable<Task>, explanation: Explanation): void {
+  explain(tasks: Iterable<Task>, { summary, rejections }: Explanation): void {
+    const detailed = { summary, rejections: representatives(rejections) };
+    const brief = { summary, rejections: [] };
+    let seen = 0;
     for (const { id, status } of tasks) {
-      if (status?.err !== explanation.summary) this.explanations.push([id, explanation]);
+      const explanation = seen++ < EXPLAINED_TASKS ? detailed : brief;
+      if (status?.err !== summary) this.explanations.push([id, explanation]);
     }
   }
 }
@@ -234,7 +240,7 @@ function isWaiting({ status, desiredState }: Task): boolean {
 
 /** Some rejections of each filter, in turn, so that the rare ones are not lost among the many. */
 function representatives(rejections: readonly NodeRejection[]): NodeRejection[] {
-  const byFilter = Object.values(groupByFilter(rejections));
+  const byFilter = [...groupBy(rejections, ({ filter }) => filter).values()];
   const kept: NodeRejection[] = [];
   for (let row = 0; kept.length < Math.min(MAX_REJECTIONS, rejections.length); row += 1) {
     for (const list of byFilter) {
@@ -243,13 +249,4 @@ function representatives(rejections: readonly NodeRejection[]): NodeRejection[] 
     }
   }
   return kept;
-}
-
-function groupByFilter(rejections: readonly NodeRejection[]): Record<string, NodeRejection[]> {
-  const groups: Record<string, NodeRejection[]> = {};
-  for (const rejection of rejections) {
-    groups[rejection.filter] ??= [];
-    groups[rejection.filter]?.push(rejection);
-  }
-  return groups;
 }

@@ -1,3 +1,4 @@
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Placement } from '../../proto/gen/swarm/specs.ts';
 import { attributeOf } from './constraint.ts';
 import { Heap } from './heap.ts';
@@ -5,11 +6,13 @@ import type { NodeInfo } from './node-info.ts';
 
 type Compare = (a: NodeInfo, b: NodeInfo) => number;
 
-/** The labels over which tasks are spread, outermost first. */
+/** The labels over which tasks are spread, outermost first. Stored ones beyond the limit are ignored. */
 export function spreadLabels(placement: Placement | undefined): string[] {
-  return (placement?.preferences ?? []).flatMap(({ preference }) =>
-    preference?.$case === 'spread' ? [preference.spread.spreadDescriptor] : [],
-  );
+  return (placement?.preferences ?? [])
+    .slice(0, CLUSTER_LIMITS.preferences.max)
+    .flatMap(({ preference }) =>
+      preference?.$case === 'spread' ? [preference.spread.spreadDescriptor] : [],
+    );
 }
 
 /**

@@ -199,3 +199,17 @@ test('what could not be written is scheduled again', async () => {
   assert.equal(w.get('t').nodeId, 'a');
   assert.equal(w.onNode('a'), 1);
 });
+
+test('a node gets no more tasks than its limit, and the first of the others say why', async () => {
+  const w = await world('a');
+  await w.create(waitingMany(1_200));
+  await w.start();
+  await w.clock.until(() => Boolean(w.get('t1199').status?.err), 60_000, 50);
+  assert.equal(w.onNode('a'), 1_000);
+  const left = w.store.view((tx) => tx.find('task', { nodeId: '' }));
+  assert.equal(
+    left[0]?.status?.err,
+    'no suitable node (limit of tasks per node reached on 1 node)',
+  );
+  assert.equal(left.filter(({ rejections }) => rejections.length > 0).length, 100);
+});
