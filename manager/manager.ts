@@ -1,5 +1,6 @@
 import { deadline, endsWithin } from '../common/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
+import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService as MembershipService } from '../proto/gen/swarm/raft.ts';
 import { writeBackup } from './backup/write-backup.ts';
@@ -372,9 +373,11 @@ export class Manager implements ManagerApi {
     const { clusterId } = this.#components.securityConfig.identity;
     const raft = this.#store.view((tx) => tx.get('cluster', clusterId))?.spec?.raft;
     if (!raft?.snapshotInterval) return;
+    // An earlier release may have stored values with which the log would never be compacted.
+    const { max } = CLUSTER_LIMITS.raftEntries;
     consensus.setSnapshotPolicy({
-      interval: raft.snapshotInterval,
-      keep: raft.logEntriesForSlowFollowers,
+      interval: Math.min(raft.snapshotInterval, max),
+      keep: Math.min(raft.logEntriesForSlowFollowers, max),
     });
   }
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Clock, sleep, type Timer } from '../../common/clock.ts';
-import { durationMs, msToDuration } from '../../common/duration.ts';
+import { msToDuration } from '../../common/duration.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { hostOf } from '../../common/ip-port.ts';
@@ -26,12 +26,12 @@ import { AssignmentSet, belongsTo } from './assignment-set.ts';
 import {
   ASSIGNMENT_BATCH_MAX,
   ASSIGNMENT_BATCH_MS,
-  DEFAULT_HEARTBEAT_PERIOD_MS,
   SESSION_BATCH_MS,
   SHARED_BATCH_MAX_MS,
   SHARED_BATCH_MS,
 } from './constants.ts';
 import { Grants } from './grants.ts';
+import { heartbeatPeriodOf } from './heartbeat-period.ts';
 import { type GossipOpinion, Liveness } from './liveness.ts';
 import { noteCondition } from './node-condition.ts';
 import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-records.ts';
@@ -376,9 +376,7 @@ export class Dispatcher implements Startable {
   }
 
   #heartbeatPeriod(): number {
-    const cluster = this.#components.store.view(theCluster);
-    const period = cluster?.spec?.dispatcher?.heartbeatPeriod;
-    return durationMs(period, DEFAULT_HEARTBEAT_PERIOD_MS) || DEFAULT_HEARTBEAT_PERIOD_MS;
+    return heartbeatPeriodOf(this.#components.store.view(theCluster));
   }
 
   #now(): Date {

@@ -49,7 +49,8 @@ export class RpcServer implements RpcListener {
       ...GRPC_OPTIONS,
       interceptors: [...components.interceptors],
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
-      'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
+      // A node gets all its tasks, secrets and configs in one message. The store's limits bound it.
+      'grpc.max_send_message_length': -1,
       'grpc-node.flow_control_window': 1024 * 1024,
     });
   }
