@@ -18,6 +18,7 @@ export {
   wantedIssuer,
 } from './ca/index.ts';
 export type { MemberStatus } from './consensus/types.ts';
+export { objectsOverLimits, serviceWarnings } from './control/stored-problems.ts';
 export { validateCluster } from './control/validate-cluster.ts';
 export { PREDEFINED_LABEL } from './control/validate-network.ts';
 export { isConntrackFull } from './dispatcher/node-condition.ts';
@@ -27,6 +28,7 @@ export { isDirty } from './orchestrator/dirty.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
+export { isFrozen } from './store/footprint.ts';
 export { resolveObject } from './store/resolve.ts';
 export { taskName } from './store/task-name.ts';
 export type { Commit, Kind, ObjectTypes, ReadTx, Selector, StoreChange } from './store/types.ts';

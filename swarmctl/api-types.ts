@@ -191,6 +191,7 @@ export interface ServiceObject extends Versioned {
     readonly CompletedTasks?: number;
   };
   readonly JobStatus?: { readonly JobIteration: { readonly Index: number } };
+  readonly Warnings?: readonly string[];
 }
 
 export interface NetworkObject {

@@ -1,6 +1,8 @@
 import { SwarmError } from '../../common/errors.ts';
 import { unaryHandler } from '../../common/grpc-stream.ts';
 import { newId } from '../../common/ids.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type {
   AttachNetworkRequest,
   ResourceAllocatorServer,
@@ -14,10 +16,7 @@ import type { ReadTx } from '../store/types.ts';
 import { type ControlContext, now } from './control-context.ts';
 
 /** Of one node: each is a task in the store of every manager, and takes an address. */
-const ATTACHMENTS_MAX = 2_000;
-/** Characters of a name or an address; aliases and addresses of one container. */
-const TEXT_MAX = 256;
-const NAMES_MAX = 128;
+const ATTACHMENTS_MAX = CLUSTER_LIMITS.nodeAttachments.max;
 
 /**
  * Attaches a container of `nodeId` to a network of the swarm: a task without a service, which gets its
@@ -75,12 +74,11 @@ export async function attachNetwork(
 /** What no engine asks for; the allocator then looks at the addresses. */
 function refuseOutsize(containerId: string, config: AttachNetworkRequest['config']): void {
   const { aliases = [], addresses = [] } = config ?? {};
-  if (containerId !== '' && containerId.length <= TEXT_MAX) {
-    const isFit = [...aliases, ...addresses].every((text) => text.length <= TEXT_MAX);
-    if (isFit && aliases.length + addresses.length <= NAMES_MAX) return;
-  }
-  const message = 'the container has no id, or too many or too long aliases and addresses';
-  throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  if (containerId === '') throw new SwarmError('SWM_INVALID_ARGUMENT', 'the container has no id');
+  const names = [...aliases, ...addresses];
+  checkLimit(CLUSTER_LIMITS.attachmentNames, 'Aliases', names.length);
+  checkLimit(CLUSTER_LIMITS.attachmentName, 'Container', containerId.length);
+  for (const { length } of names) checkLimit(CLUSTER_LIMITS.attachmentName, 'Aliases', length);
 }
 
 function countAttachments(tx: ReadTx, nodeId: string): number {

@@ -18,8 +18,8 @@ export async function updateCluster(
   spec: ClusterSpec,
   rotation: KeyRotation,
 ): Promise<Cluster> {
-  validateCluster(spec);
   const seen = context.store.view((tx) => requireObject(tx, 'cluster', context.clusterId));
+  validateCluster(spec, seen.spec);
   const nextRoot = await nextRootCa(context, seen, spec);
   return updateObject(context, 'cluster', { id: context.clusterId, version }, (cluster) => {
     // What was made from an older root must not take the place of a newer one.

@@ -7,4 +7,5 @@ export { LeaderCalls } from './leader-calls.ts';
 export { leaderControl } from './leader-control.ts';
 export { LeaderLink } from './leader-link.ts';
 export { losesQuorum } from './quorum.ts';
+export { objectsOverLimits } from './stored-problems.ts';
 export { PREDEFINED_LABEL } from './validate-network.ts';

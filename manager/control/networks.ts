@@ -1,5 +1,7 @@
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { checkOverlayMtu } from '../../common/overlay-mtu.ts';
 import { isIngressPort } from '../../common/published-ports.ts';
 import { Network } from '../../proto/gen/swarm/objects.ts';
@@ -10,13 +12,16 @@ import { findIngress, isIngress } from '../allocator/networks.ts';
 import { describeTask } from '../store/task-name.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type ControlContext, requireObject, writeObject, writeOnce } from './control-context.ts';
+import { networkOverLimits } from './object-limits.ts';
 import { PREDEFINED_LABEL, validateNetwork } from './validate-network.ts';
+import { refuseNew } from './violations.ts';
 
 /**
  * Makes a network, with its subnets and VXLAN ids. Throws SWM_INVALID_ARGUMENT, also for a subnet that
  * overlaps another, and SWM_CONFLICT for a taken name or a second ingress network.
  */
 export async function createNetwork(context: ControlContext, spec: NetworkSpec): Promise<Network> {
+  refuseNew(networkOverLimits(spec));
   validateNetwork(spec);
   return writeObject(context, 'network', (tx) => {
     const ingress = spec.ingress ? findIngress(tx) : undefined;
@@ -26,6 +31,7 @@ export async function createNetwork(context: ControlContext, spec: NetworkSpec):
         `ingress network (${ingress.spec?.annotations?.name}) is already present`,
       );
     }
+    checkLimit(CLUSTER_LIMITS.networks, 'Networks', tx.count('network') + 1);
     refuseNarrow(tx, spec);
     const network = Network.fromPartial({ id: newId(context.random) });
     tx.create('network', { ...network, spec });

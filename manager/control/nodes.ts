@@ -11,7 +11,9 @@ import {
   updateObject,
   writeOnce,
 } from './control-context.ts';
+import { nodeOverLimits } from './object-limits.ts';
 import { losesQuorum } from './quorum.ts';
+import { refuseNew } from './violations.ts';
 
 /** How long a removed node stays refused after its certificate has ended. */
 const BLACKLIST_GRACE_MS = 7 * 24 * 3_600_000;
@@ -29,6 +31,7 @@ export async function updateNode(
 ): Promise<Node> {
   await confirmDemotion(context, id, spec);
   return updateObject(context, 'node', { id, version }, (node, tx) => {
+    refuseNew(nodeOverLimits(spec), nodeOverLimits(node.spec));
     if (isDemotion(node, spec)) refuseDemotion(context, tx, node);
     return { ...node, spec };
   });

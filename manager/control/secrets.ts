@@ -10,13 +10,16 @@ import {
   writeObject,
   writeOnce,
 } from './control-context.ts';
+import { fileOverLimits, filesOverLimits } from './object-limits.ts';
 import { validateConfig, validateLabelsOnly, validateSecret } from './validate-secret.ts';
+import { refuseNew } from './violations.ts';
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createSecret(context: ControlContext, spec: SecretSpec): Promise<Secret> {
   validateSecret(spec);
   return writeObject(context, 'secret', (tx) => {
     const secret: Secret = { id: newId(context.random), spec, internal: false };
+    refuseNew(filesOverLimits(tx, 'secret', secret.id, spec));
     tx.create('secret', secret);
     return secret;
   });
@@ -29,10 +32,8 @@ export async function updateSecret(
   version: number,
   spec: SecretSpec,
 ): Promise<Secret> {
-  return updateObject(context, 'secret', { id, version }, (secret) => {
-    validateLabelsOnly(secret.spec, spec);
-    const relabelled = { ...(secret.spec as SecretSpec), annotations: spec.annotations };
-    return { ...secret, spec: relabelled };
+  return updateObject(context, 'secret', { id, version }, (secret, tx) => {
+    return { ...secret, spec: relabelled(tx, 'secret', id, secret.spec as SecretSpec, spec) };
   });
 }
 
@@ -51,6 +52,7 @@ export async function createConfig(context: ControlContext, spec: ConfigSpec): P
   validateConfig(spec);
   return writeObject(context, 'config', (tx) => {
     const config: Config = { id: newId(context.random), spec };
+    refuseNew(filesOverLimits(tx, 'config', config.id, spec));
     tx.create('config', config);
     return config;
   });
@@ -63,10 +65,8 @@ export async function updateConfig(
   version: number,
   spec: ConfigSpec,
 ): Promise<Config> {
-  return updateObject(context, 'config', { id, version }, (config) => {
-    validateLabelsOnly(config.spec, spec);
-    const relabelled = { ...(config.spec as ConfigSpec), annotations: spec.annotations };
-    return { ...config, spec: relabelled };
+  return updateObject(context, 'config', { id, version }, (config, tx) => {
+    return { ...config, spec: relabelled(tx, 'config', id, config.spec as ConfigSpec, spec) };
   });
 }
 
@@ -78,6 +78,20 @@ export async function removeConfig(context: ControlContext, id: string): Promise
     tx.remove('config', id);
     return id;
   });
+}
+
+function relabelled<S extends SecretSpec | ConfigSpec>(
+  tx: ReadTx,
+  kind: 'secret' | 'config',
+  id: string,
+  stored: S,
+  sent: S,
+): S {
+  validateLabelsOnly(stored, sent);
+  const spec = { ...stored, annotations: sent.annotations };
+  refuseNew(fileOverLimits(spec), fileOverLimits(stored));
+  refuseNew(filesOverLimits(tx, kind, id, spec), filesOverLimits(tx, kind, id, stored));
+  return spec;
 }
 
 function refuseInUse(

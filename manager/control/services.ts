@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { type Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import { findNetwork } from '../allocator/networks.ts';
 import { allocateService } from '../allocator/service.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
+import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
   type ControlContext,
@@ -16,10 +18,12 @@ import {
   writeObject,
   writeOnce,
 } from './control-context.ts';
+import { footprintOverLimits, specOverLimits, totalsOverLimits } from './service-limits.ts';
 import { withSettledPorts } from './settled-ports.ts';
-import { validateAttachments } from './validate-attachments.ts';
+import { attachmentsOf, attachmentViolations } from './validate-attachments.ts';
 import { invalid } from './validate-names.ts';
 import { isJob, networksOf, validateService } from './validate-service.ts';
+import { refuseNew, type Violations } from './violations.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -39,6 +43,7 @@ export async function createService(context: ControlContext, sent: ServiceSpec):
     const wanted = { ...service, spec: resolveReferences(tx, spec) };
     // The name first: its conflict is what a user who repeats a command should hear of.
     tx.create('service', wanted);
+    refuseNew(violationsInStore(tx, service.id, wanted.spec));
     const allocated = allocateService(tx, wanted);
     tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
     return allocated;
@@ -57,12 +62,11 @@ export async function updateService(
   spec: ServiceSpec,
   rollback: boolean,
 ): Promise<Service> {
-  if (!rollback) validateService(spec);
   return updateObject(context, 'service', { id, version }, (service, tx) => {
     const wanted = rollback
       ? rolledBack(context, tx, service)
-      : respecified(context, service, resolveReferences(tx, withSettledPorts(spec, service.spec)));
-    return allocateService(tx, wanted);
+      : respecified(context, service, checkedUpdate(tx, service, spec));
+    return fitted(allocateService(tx, wanted));
   });
 }
 
@@ -73,6 +77,35 @@ export async function removeService(context: ControlContext, id: string): Promis
     tx.remove('service', id);
     return id;
   });
+}
+
+/** The spec as it is to be stored. Throws for what is wrong with it and not with the stored one. */
+function checkedUpdate(tx: ReadTx, { id, spec: stored }: Service, sent: ServiceSpec): ServiceSpec {
+  const settled = withSettledPorts(sent, stored);
+  validateService(settled, stored);
+  const spec = resolveReferences(tx, settled);
+  refuseNew(violationsInStore(tx, id, spec), stored && violationsInStore(tx, id, stored));
+  return spec;
+}
+
+/** The rules that depend on other objects. */
+function* violationsInStore(tx: ReadTx, id: string, spec: ServiceSpec): Violations {
+  yield* attachmentViolations(spec, attachmentsOf(tx, spec));
+  yield* footprintOverLimits(tx, spec);
+  yield* totalsOverLimits(tx, id, spec);
+}
+
+/** A rollback returns to a spec that was accepted once, so only the limits apply to it. */
+function* rollbackViolations(tx: ReadTx, id: string, spec: ServiceSpec): Violations {
+  yield* specOverLimits(spec);
+  yield* footprintOverLimits(tx, spec);
+  yield* totalsOverLimits(tx, id, spec);
+}
+
+/** Drops the previous spec if there is no space for both, as with one stored before specs had a limit. */
+function fitted(service: Service): Service {
+  if (sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max) return service;
+  return { ...service, previousSpec: undefined, previousSpecVersion: undefined };
 }
 
 function respecified(context: ControlContext, service: Service, spec: ServiceSpec): Service {
@@ -95,7 +128,9 @@ function rolledBack(context: ControlContext, tx: ReadTx, service: Service): Serv
       `service ${service.id} does not have a previous spec`,
     );
   }
-  const tasks = tx.find('task', { serviceId: service.id });
+  const { id, spec, previousSpec } = service;
+  refuseNew(rollbackViolations(tx, id, previousSpec), spec && rollbackViolations(tx, id, spec));
+  const tasks = tx.find('task', { serviceId: id });
   const updateStatus: UpdateStatus = {
     state: UpdateStatus_UpdateState.ROLLBACK_STARTED,
     startedAt: now(context),
@@ -136,11 +171,9 @@ function nextIteration(context: ControlContext, service: Service) {
 /** The spec with networks named by their ids. Throws when something that it refers to is not there. */
 function resolveReferences(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
   requireReferences(tx, spec);
-  const attachments = networksOf(spec).map((config) => {
-    return { config, network: requireNetwork(tx, config.target) };
+  const networks = networksOf(spec).map((config) => {
+    return { ...config, target: requireNetwork(tx, config.target).id };
   });
-  validateAttachments(spec, attachments);
-  const networks = attachments.map(({ config, network }) => ({ ...config, target: network.id }));
   return spec.task?.networks.length
     ? { ...spec, task: { ...spec.task, networks } }
     : { ...spec, networks };

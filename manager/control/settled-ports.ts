@@ -10,9 +10,12 @@ import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 export function withSettledPorts(spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
   const { endpoint } = spec;
   if (!endpoint) return spec;
-  const earlier = before?.endpoint?.ports ?? [];
+  // Reversed, so that the first of several with one identity is found.
+  const earlier = new Map(
+    before?.endpoint?.ports.toReversed().map((port) => [identity(port), port]),
+  );
   const ports = endpoint.ports.map((port) => {
-    const same = earlier.find((other) => isSame(other, port));
+    const same = earlier.get(identity(port));
     const kept = isIngressPort(port) ? same : undefined;
     const preferLocal = (port.preferLocal ?? kept?.preferLocal) || undefined;
     const proxyProtocol = (port.proxyProtocol ?? kept?.proxyProtocol) || undefined;
@@ -24,10 +27,8 @@ export function withSettledPorts(spec: ServiceSpec, before?: ServiceSpec): Servi
 }
 
 /** Without a number in the spec, by where it leads. */
-function isSame(one: PortConfig, other: PortConfig): boolean {
-  if (one.protocol !== other.protocol || one.publishedPort !== other.publishedPort) return false;
-  const isChosen = one.publishedPort !== 0;
-  const isAlike =
-    one.targetPort === other.targetPort && isIngressPort(one) === isIngressPort(other);
-  return isChosen || isAlike;
+function identity(port: PortConfig): string {
+  const { protocol, publishedPort, targetPort } = port;
+  if (publishedPort !== 0) return `${protocol}/${publishedPort}`;
+  return `${protocol}/0/${targetPort}/${isIngressPort(port)}`;
 }

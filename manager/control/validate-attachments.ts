@@ -1,4 +1,5 @@
 import { checkEndpointOptions, deviceWishes } from '../../common/endpoint-options.ts';
+import type { SwarmError } from '../../common/errors.ts';
 import { VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
 import { isIngressPort, placesOf } from '../../common/published-ports.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
@@ -9,55 +10,66 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import { driverOf, isIngress, networkName } from '../allocator/networks.ts';
+import type { ReadTx } from '../store/types.ts';
 import { invalid } from './validate-names.ts';
 import { PREDEFINED_LABEL } from './validate-network.ts';
+import { networksOf } from './validate-service.ts';
+import { attempt, type Violations, violation } from './violations.ts';
 
 export interface WantedAttachment {
   readonly network: Network;
   readonly config: NetworkAttachmentConfig;
 }
 
-/** Whether tasks can have these networks, together and with the service's ports. Throws SWM_INVALID_ARGUMENT. */
-export function validateAttachments(
+/** The networks of a spec that names them by id. */
+export function attachmentsOf(tx: ReadTx, spec: ServiceSpec): WantedAttachment[] {
+  return networksOf(spec).flatMap((config) => {
+    const network = tx.get('network', config.target);
+    return network ? [{ network, config }] : [];
+  });
+}
+
+/** Why tasks cannot have these networks, together or with the service's ports. */
+export function* attachmentViolations(
   { endpoint }: ServiceSpec,
   attachments: readonly WantedAttachment[],
-): void {
+): Violations {
   for (const { network, config } of attachments) {
-    if (isIngress(network)) {
-      const name = networkName(network);
-      throw invalid(`Service cannot be explicitly attached to the ingress network "${name}"`);
-    }
-    checkEndpointOptions(config.driverAttachmentOpts);
-    if (
-      isPredefined(network) &&
-      Object.keys(deviceWishes(config.driverAttachmentOpts)).length > 0
-    ) {
-      throw invalid(
-        `the name and settings of a task's device can be chosen only in user defined networks, not in ${networkName(network)}`,
-      );
-    }
-    if (isPredefined(network) && config.aliases.length > 0) {
-      throw invalid(
-        `network-scoped alias is supported only for containers in user defined networks, not in ${networkName(network)}`,
-      );
-    }
-  }
-  for (const { network, config } of attachments) {
-    if (config.driverAttachmentOpts[VIRTUAL_IP_OPTION] === undefined) continue;
-    if (driverOf(network) === 'overlay' && endpoint?.mode !== ResolutionMode.DNSRR) continue;
     const name = networkName(network);
-    throw invalid(
-      `${VIRTUAL_IP_OPTION} is given for network ${name}, where the service has no virtual address`,
-      'Leave it out, or use an overlay and the endpoint mode vip.',
-    );
+    const options = config.driverAttachmentOpts;
+    if (isIngress(network)) {
+      const message = `Service cannot be explicitly attached to the ingress network "${name}"`;
+      yield violation(invalid(message));
+    }
+    yield* attempt(checkEndpointOptions, options);
+    if (isPredefined(network) && Object.keys(deviceWishes(options)).length > 0) {
+      const message = `the name and settings of a task's device can be chosen only in user defined networks, not in ${name}`;
+      yield violation(invalid(message), options);
+    }
+    const hasVip = driverOf(network) === 'overlay' && endpoint?.mode !== ResolutionMode.DNSRR;
+    if (options[VIRTUAL_IP_OPTION] !== undefined && !hasVip) {
+      const message = `${VIRTUAL_IP_OPTION} is given for network ${name}, where the service has no virtual address`;
+      const hint = 'Leave it out, or use an overlay and the endpoint mode vip.';
+      yield violation(invalid(message, hint));
+    }
   }
   const networks = attachments.map(({ network }) => network);
   if (new Set(networks.map(({ id }) => id)).size < networks.length) {
-    throw invalid('a network of the service is given twice');
+    yield violation(invalid('a network of the service is given twice'));
   }
   if (!networks.some(isHost)) return;
-  refuseOthers(networks);
-  for (const port of endpoint?.ports ?? []) refuseTranslated(port);
+  for (const network of networks) if (!isHost(network)) yield violation(besideHost(network));
+  for (const port of endpoint?.ports ?? []) yield* attempt(refuseTranslated, port);
+}
+
+/** The settings that are accepted and have no effect. */
+export function attachmentWarnings(attachments: readonly WantedAttachment[]): string[] {
+  return attachments
+    .filter(({ network, config }) => isPredefined(network) && config.aliases.length > 0)
+    .map(
+      ({ network }) =>
+        `Aliases on network ${networkName(network)} are ignored: only user-defined networks resolve names`,
+    );
 }
 
 function isPredefined({ spec }: Network): boolean {
@@ -68,10 +80,8 @@ function isHost(network: Network): boolean {
   return driverOf(network) === 'host';
 }
 
-function refuseOthers(networks: readonly Network[]): void {
-  const other = networks.find((network) => !isHost(network));
-  if (!other) return;
-  throw invalid(
+function besideHost(other: Network): SwarmError {
+  return invalid(
     `a service on the network host cannot be on network ${networkName(other)} too`,
     "Its tasks have no network of their own: they use their node's.",
   );

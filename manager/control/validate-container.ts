@@ -5,6 +5,7 @@ import {
   checkSysctls,
 } from '../../common/container-names.ts';
 import { durationMs } from '../../common/duration.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { parseSeccompProfile } from '../../common/seccomp-text.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
 import {
@@ -14,88 +15,117 @@ import {
   ContainerSpec_Isolation as Isolation,
   type Mount,
   Mount_MountType,
-  type Privileges,
   SeccompOpts_SeccompMode as SeccompMode,
   type SecretReference,
+  type Ulimit,
 } from '../../proto/gen/swarm/specs.ts';
 import { negative } from './validate-duration.ts';
 import { validateImage } from './validate-image.ts';
 import { invalid } from './validate-names.ts';
+import { attempt, type Violations, violation } from './violations.ts';
 
 const MIN_HEALTH_MS = 1;
 const OOM_SCORE_MAX = 1000;
 
-/** Throws SWM_INVALID_ARGUMENT for a container that no node could start. */
-export function validateContainer(spec: ContainerSpec): void {
-  validateImage(spec.image);
-  validateNames(spec);
-  validateMounts(spec.mounts);
-  validateHealth(spec.healthcheck);
-  validatePrivileges(spec.privileges);
-  if (spec.isolation !== Isolation.DEFAULT) {
-    throw invalid('ContainerSpec: Isolation other than default is for Windows containers');
+/** Why no node could start this container. */
+export function* containerViolations(spec: ContainerSpec): Violations {
+  yield* attempt(validateImage, spec.image);
+  yield* nameViolations(spec);
+  yield* mountViolations(spec.mounts);
+  yield* attempt(validateHealth, spec.healthcheck);
+  const seccomp = spec.privileges?.seccomp;
+  if (seccomp?.mode === SeccompMode.CUSTOM) {
+    yield* attempt(parseSeccompProfile, `${seccomp.profile}`);
   }
-  validateTargets('secret', spec.secrets.map(secretTarget));
-  validateTargets('config', spec.configs.flatMap(configTarget));
+  yield* attempt((secrets) => validateTargets('secret', secrets.map(secretTarget)), spec.secrets);
+  yield* attempt(
+    (configs) => validateTargets('config', configs.flatMap(configTarget)),
+    spec.configs,
+  );
   if (negative(spec.stopGracePeriod)) {
-    throw invalid('ContainerSpec: stop-grace-period cannot be negative');
+    yield violation(invalid('ContainerSpec: stop-grace-period cannot be negative'));
   }
   if (spec.pidsLimit < -1) {
-    throw invalid(`invalid pids limit ${spec.pidsLimit}: must be 0 or -1 (unlimited), or more`);
+    const message = `invalid pids limit ${spec.pidsLimit}: must be 0 or -1 (unlimited), or more`;
+    yield violation(invalid(message));
   }
   if (Math.abs(spec.oomScoreAdj) > OOM_SCORE_MAX) {
-    throw invalid(`invalid oom-score-adj ${spec.oomScoreAdj}: must be between -1000 and 1000`);
+    const message = `invalid oom-score-adj ${spec.oomScoreAdj}: must be between -1000 and 1000`;
+    yield violation(invalid(message));
   }
-  for (const { name, soft, hard } of spec.ulimits) {
-    if (hard !== -1 && (soft > hard || soft === -1)) {
-      throw invalid(`ulimit ${name}: soft limit ${soft} is above the hard limit ${hard}`);
-    }
+  for (const ulimit of spec.ulimits) yield* attempt(validateUlimit, ulimit);
+}
+
+/** The settings that are accepted and have no effect. */
+export function* containerWarnings(spec: ContainerSpec): Iterable<string> {
+  if (spec.isolation !== Isolation.DEFAULT) {
+    const isolation = Isolation[spec.isolation]?.toLowerCase();
+    yield `Isolation "${isolation}" is ignored: it is for Windows, and tasks run as ordinary Linux containers`;
+  }
+  const { credentialSpec, selinuxContext } = spec.privileges ?? {};
+  if (credentialSpec?.source) yield 'CredentialSpec is ignored: it is for Windows containers';
+  const { disable, ...label } = selinuxContext ?? {};
+  if (!disable && Object.values(label).some(Boolean)) {
+    yield 'SELinuxContext is ignored: nodes set no SELinux labels';
+  }
+  for (const line of spec.hosts) {
+    if (hostFields(line).length >= 2) continue;
+    yield `Hosts entry ${JSON.stringify(line)} is ignored: an entry is "IP_ADDRESS HOSTNAME"`;
   }
 }
 
 /** Placeholders are filled in on the nodes, which check the result. */
-function validateNames({ dnsConfig, hostname, hosts, sysctls }: ContainerSpec): void {
-  checkHostname(hostname.replaceAll(/\{\{.*?\}\}/g, ''));
-  if (dnsConfig) checkDns(dnsConfig);
-  checkSysctls(sysctls);
-  for (const line of hosts) {
-    const [address = '', name = ''] = line.trim().split(/\s+/);
-    checkExtraHost(name, address);
+function* nameViolations({ dnsConfig, hostname, hosts, sysctls }: ContainerSpec): Violations {
+  // The search for placeholders is quadratic.
+  if (hostname.length <= CLUSTER_LIMITS.expression.max) {
+    yield* attempt(checkHostname, hostname.replaceAll(/\{\{.*?\}\}/g, ''));
+  }
+  const none = { nameservers: [], search: [], options: [] };
+  for (const list of ['nameservers', 'search', 'options'] as const) {
+    for (const entry of dnsConfig?.[list] ?? []) {
+      yield* attempt(checkDns, { ...none, [list]: [entry] });
+    }
+  }
+  for (const key of Object.keys(sysctls)) yield* attempt(checkSysctls, { [key]: '' });
+  for (const [address = '', name] of hosts.map(hostFields)) {
+    if (name !== undefined) yield* attempt(checkExtraHost, name, address);
   }
 }
 
-/** What the engines of this swarm cannot do is not left out of a container that was to have it. */
-function validatePrivileges(privileges: Privileges | undefined): void {
-  const { credentialSpec, seccomp, selinuxContext: selinux } = privileges ?? {};
-  if (credentialSpec?.source) {
-    throw invalid('invalid Privileges: CredentialSpec is for Windows containers');
-  }
-  const { disable, ...label } = selinux ?? {};
-  if (!disable && Object.values(label).some(Boolean)) {
-    throw invalid('invalid Privileges: SELinuxContext asks for a label, and nodes set none');
-  }
-  if (seccomp?.mode === SeccompMode.CUSTOM) parseSeccompProfile(`${seccomp.profile}`);
+function hostFields(line: string): string[] {
+  return line.trim().split(/\s+/);
 }
 
-function validateMounts(mounts: readonly Mount[]): void {
+function validateUlimit({ name, soft, hard }: Ulimit): void {
+  if (hard !== -1 && (soft > hard || soft === -1)) {
+    throw invalid(`ulimit ${name}: soft limit ${soft} is above the hard limit ${hard}`);
+  }
+}
+
+function* mountViolations(mounts: readonly Mount[]): Violations {
   const targets = new Set<string>();
   for (const mount of mounts) {
-    const { target, source, type } = mount;
-    if (targets.has(target)) throw invalid(`ContainerSpec: duplicate mount point: ${target}`);
-    targets.add(target);
-    if (!target.startsWith('/')) {
-      throw invalid(`invalid mount target, must be an absolute path: ${target}`);
+    if (targets.has(mount.target)) {
+      yield violation(invalid(`ContainerSpec: duplicate mount point: ${mount.target}`));
     }
-    if (type === Mount_MountType.BIND && !source.startsWith('/')) {
-      throw invalid(`invalid bind mount source, must be an absolute path: ${source}`);
-    }
-    if (type === Mount_MountType.TMPFS && source !== '') {
-      throw invalid(`invalid tmpfs mount of ${target}: it has no source, and was given ${source}`);
-    }
-    if (type === Mount_MountType.NPIPE || type === Mount_MountType.CLUSTER) {
-      const kind = Mount_MountType[type].toLowerCase();
-      throw invalid(`invalid mount of ${target}: mounts of type ${kind} are not supported`);
-    }
+    targets.add(mount.target);
+    yield* attempt(validateMount, mount);
+  }
+}
+
+function validateMount({ target, source, type }: Mount): void {
+  if (!target.startsWith('/')) {
+    throw invalid(`invalid mount target, must be an absolute path: ${target}`);
+  }
+  if (type === Mount_MountType.BIND && !source.startsWith('/')) {
+    throw invalid(`invalid bind mount source, must be an absolute path: ${source}`);
+  }
+  if (type === Mount_MountType.TMPFS && source !== '') {
+    throw invalid(`invalid tmpfs mount of ${target}: it has no source, and was given ${source}`);
+  }
+  if (type === Mount_MountType.NPIPE || type === Mount_MountType.CLUSTER) {
+    const kind = Mount_MountType[type].toLowerCase();
+    throw invalid(`invalid mount of ${target}: mounts of type ${kind} are not supported`);
   }
 }
 

@@ -1,10 +1,11 @@
 import { SwarmError } from '../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
 
 const DNS_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9_-]*[a-zA-Z0-9])?$/;
-const MAX_DNS_NAME = 63;
+const MAX_DNS_NAME = CLUSTER_LIMITS.dnsName.max;
 const FILE_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9_.-]*[a-zA-Z0-9])?$/;
-const MAX_FILE_NAME = 64;
+const MAX_FILE_NAME = CLUSTER_LIMITS.fileName.max;
 
 export function invalid(message: string, hint?: string): SwarmError {
   return new SwarmError('SWM_INVALID_ARGUMENT', message, hint === undefined ? {} : { hint });

@@ -1,15 +1,17 @@
 import { SwarmError } from '../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { type Limit, limitExceeded } from '../../common/limits/limit.ts';
 import { checkTemplate } from '../../common/task-template.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
+import { fileOverLimits } from './object-limits.ts';
 import { invalid, validateFileName } from './validate-names.ts';
+import { refuseNew } from './violations.ts';
 
-/** Bytes; data must be smaller. */
-export const SECRET_LIMIT = 512_000;
-export const CONFIG_LIMIT = 1_024_000;
 const TEMPLATING = 'golang';
 
 /** Throws SWM_INVALID_ARGUMENT, and SWM_NOT_IMPLEMENTED for a secret that a plugin is to keep. */
 export function validateSecret(spec: SecretSpec): void {
+  refuseNew(fileOverLimits(spec));
   validateFileName(spec.annotations);
   if (spec.driver) {
     throw new SwarmError(
@@ -18,14 +20,15 @@ export function validateSecret(spec: SecretSpec): void {
       { hint: 'Create the secret with its data, and without a driver.' },
     );
   }
-  validateData('secret', spec.data, SECRET_LIMIT);
+  validateData('secret', spec.data, CLUSTER_LIMITS.secretBytes);
   validateTemplating(spec);
 }
 
 /** Throws SWM_INVALID_ARGUMENT. */
 export function validateConfig(spec: ConfigSpec): void {
+  refuseNew(fileOverLimits(spec));
   validateFileName(spec.annotations);
-  validateData('config', spec.data, CONFIG_LIMIT);
+  validateData('config', spec.data, CLUSTER_LIMITS.configBytes);
   validateTemplating(spec);
 }
 
@@ -42,10 +45,13 @@ export function validateLabelsOnly<S extends SecretSpec | ConfigSpec>(
   if (!sameName || !sameData) throw invalid('only updates to Labels are allowed');
 }
 
-function validateData(kind: string, data: Uint8Array, limit: number): void {
-  if (data.length === 0 || data.length >= limit) {
-    throw invalid(`${kind} data must be larger than 0 and less than ${limit} bytes`);
-  }
+/** Clients know Docker's sentence, which does not give the size: the hint does. */
+function validateData(kind: string, { length }: Uint8Array, limit: Limit): void {
+  if (length > 0 && length <= limit.max) return;
+  throw invalid(
+    `${kind} data must be larger than 0 and less than ${limit.max + 1} bytes`,
+    length > 0 ? limitExceeded(limit, 'Data', length).message : undefined,
+  );
 }
 
 /** What a template may take in depends on the service: here it is only read. */

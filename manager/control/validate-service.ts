@@ -10,28 +10,39 @@ import {
   PortConfig_Protocol,
   type UpdateConfig,
 } from '../../proto/gen/swarm/types.ts';
+import { specOverLimits } from './service-limits.ts';
 import { negative } from './validate-duration.ts';
 import { invalid, validateDnsName } from './validate-names.ts';
-import { validateTask } from './validate-task.ts';
+import { taskViolations } from './validate-task.ts';
 import { validateTemplates } from './validate-templates.ts';
+import { attempt, refuseNew, type Violations, violation } from './violations.ts';
 
 const MAX_PORT = 65_535;
 
-/** What can be told from the spec alone. Throws SWM_INVALID_ARGUMENT. */
-export function validateService(spec: ServiceSpec): void {
-  validateDnsName(spec.annotations);
-  validateTask(spec.task);
+/** What can be told from the spec alone, unless it is so in `stored` too. Throws SWM_INVALID_ARGUMENT. */
+export function validateService(spec: ServiceSpec, stored?: ServiceSpec): void {
+  refuseNew(serviceViolations(spec), stored && serviceViolations(stored));
+}
+
+/** Limits come first: they bound the work of the other checks, and what their messages quote. */
+export function* serviceViolations(spec: ServiceSpec): Violations {
+  yield* specOverLimits(spec);
+  yield* attempt(() => validateDnsName(spec.annotations));
+  yield* taskViolations(spec.task);
   if (spec.task?.runtime?.$case === 'container') {
-    validateTemplates(spec.task.runtime.container, spec.annotations);
+    const { container } = spec.task.runtime;
+    yield* attempt(() => validateTemplates(container, spec.annotations));
   }
-  if (!spec.mode) throw invalid('the service was given no mode: replicated, global or a job');
-  validateUpdateConfig('update', spec.update);
-  validateUpdateConfig('rollback', spec.rollback);
+  if (!spec.mode) {
+    yield violation(invalid('the service was given no mode: replicated, global or a job'));
+  }
+  yield* attempt(validateUpdateConfig, 'update', spec.update);
+  yield* attempt(validateUpdateConfig, 'rollback', spec.rollback);
   if (isJob(spec) && (spec.update || spec.rollback)) {
-    throw invalid('Jobs may not have an update config');
+    yield violation(invalid('Jobs may not have an update config'));
   }
-  validateEndpoint(spec.endpoint);
-  validateNetworkTargets(spec);
+  yield* endpointViolations(spec.endpoint);
+  yield* networkTargetViolations(spec);
 }
 
 export function isJob(spec: ServiceSpec): boolean {
@@ -53,19 +64,21 @@ function validateUpdateConfig(name: 'update' | 'rollback', config: UpdateConfig 
   }
 }
 
-function validateEndpoint(endpoint: EndpointSpec | undefined): void {
+function* endpointViolations(endpoint: EndpointSpec | undefined): Violations {
   const published = new Set<string>();
   for (const port of endpoint?.ports ?? []) {
-    validatePort(port);
+    yield* attempt(validatePort, port);
     if (isIngressPort(port) && endpoint?.mode === EndpointSpec_ResolutionMode.DNSRR) {
-      throw invalid("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
+      const message =
+        "EndpointSpec: port published with ingress mode can't be used with dnsrr mode";
+      yield violation(invalid(message), port);
     }
     if (port.publishedPort === 0) continue;
     const key = `${port.protocol}/${port.publishedPort}`;
     if (published.has(key)) {
       const hint =
         'A port on several addresses is one port with all of them: ip=10.0.0.5,ip=10.0.0.6.';
-      throw invalid('EndpointSpec: duplicate published ports provided', hint);
+      yield violation(invalid('EndpointSpec: duplicate published ports provided', hint), key);
     }
     published.add(key);
   }
@@ -112,12 +125,12 @@ function validatePlace(place: string, targetPort: number): void {
   );
 }
 
-function validateNetworkTargets(spec: ServiceSpec): void {
+function* networkTargetViolations(spec: ServiceSpec): Violations {
   const targets = new Set<string>();
   for (const { target, aliases } of networksOf(spec)) {
-    for (const alias of aliases) checkAlias(alias);
-    if (target === '') throw invalid('a network of the service has neither id nor name');
-    if (targets.has(target)) throw invalid(`network ${target} is given more than once`);
+    for (const alias of aliases) yield* attempt(checkAlias, alias);
+    if (target === '') yield violation(invalid('a network of the service has neither id nor name'));
+    if (targets.has(target)) yield violation(invalid(`network ${target} is given more than once`));
     targets.add(target);
   }
 }

@@ -5,23 +5,34 @@ import type {
   Resources,
 } from '../../proto/gen/swarm/types.ts';
 import { isAttribute, parseConstraints } from '../scheduler/constraint.ts';
-import { validateContainer } from './validate-container.ts';
+import { containerViolations } from './validate-container.ts';
 import { negative } from './validate-duration.ts';
 import { invalid } from './validate-names.ts';
+import { attempt, type Violations, violation } from './violations.ts';
 
 const MIN_NANO_CPUS = 1e6;
 const MIN_MEMORY_BYTES = 4 * 1024 * 1024;
 
-/** Throws SWM_INVALID_ARGUMENT for a template that could never run. */
-export function validateTask(spec: TaskSpec | undefined): void {
-  if (!spec?.runtime) throw invalid('TaskSpec: missing runtime');
-  validateResources(spec.resources);
-  validateRestart(spec);
-  validatePlacement(spec);
-  if (spec.runtime.$case !== 'container') {
-    throw invalid(`TaskSpec: the tasks of a service run containers, not "${spec.runtime.$case}"`);
+/** Why a task of this template could never run. */
+export function* taskViolations(spec: TaskSpec | undefined): Violations {
+  if (!spec?.runtime) {
+    yield violation(invalid('TaskSpec: missing runtime'));
+    return;
   }
-  validateContainer(spec.runtime.container);
+  const { resources, restart, placement, runtime } = spec;
+  yield* attempt(validateResources, resources);
+  yield* attempt(validateRestart, restart);
+  for (const constraint of placement?.constraints ?? []) {
+    yield* attempt(parseConstraints, [constraint]);
+  }
+  for (const { preference } of placement?.preferences ?? []) {
+    yield* attempt(validatePreference, preference?.spread.spreadDescriptor ?? '');
+  }
+  if (runtime.$case === 'container') yield* containerViolations(runtime.container);
+  else {
+    const message = `TaskSpec: the tasks of a service run containers, not "${runtime.$case}"`;
+    yield violation(invalid(message));
+  }
 }
 
 function validateResources(requirements: ResourceRequirements | undefined): void {
@@ -69,19 +80,14 @@ function validateGeneric({ resource }: GenericResource): void {
   }
 }
 
-function validateRestart({ restart }: TaskSpec): void {
+function validateRestart(restart: TaskSpec['restart']): void {
   if (negative(restart?.delay)) throw invalid('TaskSpec: restart-delay cannot be negative');
   if (negative(restart?.window)) throw invalid('TaskSpec: restart-window cannot be negative');
 }
 
-function validatePlacement({ placement }: TaskSpec): void {
-  parseConstraints(placement?.constraints ?? []);
-  for (const { preference } of placement?.preferences ?? []) {
-    const descriptor = preference?.spread.spreadDescriptor ?? '';
-    if (!isAttribute(descriptor)) {
-      throw invalid(
-        `invalid placement preference "${descriptor}": spread over node.labels.X, engine.labels.X, node.id, node.hostname or another property that constraints know`,
-      );
-    }
-  }
+function validatePreference(descriptor: string): void {
+  if (isAttribute(descriptor)) return;
+  throw invalid(
+    `invalid placement preference "${descriptor}": spread over node.labels.X, engine.labels.X, node.id, node.hostname or another property that constraints know`,
+  );
 }

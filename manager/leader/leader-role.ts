@@ -22,6 +22,7 @@ import { Scheduler } from '../scheduler/scheduler.ts';
 import type { Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import { type ClusterSetup, setUpCluster } from './cluster-setup.ts';
+import { LimitLog } from './limit-log.ts';
 import { ManagerStatusKeeper } from './manager-status.ts';
 import { RoleManager } from './role-manager.ts';
 
@@ -71,6 +72,7 @@ export class LeaderRole implements Startable {
       ['log-broker', this.logBroker],
       ['allocator', new Allocator(named('allocator'))],
       ['conflict-log', new ConflictLog(named('allocator'))],
+      ['limit-log', new LimitLog(named('limits'))],
       ['orchestrator', new Orchestrator(named('orchestrator'))],
       ['constraint-enforcer', new ConstraintEnforcer(named('constraints'))],
       ['task-reaper', new TaskReaper(named('reaper'))],

@@ -25,6 +25,7 @@ import { authHeaders, pinImage } from '../service/pin-image.ts';
 import { waitUntilConverged } from '../service/progress.ts';
 import { applyCommonFlags } from '../service/spec.ts';
 import { hostLine, parsePreference, parseUlimit } from '../service/values.ts';
+import { printWarnings, type Warned } from '../service/warnings.ts';
 
 interface CreateFlags extends CommonFlags {
   capAdd: string[];
@@ -101,11 +102,11 @@ async function create(
 ) {
   const bare = await bareSpec(context, image, args, flags);
   const spec = await pinImage(context, applyCommonFlags(bare, flags), flags.resolveImage !== false);
-  const { ID, Warnings } = await context.api.post<{ ID: string; Warnings?: string[] }>(
-    '/services/create',
-    { body: spec, headers: await authHeaders(context, spec, flags) },
-  );
-  for (const warning of Warnings ?? []) context.err.write(`${warning}\n`);
+  const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>('/services/create', {
+    body: spec,
+    headers: await authHeaders(context, spec, flags),
+  });
+  printWarnings(context, answer);
   print(context, ID);
   if (!flags.detach) await waitUntilConverged(context, ID, flags);
 }

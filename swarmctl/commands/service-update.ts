@@ -25,6 +25,7 @@ import { authHeaders, pinImage } from '../service/pin-image.ts';
 import { waitUntilConverged } from '../service/progress.ts';
 import { applyCommonFlags } from '../service/spec.ts';
 import { hostLine, parsePreference, parseUlimit } from '../service/values.ts';
+import { printWarnings, type Warned } from '../service/warnings.ts';
 import { withOwnValue } from './service-create.ts';
 
 type Preference = { Spread: { SpreadDescriptor: string } };
@@ -108,25 +109,23 @@ async function update(context: Context, name: string, flags: UpdateFlags): Promi
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
   const changed = applyCommonFlags(await applyLists(context, service.Spec, flags), flags);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
-  const { Warnings } = await context.api.post<{ Warnings?: string[] | null }>(
-    `/services/${service.ID}/update`,
-    {
-      query: { version: service.Version.Index, registryAuthFrom: 'spec' },
-      body: await pinImage(context, changed, resolve),
-      headers: await authHeaders(context, changed, flags),
-    },
-  );
-  for (const warning of Warnings ?? []) context.err.write(`${warning}\n`);
+  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
+    query: { version: service.Version.Index, registryAuthFrom: 'spec' },
+    body: await pinImage(context, changed, resolve),
+    headers: await authHeaders(context, changed, flags),
+  });
+  printWarnings(context, answer);
   print(context, name);
   if (!flags.detach) await waitUntilConverged(context, service.ID, flags);
 }
 
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
-  await context.api.post(`/services/${service.ID}/update`, {
+  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
     query: { version: service.Version.Index, rollback: 'previous' },
     body: service.Spec,
   });
+  printWarnings(context, answer);
   print(context, name);
   if (!flags.detach) await waitUntilConverged(context, service.ID, flags);
 }

@@ -11,6 +11,7 @@ import { type Column, printList } from '../output/list.ts';
 import { placesOf } from '../output/ports.ts';
 import { printService } from '../output/service-pretty.ts';
 import { waitUntilConverged } from '../service/progress.ts';
+import { printServiceWarnings, printWarnings, type Warned } from '../service/warnings.ts';
 import { printTasks, type TaskListFlags } from './tasks.ts';
 
 const ID_LENGTH = 12;
@@ -77,6 +78,7 @@ async function list(
   const services = await context.api.get<ServiceObject[]>('/services', query);
   services.sort((a, b) => naturalCompare(a.Spec.Name, b.Spec.Name));
   printList(context, services, COLUMNS, flags, ({ ID }) => ID.slice(0, ID_LENGTH));
+  if (!flags.quiet) printServiceWarnings(context, services);
 }
 
 async function ps(
@@ -84,18 +86,19 @@ async function ps(
   names: readonly string[],
   flags: TaskListFlags & { filter: string[] },
 ): Promise<void> {
-  const found = new Set<string>();
+  const found = new Map<string, ServiceObject>();
   for (const name of names) {
     const service = await find(context, name);
-    if (service) found.add(service.ID);
+    if (service) found.set(service.ID, service);
     else {
       context.err.write(`no such service: ${name}\n`);
       context.exit.code = 1;
     }
   }
   if (found.size === 0) return;
-  const filters = [...flags.filter, ...[...found].map((id) => `service=${id}`)];
+  const filters = [...flags.filter, ...[...found.keys()].map((id) => `service=${id}`)];
   await printTasks(context, filters, flags);
+  printServiceWarnings(context, [...found.values()]);
 }
 
 async function find(context: Context, name: string): Promise<ServiceObject | undefined> {
@@ -142,10 +145,11 @@ async function scale(context: Context, pairs: readonly string[], flags: { detach
     const Mode = mode?.ReplicatedJob
       ? { ReplicatedJob: { ...mode.ReplicatedJob, TotalCompletions: count } }
       : { Replicated: { Replicas: count } };
-    await context.api.post(`/services/${service.ID}/update`, {
+    const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
       query: { version: service.Version.Index },
       body: { ...service.Spec, Mode },
     });
+    printWarnings(context, answer);
     print(context, `${name} scaled to ${count}`);
     scaled.push(service.ID);
   });

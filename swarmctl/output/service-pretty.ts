@@ -15,6 +15,7 @@ export function printService(context: Context, service: ServiceObject): void {
       Object.entries(spec.Labels ?? {}).map(([k, v]) => `${k}=${v}`),
     ),
     ...modeLines(service),
+    ...listLines('Warnings:', service.Warnings ?? []),
     ...updateStatusLines(service),
     'Placement:',
     ...listLines(' Constraints:', placement?.Constraints ?? []),

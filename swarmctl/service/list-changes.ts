@@ -37,13 +37,17 @@ export function removePorts(
   ports: readonly EndpointPort[],
   remove: readonly PortConfig[],
 ): EndpointPort[] {
-  return ports.filter((port) => !remove.some((named) => names(named, port)));
+  const named = new Set(remove.map(portKey));
+  return ports.filter(
+    (port) =>
+      !named.has(portKey(port)) && !named.has(portKey({ ...port, PublishedPort: undefined })),
+  );
 }
 
-function names({ Protocol, PublishedPort, TargetPort }: PortConfig, port: EndpointPort): boolean {
-  return (
-    TargetPort === port.TargetPort &&
-    Protocol === port.Protocol &&
-    (PublishedPort === undefined || PublishedPort === port.PublishedPort)
-  );
+function portKey(port: {
+  readonly Protocol?: string;
+  readonly TargetPort?: number;
+  readonly PublishedPort?: number | undefined;
+}): string {
+  return `${port.PublishedPort}:${port.TargetPort}/${port.Protocol}`;
 }

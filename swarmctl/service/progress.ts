@@ -7,6 +7,7 @@ import { Lines } from '../output/lines.ts';
 import { PreparingLines } from './preparing.ts';
 
 const POLL_MS = 200;
+const POLL_PAUSE_FACTOR = 2;
 const DEFAULT_MONITOR_NS = 5e9;
 const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 const ROLLING_BACK = new Set(['rollback_started', 'rollback_paused', 'rollback_completed']);
@@ -30,9 +31,11 @@ export async function waitUntilConverged(
   const arrivals = new PreparingLines(context);
   let convergedAt: number | undefined;
   for (;;) {
+    const began = performance.now();
     const service = await context.api.get<ServiceObject>(`/services/${serviceId}`);
     const tasks = await upToDateTasks(context, serviceId);
     const nodes = await context.api.get<NodeObject[]>('/nodes');
+    const listedMs = performance.now() - began;
     throwIfPaused(service);
     const preparing = arrivals.next(service, tasks, nodes);
     if (isJob(service)) {
@@ -58,7 +61,8 @@ export async function waitUntilConverged(
         screen.show([overall, waiting]);
       }
     }
-    await delay(POLL_MS);
+    // The tasks of a large service take the manager long to list: leave it time for other work.
+    await delay(Math.max(POLL_MS, POLL_PAUSE_FACTOR * listedMs));
   }
 }
 

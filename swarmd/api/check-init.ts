@@ -1,4 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { validateCluster } from '../../manager/index.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
 import { parseCidr } from './cidr.ts';
@@ -38,6 +40,7 @@ function checkRoot({ caConfig }: ClusterSpec): void {
 }
 
 function checkPools({ defaultAddrPool, subnetSize }: InitRequest): void {
+  checkLimit(CLUSTER_LIMITS.addressPools, 'DefaultAddrPool', defaultAddrPool.length);
   if (subnetSize > MAX_SUBNET_SIZE) {
     const isForIpv6 = defaultAddrPool.some((text) => text.includes(':'));
     const why = isForIpv6

@@ -1,5 +1,6 @@
 import { durationNs, msToDuration, nsToDuration } from '../../../common/duration.ts';
 import type { JsonReader } from '../../../common/json-reader.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { trustBundleOf, wantedIssuer } from '../../../manager/index.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -18,6 +19,7 @@ import {
   nonEmptyMap,
   nonZero,
   optional,
+  uint32FromApi,
   words,
 } from './common.ts';
 
@@ -119,13 +121,14 @@ export function clusterSpecFromApi(json: JsonReader, { isUpdate = false } = {}):
 
 function raftFromApi(json: JsonReader | undefined): ClusterSpec['raft'] {
   const defaults = defaultClusterSpec.raft!;
+  const ticks = (key: string) => json && uint32FromApi(json, key, CLUSTER_LIMITS.raftTicks);
   return {
     snapshotInterval: json?.count('SnapshotInterval') || defaults.snapshotInterval,
     keepOldSnapshots: json?.count('KeepOldSnapshots') ?? defaults.keepOldSnapshots,
     logEntriesForSlowFollowers:
       json?.count('LogEntriesForSlowFollowers') || defaults.logEntriesForSlowFollowers,
-    heartbeatTick: json?.count('HeartbeatTick') || defaults.heartbeatTick,
-    electionTick: json?.count('ElectionTick') || defaults.electionTick,
+    heartbeatTick: ticks('HeartbeatTick') || defaults.heartbeatTick,
+    electionTick: ticks('ElectionTick') || defaults.electionTick,
   };
 }
 

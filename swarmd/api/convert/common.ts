@@ -1,5 +1,7 @@
 import { durationNs, nsToDuration } from '../../../common/duration.ts';
 import type { JsonReader } from '../../../common/json-reader.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Annotations, Driver, GenericResource, Meta } from '../../../proto/gen/swarm/types.ts';
 import { rfc3339 } from '../http/time.ts';
@@ -77,6 +79,13 @@ export function durationFromApi(json: JsonReader, key: string): Duration | undef
 /** Of a field in which zero is the same as nothing: the default. */
 export function nonZeroDurationFromApi(json: JsonReader, key: string): Duration | undefined {
   return json.integer(key) === 0 ? undefined : durationFromApi(json, key);
+}
+
+/** For a protobuf `uint32`: a larger value would wrap around on its way to the leader, unnoticed. */
+export function uint32FromApi(json: JsonReader, key: string, limit: Limit = CLUSTER_LIMITS.uint32) {
+  const value = json.count(key);
+  if (value > CLUSTER_LIMITS.uint32.max) checkLimit(limit, key, value);
+  return value;
 }
 
 export function genericResourcesToApi(resources: readonly GenericResource[]) {

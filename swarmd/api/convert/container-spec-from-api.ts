@@ -11,7 +11,7 @@ import {
   SeccompOpts_SeccompMode as Seccomp,
 } from '../../../proto/gen/swarm/specs.ts';
 import { badRequest } from '../http/errors.ts';
-import { durationFromApi, nonZeroDurationFromApi } from './common.ts';
+import { durationFromApi, nonZeroDurationFromApi, uint32FromApi } from './common.ts';
 import { appArmorModes, isolations, seccompModes } from './container-words.ts';
 import { mountFromApi } from './mount.ts';
 
@@ -104,7 +104,7 @@ function healthFromApi(json: JsonReader): HealthConfig {
     test: json.words('Test'),
     interval: nonZeroDurationFromApi(json, 'Interval'),
     timeout: nonZeroDurationFromApi(json, 'Timeout'),
-    retries: json.count('Retries'),
+    retries: uint32FromApi(json, 'Retries'),
     startPeriod: nonZeroDurationFromApi(json, 'StartPeriod'),
     startInterval: nonZeroDurationFromApi(json, 'StartInterval'),
   };
@@ -145,6 +145,6 @@ function fileFromApi(json: JsonReader): FileTarget {
     name: json.string('Name'),
     uid: json.string('UID'),
     gid: json.string('GID'),
-    mode: json.count('Mode'),
+    mode: uint32FromApi(json, 'Mode'),
   };
 }

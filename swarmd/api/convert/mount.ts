@@ -17,6 +17,7 @@ import {
   nonZero,
   onlyTrue,
   optional,
+  uint32FromApi,
 } from './common.ts';
 import { consistencies, mountTypes, propagations } from './container-words.ts';
 
@@ -43,7 +44,11 @@ export function mountFromApi(json: JsonReader): Mount {
   const volume = json.object('VolumeOptions');
   const tmpfs = json.object('TmpfsOptions');
   return {
-    type: mountTypes.fromField(json, 'Type', MountType.BIND),
+    type: mountTypes.fromField(
+      json,
+      'Type',
+      isUntypedVolume(json) ? MountType.VOLUME : MountType.BIND,
+    ),
     source: json.string('Source'),
     target: json.string('Target'),
     readonly: json.boolean('ReadOnly'),
@@ -52,6 +57,16 @@ export function mountFromApi(json: JsonReader): Mount {
     volumeOptions: volume && volumeFromApi(volume),
     tmpfsOptions: tmpfs && tmpfsFromApi(tmpfs),
   };
+}
+
+export function mountWarnings(mounts: readonly JsonReader[]): string[] {
+  if (!mounts.some(isUntypedVolume)) return [];
+  return ['A mount without Type whose Source is not an absolute path is a volume: set its Type'];
+}
+
+/** The default type is bind, as in Docker. The first release took such a mount for a volume. */
+function isUntypedVolume(json: JsonReader): boolean {
+  return json.string('Type') === '' && !json.string('Source').startsWith('/');
 }
 
 function bindToApi(bind: BindOptions) {
@@ -115,7 +130,7 @@ function tmpfsFromApi(json: JsonReader): TmpfsOptions {
   if (!valid) json.fail('Options', 'a list of [name] and [name, value]');
   return {
     sizeBytes: json.integer('SizeBytes'),
-    mode: json.count('Mode'),
+    mode: uint32FromApi(json, 'Mode'),
     options: (pairs as string[][]).map((pair) => pair.join('=')).join(','),
   };
 }

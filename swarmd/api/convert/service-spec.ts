@@ -1,4 +1,6 @@
 import type { JsonReader } from '../../../common/json-reader.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import {
   type EndpointSpec,
   EndpointSpec_ResolutionMode as ResolutionMode,
@@ -54,6 +56,13 @@ export function serviceSpecFromApi(json: JsonReader): ServiceSpec {
     networks: json.objects('Networks').map(attachmentConfigFromApi),
     endpoint: endpoint && endpointSpecFromApi(endpoint),
   };
+}
+
+/** Refuses a range that is too wide before its ports are converted, unless `stored` has as many. */
+export function checkPortCount(json: JsonReader, stored?: ServiceSpec): void {
+  const ports = json.object('EndpointSpec')?.value('Ports');
+  if (!Array.isArray(ports) || ports.length <= (stored?.endpoint?.ports.length ?? 0)) return;
+  checkLimit(CLUSTER_LIMITS.ports, 'EndpointSpec.Ports', ports.length);
 }
 
 const resolutionModes = words({ vip: ResolutionMode.VIP, dnsrr: ResolutionMode.DNSRR });

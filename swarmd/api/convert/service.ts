@@ -21,6 +21,8 @@ export interface ServiceToApiInit {
   /** Show what an unset field of the spec means. */
   insertDefaults?: boolean;
   counts?: ServiceCounts | undefined;
+  /** Not Docker's: settings without effect, and limits that the stored spec is over. */
+  warnings?: readonly string[];
 }
 
 export function serviceToApi(service: Service, init: ServiceToApiInit = {}) {
@@ -35,6 +37,7 @@ export function serviceToApi(service: Service, init: ServiceToApiInit = {}) {
     ...updateStatusToApi(service.updateStatus),
     ...optional('ServiceStatus', init.counts),
     ...optional('JobStatus', service.jobStatus && jobStatusToApi(service.jobStatus)),
+    ...nonEmptyList('Warnings', init.warnings ?? []),
   };
 }
 

@@ -1,11 +1,13 @@
 import type { FastifyRequest } from 'fastify';
+import type { JsonReader } from '../../../common/json-reader.ts';
 import type { Random } from '../../../common/random.ts';
-import type { ManagerApi, ReadTx } from '../../../manager/index.ts';
+import { isFrozen, type ManagerApi, type ReadTx, serviceWarnings } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { PullOptions, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { RouteGroup } from '../components.ts';
+import { mountWarnings } from '../convert/mount.ts';
 import { serviceToApi } from '../convert/service.ts';
-import { modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
+import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
 import { generatedName } from '../generated-name.ts';
 import { requireManager } from '../guards.ts';
@@ -41,7 +43,10 @@ export const serviceRoutes: RouteGroup = (app, components) => {
       if (!matches(filters, service)) return undefined;
       const count = (tx: ReadTx) => countTasks(tx, service);
       const counts = withStatus ? manager.readLocal(count) : undefined;
-      return serviceToApi(service, { insertDefaults, counts });
+      // Validating every spec is too much for a list: it explains only why a service lacks tasks.
+      const lacksTasks = manager.readLocal((tx) => isFrozen(tx, service.spec));
+      const warnings = lacksTasks ? warningsOf(manager, service) : [];
+      return serviceToApi(service, { insertDefaults, counts, warnings });
     });
   });
 
@@ -49,18 +54,18 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const insertDefaults = new Query(request).flag('insertDefaults');
     const service = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
-    return serviceToApi(service, { insertDefaults });
+    return serviceToApi(service, { insertDefaults, warnings: warningsOf(manager, service) });
   });
 
   app.post('/services/create', async (request, reply) => {
     const manager = requireManager(node);
-    const { id } = await create(node, manager, random, request);
-    return reply.code(201).send({ ID: id, Warnings: null });
+    const json = await readJson(request);
+    const service = await create(node, manager, random, request, json);
+    return reply.code(201).send({ ID: service.id, Warnings: answered(manager, service, json) });
   });
 
   app.post<ById>('/services/:id/update', async (request) => {
-    await update(node, requireManager(node), request);
-    return { Warnings: null };
+    return { Warnings: await update(node, requireManager(node), request) };
   });
 
   app.delete<ById>('/services/:id', async (request, reply) => {
@@ -76,8 +81,10 @@ async function create(
   manager: ManagerApi,
   random: Random,
   request: FastifyRequest,
+  json: JsonReader,
 ): Promise<Service> {
-  const spec = await resolve(node, manager, serviceSpecFromApi(await readJson(request)));
+  checkPortCount(json);
+  const spec = await resolve(node, manager, serviceSpecFromApi(json));
   const { annotations } = spec;
   const named = annotations?.name
     ? spec
@@ -87,23 +94,37 @@ async function create(
   return fromManager(manager.control.createService(complete));
 }
 
+/** Resolves with the warnings. */
 async function update(
   node: SwarmNodeApi,
   manager: ManagerApi,
   request: FastifyRequest<ById>,
-): Promise<void> {
+): Promise<string[] | null> {
   const query = new Query(request);
   const version = query.version('service');
   const rollback = rollbackOf(query.string('rollback'));
-  const sent = serviceSpecFromApi(await readJson(request));
+  const json = await readJson(request);
   const current = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
-  const spec = await resolve(node, manager, sent);
+  checkPortCount(json, current.spec);
+  const spec = await resolve(node, manager, serviceSpecFromApi(json));
   const registryAuth = registryAuthHeader(request);
   const pullOptions = registryAuth
     ? { registryAuth }
     : pullOptionsOf(current, query.string('registryAuthFrom'));
   const complete = withPullOptions(spec, pullOptions);
-  await fromManager(manager.control.updateService(current.id, version, complete, rollback));
+  const updated = manager.control.updateService(current.id, version, complete, rollback);
+  return answered(manager, await fromManager(updated), json);
+}
+
+function warningsOf(manager: ManagerApi, { spec }: Service): string[] {
+  return manager.readLocal((tx) => serviceWarnings(tx, spec));
+}
+
+/** `Warnings` of the answer to the request `json`: null for none, as in Docker. */
+function answered(manager: ManagerApi, service: Service, json: JsonReader): string[] | null {
+  const mounts = json.object('TaskTemplate')?.object('ContainerSpec')?.objects('Mounts') ?? [];
+  const warnings = [...warningsOf(manager, service), ...mountWarnings(mounts)];
+  return warnings.length > 0 ? warnings : null;
 }
 
 function rollbackOf(option: string): boolean {

@@ -1,5 +1,5 @@
 import type { FastifyReply } from 'fastify';
-import { type ManagerApi, routeConflicts } from '../../../manager/index.ts';
+import { type ManagerApi, objectsOverLimits, routeConflicts } from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { swarmWarnings } from '../convert/swarm-warnings.ts';
 import {
@@ -13,7 +13,7 @@ import { notImplemented } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 
-const SHOWN_CONFLICTS = 5;
+const SHOWN_WARNINGS = 5;
 
 /** The daemon itself: ping, version, info, registry login. */
 export const systemRoutes: RouteGroup = (app, components) => {
@@ -31,6 +31,9 @@ export const systemRoutes: RouteGroup = (app, components) => {
     const { manager } = node;
     const warnings = swarmWarnings(manager?.members() ?? []);
     const conflicts = manager?.readLocal((tx) => routeConflicts(tx)) ?? [];
+    const overLimits = manager
+      ? await objectsOverLimits(components, (read) => manager.readLocal(read))
+      : [];
     const facts = manager && swarmFacts(manager);
     return infoToApi({
       system: node.systemInfo(),
@@ -38,7 +41,11 @@ export const systemRoutes: RouteGroup = (app, components) => {
       images: (await node.engine.images.list()).length,
       swarm: swarmInfoToApi(node.state(), facts, warnings),
       // `docker info` shows these, but not those of the swarm.
-      warnings: [...node.netdriver.warnings(), ...shortened(conflicts)],
+      warnings: [
+        ...node.netdriver.warnings(),
+        ...shortened(conflicts, 'subnets overlap routes of nodes'),
+        ...shortened(overLimits, 'stored objects are over a limit'),
+      ],
       now: components.clock.now(),
     });
   });
@@ -60,10 +67,10 @@ export const systemRoutes: RouteGroup = (app, components) => {
 };
 
 /** One route may cover every network. */
-function shortened(conflicts: readonly string[]): readonly string[] {
-  const more = conflicts.length - SHOWN_CONFLICTS;
-  if (more <= 0) return conflicts;
-  return [...conflicts.slice(0, SHOWN_CONFLICTS), `${more} more subnets overlap routes of nodes`];
+function shortened(warnings: readonly string[], others: string): readonly string[] {
+  const more = warnings.length - SHOWN_WARNINGS;
+  if (more <= 0) return warnings;
+  return [...warnings.slice(0, SHOWN_WARNINGS), `${more} more ${others}`];
 }
 
 function ping(node: SwarmNodeApi, reply: FastifyReply): FastifyReply {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { serviceWarnings } from '../../../manager/control/stored-problems.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -126,10 +127,9 @@ test('the networks of each node serve services, with what they can do', async ()
     refused('port 82 cannot be published as 8082 by a service on the network host'),
   );
   const named = { ...serviceSpec('').task, networks: [{ target: 'host', aliases: ['x'] }] };
-  await assert.rejects(
-    control.createService(serviceSpec('named', { task: named })),
-    /alias is supported only for containers in user defined networks, not in host/,
-  );
+  const aliased = await control.createService(serviceSpec('named', { task: named }));
+  const warnings = bench.store.view((tx) => serviceWarnings(tx, aliased.spec));
+  assert.match(`${warnings}`, /^Aliases on network host are ignored/);
 
   const moved = (...targets: string[]) => {
     const networks = targets.map((target) => ({ target }));

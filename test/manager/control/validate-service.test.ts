@@ -2,7 +2,6 @@ import { validateService } from '../../../manager/control/validate-service.ts';
 import {
   type ContainerSpec,
   EndpointSpec_ResolutionMode,
-  ContainerSpec_Isolation as Isolation,
   Mount_MountType,
   SeccompOpts_SeccompMode as SeccompMode,
   type TaskSpec,
@@ -197,26 +196,11 @@ run([
   ],
   ['no image', container({ image: '' }), 'ContainerSpec: image reference must be provided'],
   ['SELinux off', container({ privileges: { selinuxContext: { disable: true, user: 'u' } } })],
-  [
-    'an SELinux label',
-    container({ privileges: { selinuxContext: { type: 'own_t' } } }),
-    'invalid Privileges: SELinuxContext asks for a label, and nodes set none',
-  ],
   ['a seccomp profile', container({ privileges: seccomp('{"defaultAction":"SCMP_ACT_ALLOW"}') })],
   [
     'a seccomp profile without action',
     container({ privileges: seccomp('{}') }),
     'Decoding seccomp profile failed: invalid JSON: profile.defaultAction must be an action, e.g. SCMP_ACT_ERRNO, found nothing',
-  ],
-  [
-    'a virtual machine',
-    container({ isolation: Isolation.HYPERV }),
-    'ContainerSpec: Isolation other than default is for Windows containers',
-  ],
-  [
-    'credentials for Windows',
-    container({ privileges: { credentialSpec: { source: { $case: 'file', file: 'f' } } } }),
-    'invalid Privileges: CredentialSpec is for Windows containers',
   ],
   [
     'two mounts in one place',
@@ -263,9 +247,9 @@ run([
   ],
   ['another host with two names', container({ hosts: ['10.0.0.1 db cache'] })],
   [
-    'another host without an address',
-    container({ hosts: ['db'] }),
-    'bad format for add-host: "" is not the name of a host',
+    'another host with a name for its address',
+    container({ hosts: ['db cache'] }),
+    'invalid IP address in add-host: "db"',
   ],
   [
     'a DNS server by its name',

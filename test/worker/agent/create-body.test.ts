@@ -125,9 +125,6 @@ test('generic resources, hosts, capabilities and security options take their Doc
   assert.deepEqual(HostConfig?.CapAdd, ['CAP_NET_ADMIN']);
   assert.deepEqual(HostConfig?.SecurityOpt, [
     'no-new-privileges=true',
-    'credentialspec=file',
-    'label=user:u',
-    'label=type:t',
     'seccomp=unconfined',
     'apparmor=unconfined',
   ]);

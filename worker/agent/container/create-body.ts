@@ -156,16 +156,9 @@ function portKey({ targetPort, protocol }: PortConfig): string {
 function securityOptions(privileges: Privileges | undefined): string[] {
   const options: string[] = [];
   if (privileges?.noNewPrivileges) options.push('no-new-privileges=true');
-  const { credentialSpec, selinuxContext: selinux, seccomp, apparmor } = privileges ?? {};
-  // Windows has it; the engine says no.
-  if (credentialSpec?.source) options.push(`credentialspec=${credentialSpec.source.$case}`);
+  // Credential specs and SELinux labels have no effect here, and the manager has warned of that.
+  const { selinuxContext: selinux, seccomp, apparmor } = privileges ?? {};
   if (selinux?.disable) options.push('label=disable');
-  else if (selinux) {
-    const { user, role, type, level } = selinux;
-    for (const [key, value] of Object.entries({ user, role, type, level })) {
-      if (value) options.push(`label=${key}:${value}`);
-    }
-  }
   if (seccomp?.mode === SeccompMode.UNCONFINED) options.push('seccomp=unconfined');
   if (seccomp?.mode === SeccompMode.CUSTOM) options.push(`seccomp=${seccomp.profile.toString()}`);
   if (apparmor?.mode === AppArmorMode.DISABLED) options.push('apparmor=unconfined');

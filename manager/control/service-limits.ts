@@ -1,0 +1,100 @@
+import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
+import { isIngressPort, toGossipPort } from '../../common/published-ports.ts';
+import { ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import type { PortConfig } from '../../proto/gen/swarm/types.ts';
+import { footprintOf, isFrozen } from '../store/footprint.ts';
+import { fileBytes, serviceSpecBytes } from '../store/sizes.ts';
+import type { ReadTx } from '../store/types.ts';
+import { type FieldLimits, fieldsOver, sizeOver } from './field-limits.ts';
+import { amountOver, headroomOf, type Violations } from './violations.ts';
+
+const FIELDS: FieldLimits = {
+  replicas: LIMITS.replicas,
+  maxConcurrent: LIMITS.jobTasks,
+  totalCompletions: LIMITS.jobTasks,
+  maxAttempts: LIMITS.restartAttempts,
+  ports: LIMITS.ports,
+  names: LIMITS.portAddresses,
+  networks: LIMITS.serviceNetworks,
+  aliases: LIMITS.serviceAliases,
+  mounts: LIMITS.mounts,
+  secrets: LIMITS.fileReferences,
+  configs: LIMITS.fileReferences,
+  constraints: LIMITS.constraints,
+  platforms: LIMITS.constraints,
+  preferences: LIMITS.preferences,
+  generic: LIMITS.genericResources,
+  'constraints[]': LIMITS.expression,
+  spreadDescriptor: LIMITS.expression,
+  hostname: LIMITS.expression,
+};
+
+/** The limits that can be checked on the spec alone. */
+export function* specOverLimits(spec: ServiceSpec): Violations {
+  yield* fieldsOver(spec, FIELDS);
+  const ingress = spec.endpoint?.ports.filter(isIngressPort) ?? [];
+  yield* amountOver(LIMITS.ingressPorts, 'EndpointSpec.Ports', ingress.length);
+  yield* sizeOver(LIMITS.serviceSpecBytes, 'ServiceSpec', spec, serviceSpecBytes(spec));
+  if (ingress.length === 0) return;
+  yield* amountOver(LIMITS.ingressPortRanges, 'EndpointSpec.Ports', countRanges(ingress));
+  // Each task announces all of them in one gossip entry, and nodes drop entries over 64 KiB.
+  const grant = { ...ServiceGrant.fromPartial({}), ingressPorts: ingress.map(toGossipPort) };
+  yield* amountOver(LIMITS.ingressPortBytes, 'EndpointSpec.Ports', ServiceGrant.encode(grant).len);
+}
+
+/** The limits on products: of tasks and their size, and of secrets and theirs. Networks are named by id. */
+export function* footprintOverLimits(tx: ReadTx, spec: ServiceSpec): Violations {
+  const { tasks, bytesPerTask } = footprintOf(tx, spec);
+  yield* amountOver(LIMITS.taskBytes, 'TaskTemplate', bytesPerTask, headroomOf(bytesPerTask));
+  const bytes = tasks * bytesPerTask;
+  const product = `Mode (${tasks} tasks of ${bytesPerTask} bytes)`;
+  yield* amountOver(LIMITS.serviceTaskBytes, product, bytes, headroomOf(bytes));
+  const files = 'TaskTemplate.ContainerSpec.Secrets and Configs';
+  yield* amountOver(LIMITS.serviceFileBytes, files, referencedBytes(tx, spec));
+}
+
+/** The limits on all services together, with `spec` as the spec of service `id`. */
+export function* totalsOverLimits(tx: ReadTx, id: string, spec: ServiceSpec): Violations {
+  const nodes = tx.count('node');
+  const total = { services: 0, tasks: 0, taskBytes: 0, specBytes: 0, ports: 0 };
+  const add = (spec: ServiceSpec) => {
+    const { tasks, bytesPerTask } = footprintOf(tx, spec, nodes);
+    // A frozen service does not get the tasks that it asks for, and must not block the others.
+    const counted = isFrozen(tx, spec) ? 0 : tasks;
+    total.services += 1;
+    total.tasks += counted;
+    total.taskBytes += counted * bytesPerTask;
+    total.specBytes += serviceSpecBytes(spec);
+    total.ports += spec.endpoint?.ports.length ?? 0;
+  };
+  add(spec);
+  const own = { ...total };
+  for (const other of tx.all('service')) if (other.id !== id && other.spec) add(other.spec);
+  const field = (name: string) => `${name}, with the other services`;
+  const { services, tasks, taskBytes, specBytes, ports } = total;
+  yield* amountOver(LIMITS.services, 'Services', services);
+  yield* amountOver(LIMITS.totalTasks, field('Mode'), tasks);
+  yield* amountOver(LIMITS.totalTaskBytes, field('Mode'), taskBytes, headroomOf(own.taskBytes));
+  const specs = field('ServiceSpec');
+  yield* amountOver(LIMITS.totalSpecBytes, specs, specBytes, headroomOf(own.specBytes));
+  yield* amountOver(LIMITS.totalPorts, field('EndpointSpec.Ports'), ports);
+}
+
+/** The ports that the swarm chooses count as one range. */
+function countRanges(ports: readonly PortConfig[]): number {
+  const keys = new Set(
+    ports.map(({ protocol, publishedPort }) => protocol * 2 ** 32 + publishedPort),
+  );
+  return [...keys].filter((key) => !keys.has(key - 1)).length;
+}
+
+function referencedBytes(tx: ReadTx, { task }: ServiceSpec): number {
+  if (task?.runtime?.$case !== 'container') return 0;
+  const { secrets, configs } = task.runtime.container;
+  const files = new Set([
+    ...secrets.map(({ secretId }) => tx.get('secret', secretId)?.spec),
+    ...configs.map(({ configId }) => tx.get('config', configId)?.spec),
+  ]);
+  return [...files].reduce((sum, file) => sum + fileBytes(file), 0);
+}
