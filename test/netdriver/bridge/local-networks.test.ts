@@ -34,6 +34,14 @@ const spec = (name: string, subnet?: string) => ({
 });
 
 describe('local networks', () => {
+  test('one over a limit is refused, and not kept', async () => {
+    const { networks } = await networksOn(new FakeKernel());
+    const labels = { a: 'x'.repeat(300_000) };
+    await assert.rejects(networks.create({ ...spec('a'), labels }), /network: .* limit of 262144 /);
+    await assert.rejects(networks.create(spec('n'.repeat(256))), /Name: 256 .* limit of 255 /);
+    assert.equal(networks.list().length, 3);
+  });
+
   test('three are there from the start, and all survive a restart', async () => {
     const kernel = new FakeKernel();
     const { networks, path } = await networksOn(kernel);

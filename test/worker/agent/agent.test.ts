@@ -160,6 +160,28 @@ test('an image that cannot be had rejects the task, one that is here does not', 
   await world.agent.stop({ leave: false });
 });
 
+test('a stored task whose templates are over a limit is rejected with the reason', async () => {
+  const world = await AgentWorld.start();
+  const wide = 'A={{printf "%10000d" 1}}';
+  await world.manager.put({
+    tasks: [
+      task('t1', 'n1', withContainer({ env: ['A={{printf "%20000d" 1}}'] })),
+      task('t2', 'n1', withContainer({ env: Array(2_000).fill(wide) })),
+      task('t3', 'n1', withContainer({ env: [wide] })),
+    ],
+  });
+  await world.reaches('t3', TaskState.RUNNING);
+  for (const [id, reason] of [
+    ['t1', /printf: 20000 characters is over/],
+    ['t2', /all templates of a task/],
+  ] as const) {
+    await world.reaches(id, TaskState.REJECTED);
+    assert.match(world.manager.task(id).status?.err ?? '', reason);
+    assert.equal(world.engine.ofTask(id), undefined);
+  }
+  await world.agent.stop({ leave: false });
+});
+
 test('a runtime that is away is tried again', async () => {
   const world = await AgentWorld.start();
   world.engine.startError = new SwarmError('SWM_UNAVAILABLE', 'containerd is not there');

@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { pack } from 'tar-stream';
 import { AttachStream } from '../../../worker/engine/attach-stream.ts';
 import { baseImages } from '../../../worker/engine/build/base-images.ts';
+import { EngineDatabase } from '../../../worker/engine/database.ts';
 import { logDetails } from '../../../worker/engine/log-details.ts';
 import type { BuildOptions, ContainerCreateBody } from '../../../worker/engine/types.ts';
 import { Lab, logText, skipReason } from './harness.ts';
@@ -94,6 +95,27 @@ describe('limits of the engine', { skip: skipReason }, () => {
     await lab.engine.wait(id, 'not-running');
     const lines = lab.engine.logs(id, { stdout: true, stderr: true, follow: false });
     assert.equal(await logText(lines), '131071\n');
+  });
+
+  it('loads, runs, updates and removes a stored container that is over limits', async (t) => {
+    const { putContainer } = EngineDatabase.prototype;
+    const Labels = { a: 'x'.repeat(2 * MIB) };
+    const LogConfig = { Config: { 'max-file': '4294967295', 'max-size': '1' } };
+    const put = t.mock.method(EngineDatabase.prototype, 'putContainer');
+    put.mock.mockImplementationOnce(function (this: EngineDatabase, record, durability) {
+      const config = { ...record.config, Labels };
+      const hostConfig = { ...record.hostConfig, LogConfig };
+      return putContainer.call(this, { ...record, config, hostConfig }, durability);
+    });
+    const { id } = await create({ Cmd: ['sh', '-c', 'echo a; echo b >&2'] });
+    await lab.restartEngine();
+    const { engine } = lab;
+    assert.equal(engine.get(id).config.Labels?.['a']?.length, 2 * MIB);
+    await engine.update(id, { PidsLimit: 100 });
+    await engine.startContainer(id);
+    assert.equal((await engine.wait(id, 'not-running')).exitCode, 0);
+    await engine.remove(id, { force: false, volumes: true });
+    assert.throws(() => engine.get(id), { code: 'SWM_NOT_FOUND' });
   });
 
   it('refuses names, execs, terminal sizes, volumes and commits over their limits', async () => {

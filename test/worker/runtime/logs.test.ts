@@ -126,6 +126,13 @@ describe('log files', () => {
     return lines.map(({ data }) => data.toString());
   };
 
+  it('rotate in a time that does not depend on how many may be kept', async () => {
+    const log = open(1, 2 ** 32);
+    for (const line of ['a\n', 'b\n', 'c\n']) log.append('stdout', Buffer.from(line));
+    await log.close();
+    assert.deepEqual(await read(), ['a\n', 'b\n', 'c\n']);
+  });
+
   it('rotate, and are read as one from either end', async () => {
     const log = open(1000, 4);
     for (let index = 0; index < 80; index++) {
