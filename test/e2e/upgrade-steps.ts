@@ -25,7 +25,7 @@ export async function assertWorkloadServes(lab: Lab, hosts = lab.hosts): Promise
   for (const host of hosts) {
     await converges(async () => {
       assert.match(await lab.http(host, WEB_PORT), /host=/);
-      const check = `cat ${SECRET}; wget -qO- -T 3 http://web/`;
+      const check = `cat ${SECRET}; timeout 5 wget -qO- http://web/`;
       assert.match(await inWebTask(lab, host, check), /^kepthost=/);
     });
   }
@@ -71,10 +71,10 @@ export async function upgradeTogether(lab: Lab): Promise<void> {
 }
 
 /** Cuts the power of all hosts, and starts them again. */
-export async function powerCycle(lab: Lab): Promise<void> {
-  await Promise.all(lab.hosts.map((host) => lab.verb('poweroff', host)));
-  await Promise.all(lab.hosts.map((host) => lab.verb('restart', host)));
-  await waitUntilReady(lab);
+export async function powerCycle(lab: Lab, hosts = lab.hosts): Promise<void> {
+  await Promise.all(hosts.map((host) => lab.verb('poweroff', host)));
+  await Promise.all(hosts.map((host) => lab.verb('restart', host)));
+  await waitUntilReady(lab, hosts);
 }
 
 /** Waits until `hosts`, and no other nodes, are listed, all Ready, and the managers reachable. */
