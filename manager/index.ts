@@ -18,6 +18,7 @@ export {
   wantedIssuer,
 } from './ca/index.ts';
 export type { MemberStatus } from './consensus/types.ts';
+export { clusterLevel, featuresInUse, requiredLevel } from './control/feature-gate.ts';
 export { objectsOverLimits, serviceWarnings } from './control/stored-problems.ts';
 export { validateCluster } from './control/validate-cluster.ts';
 export { PREDEFINED_LABEL } from './control/validate-network.ts';

@@ -16,6 +16,7 @@ import type { Consensus, MemberStatus } from './consensus/index.ts';
 import {
   type ControlContext,
   forwardingControl,
+  guardOlderLeader,
   LeaderCalls,
   LeaderLink,
   leaderControl,
@@ -31,6 +32,7 @@ import { callUnary } from './rpc/unary.ts';
 import { createManagerServer } from './server/manager-server.ts';
 import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
 import { kinds } from './store/kinds.ts';
+import { guardedByLevel } from './store/level-guard.ts';
 import { MemoryStore } from './store/memory-store.ts';
 import type { Commit, Kind, ReadTx, RequestId } from './store/types.ts';
 import type { ControlApi, ManagerApi, ManagerStats } from './types.ts';
@@ -121,7 +123,9 @@ export class Manager implements ManagerApi {
       this.#keys ??= await openManagerKeys(this.#components, this.#init, signal);
       // Before it joins: the leader looks whether somebody answers here.
       await this.#server.listen(this.#init.listenAddr);
-      const components = { ...this.#components, stateMachine: this.#store, keys: this.#keys };
+      const { clusterId } = this.#components.securityConfig.identity;
+      const stateMachine = guardedByLevel(this.#store, clusterId);
+      const components = { ...this.#components, stateMachine, keys: this.#keys };
       const onFailure = (error: SwarmError) => this.#onFailure(error);
       const consensus = await openConsensus(components, this.#init, signal, onFailure);
       if (this.#closing.signal.aborted) {
@@ -335,7 +339,9 @@ export class Manager implements ManagerApi {
   #controlTarget(request: RequestId): ControlApi {
     if (this.isLeader) return this.#controlHere(request);
     const { clock } = this.#components;
-    return forwardingControl({ clock, calls: this.#leaderCalls, store: this.#store, request });
+    const store = this.#store;
+    const leader = forwardingControl({ clock, calls: this.#leaderCalls, store, request });
+    return guardOlderLeader(leader, { store, leaderId: this.leader()?.nodeId ?? '' });
   }
 
   #controlHere(request?: RequestId): ControlApi {
@@ -361,6 +367,7 @@ export class Manager implements ManagerApi {
       consensus: () => this.#consensus,
       role: () => this.#leadership.role,
       control: (request) => this.#controlHere(request),
+      routedControl: this.control,
       controlContext: this.#controlContext(),
       isLeader: () => this.isLeader,
       leader: () => this.#leaderLink.client(),

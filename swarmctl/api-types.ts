@@ -16,6 +16,7 @@ export interface Info {
     readonly LocalNodeState: string;
     readonly ControlAvailable: boolean;
     readonly Error?: string;
+    readonly VersionWarnings?: readonly string[];
     readonly RemoteManagers?: readonly { readonly NodeID: string; readonly Addr: string }[] | null;
     readonly Cluster?: { readonly TLSInfo?: TlsInfo } | null;
   };
@@ -71,6 +72,7 @@ export interface NodeObject extends Versioned {
     readonly Resources: { readonly NanoCPUs?: number; readonly MemoryBytes?: number };
     readonly Engine: {
       readonly EngineVersion?: string;
+      readonly FeatureLevel?: number;
       readonly Labels?: Record<string, string>;
       readonly Plugins?: readonly { readonly Type: string; readonly Name: string }[];
     };

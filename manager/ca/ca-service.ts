@@ -1,5 +1,6 @@
 import type { Clock } from '../../common/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { requireManagerLevel } from '../../common/feature-level.ts';
 import { unaryHandler } from '../../common/grpc-stream.ts';
 import { newId } from '../../common/ids.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -58,7 +59,8 @@ export class CertificateAuthority {
   /**
    * A new node for a valid join token, else a renewal for the calling node. Whoever did not hear the
    * answer asks again with the same key, and is told of the same node.
-   * Throws SWM_INVALID_ARGUMENT without either, SWM_PERMISSION_DENIED for a removed node.
+   * Throws SWM_INVALID_ARGUMENT without either, SWM_PERMISSION_DENIED for a removed node,
+   * SWM_FAILED_PRECONDITION for a new manager below the required feature level.
    */
   async issue(
     request: IssueNodeCertificateRequest,
@@ -88,6 +90,9 @@ export class CertificateAuthority {
     if (!AVAILABILITIES.has(request.availability)) {
       const message = `availability ${request.availability} is not known`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    }
+    if (role === NodeRole.MANAGER) {
+      requireManagerLevel('this node', request.featureLevel, this.#cluster().requiredFeatureLevel);
     }
     const nodeId = newId(random);
     const { certificate, root } = await this.#sign(request, nodeId, role);
@@ -175,7 +180,10 @@ export interface NodeCaServiceComponents {
 }
 
 /** The node certificates, answered by the leader. */
-export function nodeCaService({ authority, forget }: NodeCaServiceComponents): NodeCAServer {
+export function nodeCaService({
+  authority,
+  forget,
+}: NodeCaServiceComponents): Pick<NodeCAServer, 'issueNodeCertificate' | 'withdraw'> {
   return {
     issueNodeCertificate: unaryHandler(async (call) =>
       authority().issue(call.request, findCaller(call)),

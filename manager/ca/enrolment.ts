@@ -46,7 +46,7 @@ export interface EnrolmentRequest {
  * Where the certificate cannot be used after all, the node that it was issued for is withdrawn.
  * Throws SWM_INVALID_ARGUMENT for a bad token or a root that does not match it, SWM_UNAVAILABLE when
  * no manager answers, and SWM_FAILED_PRECONDITION when the clock here is so wrong that certificates
- * are not valid by it.
+ * are not valid by it, or the releases do not go together.
  */
 export async function enrol(
   components: JoinComponents,
@@ -95,7 +95,8 @@ async function enrolAt(
   const client = new Client(remote, anonymousCredentials(rootCaPem), GRPC_OPTIONS);
   try {
     const { key, availability, signal } = request;
-    const options = { clock, token: request.token, request: key, availability };
+    const undo = (files: NodeFiles) => withdraw(components, { files, remotes: [remote] });
+    const options = { clock, token: request.token, request: key, availability, withdraw: undo };
     const files = await finishing(clock, signal, (late) =>
       obtainCertificate(client, rootCaPem, { ...options, signal: late }),
     );

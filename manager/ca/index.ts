@@ -4,6 +4,7 @@ export { type Caller, callerOf, findCaller, forwardedBy, forwardingMetadata } fr
 export { trustBundleOf, wantedIssuer } from './cluster-root.ts';
 export type { ExternalCaComponents } from './external-ca.ts';
 export { httpsPost } from './https-post.ts';
+export { refuseIncompatibleNode } from './incompatible-node.ts';
 export type { Issuer } from './issuer.ts';
 export { JoinReaper } from './join-reaper.ts';
 export { generateJoinToken, parseJoinToken } from './join-token.ts';

@@ -2,9 +2,11 @@ import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { Client } from '@grpc/grpc-js';
 import type { Clock } from '../../common/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { INCOMPATIBLE_RELEASE, releaseName } from '../../common/feature-level.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import { NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
-import { callUnary } from '../rpc/unary.ts';
+import { callUnary, targetOf } from '../rpc/unary.ts';
 import { identityOfCertificate } from './identity.ts';
 import { RootCa } from './root-ca.ts';
 import type { NodeFiles } from './state-files.ts';
@@ -20,12 +22,14 @@ export interface ObtainOptions {
   /** Of the key that is to be certified, where it was asked for before; a new one by default. */
   readonly request?: CertificateRequest;
   readonly signal?: AbortSignal | undefined;
+  /** Undoes the admission by a manager of an incompatible release. */
+  readonly withdraw?: (files: NodeFiles) => Promise<void>;
 }
 
 /**
  * Has the manager behind `client` sign a key, and checks what comes back: signed by a root that
  * we trust (or that the manager, verified by it, says to trust now), for our key, for the node that
- * was announced.
+ * was announced. Throws SWM_FAILED_PRECONDITION when the manager is of an incompatible release.
  */
 export async function obtainCertificate(
   client: Client,
@@ -37,7 +41,7 @@ export async function obtainCertificate(
   const issued = await callUnary(
     client,
     NodeCAService.issueNodeCertificate,
-    { csr: Buffer.from(csrPem), token, availability },
+    { csr: Buffer.from(csrPem), token, availability, featureLevel: FEATURE_LEVEL },
     { clock, timeoutMs: ISSUE_TIMEOUT_MS, signal },
   );
   const { nodeId, certificate, rootCaBundle } = issued.response;
@@ -46,8 +50,35 @@ export async function obtainCertificate(
     certificatePem: certificate.toString(),
     keyPem: privateKeyPem,
   };
+  if (certificate.length === 0) {
+    const certificatePem = options.withdraw && (await fetchSeparately(client, nodeId, options));
+    if (certificatePem) await options.withdraw?.({ ...files, certificatePem });
+    throw incompatibleManager(client);
+  }
   checkIssued(files, nodeId);
   return files;
+}
+
+/** As release 582bb62b does. If that manager only forwards, a newer leader removes the node and refuses. */
+async function fetchSeparately(
+  client: Client,
+  nodeId: string,
+  { clock, signal }: ObtainOptions,
+): Promise<string | undefined> {
+  const options = { clock, timeoutMs: ISSUE_TIMEOUT_MS, signal };
+  return callUnary(client, NodeCAService.nodeCertificateStatus, { nodeId }, options).then(
+    ({ response }) => response.certificate?.certificate.toString(),
+    () => undefined,
+  );
+}
+
+function incompatibleManager(client: Client): SwarmError {
+  return new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    `this node (${VERSION}) cannot talk to the manager at ${targetOf(client)} or its leader ` +
+      `(${releaseName(INCOMPATIBLE_RELEASE)}): their releases use different protocols`,
+    { hint: 'Upgrade all nodes of that swarm together.' },
+  );
 }
 
 /** Throws SWM_INTERNAL when the certificate is not the one asked for. */

@@ -1,8 +1,9 @@
 import { isIPv6 } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
+import { requireManagerLevel } from '../../common/feature-level.ts';
 import { toServiceError } from '../../common/grpc-errors.ts';
 import { hostOf } from '../../common/ip-port.ts';
-import type { RaftMembershipServiceServer } from '../../proto/gen/swarm/raft.ts';
+import type { RaftJoinRequest, RaftMembershipServiceServer } from '../../proto/gen/swarm/raft.ts';
 import type { Consensus } from './consensus.ts';
 import { LEADER_KEY } from './raft-metadata.ts';
 import { type AnyCall, checkManager, type RaftServiceComponents, running } from './raft-service.ts';
@@ -10,10 +11,14 @@ import { noLeader } from './refusals.ts';
 
 /** Joining and leaving. The leader serves it; others say where the leader is. */
 export function createRaftMembershipService(
-  components: RaftServiceComponents,
+  components: RaftServiceComponents & {
+    /** The feature level that a new member must have. */
+    readonly requiredLevel?: () => number;
+  },
 ): RaftMembershipServiceServer {
   return {
-    join: atLeader(components, async (consensus, nodeId, request: JoinRequest, call) => {
+    join: atLeader(components, async (consensus, nodeId, request: RaftJoinRequest, call) => {
+      requireManagerLevel(`node ${nodeId}`, request.featureLevel, components.requiredLevel?.());
       const addr = reachableAddr(request.addr, call.getPeer());
       const { raftId } = await consensus.addMember({ nodeId, addr, raftId: request.raftId });
       return { raftId, membership: consensus.membership() };
@@ -24,11 +29,6 @@ export function createRaftMembershipService(
       return {};
     }),
   };
-}
-
-interface JoinRequest {
-  readonly addr: string;
-  readonly raftId: number;
 }
 
 type UnaryCall<Q> = AnyCall & { readonly request: Q };

@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { MemberStatus } from './types.ts';
 
 /** Clients of Docker Swarm search for these sentences. */
@@ -35,6 +35,8 @@ export function leaderLost(ended: SwarmError | undefined): SwarmError {
 /** `dir` is where the log lies. */
 export function raftFailed(error: unknown, { dir }: { readonly dir: string }): SwarmError {
   const message = `This manager takes no part in Raft any more: ${errorMessage(error)}`;
-  const hint = `Look at the disk that holds ${dir}: once there is room, it goes on.`;
+  const hint =
+    (isSwarmError(error, 'SWM_FAILED_PRECONDITION') && error.hint) ||
+    `Look at the disk that holds ${dir}: once there is room, it goes on.`;
   return new SwarmError('SWM_UNAVAILABLE', message, { hint, cause: error });
 }

@@ -5,6 +5,7 @@ import type { ExternalCaComponents } from '../ca/index.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { outOfSequence } from '../store/errors.ts';
 import type { Kind, ObjectTypes, ReadTx, RequestId, Store, WriteTx } from '../store/types.ts';
+import { admitFeatures } from './feature-gate.ts';
 
 /** What the control operations of a leader work with. */
 export interface ControlContext {
@@ -43,7 +44,7 @@ export function writeOnce(
 
 /**
  * The same for a `write` whose result is the object of `kind` as it should be. Resolves with that object
- * as the store has it after the commit.
+ * as the store has it after the commit. Throws SWM_FAILED_PRECONDITION for a feature that nodes lack.
  */
 export async function writeObject<K extends Kind>(
   context: ControlContext,
@@ -52,7 +53,10 @@ export async function writeObject<K extends Kind>(
 ): Promise<ObjectTypes[K]> {
   let written: ObjectTypes[K] | undefined;
   const id = await writeOnce(context, (tx) => {
-    written = write(tx);
+    const after = write(tx);
+    const before = context.store.view((committed) => committed.get(kind, after.id));
+    admitFeatures(tx, kind, { before, after });
+    written = after;
     return written.id;
   });
   // Somebody may have removed it since; then what was written is the best answer.

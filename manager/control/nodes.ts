@@ -11,6 +11,7 @@ import {
   updateObject,
   writeOnce,
 } from './control-context.ts';
+import { checkPromotion } from './feature-gate.ts';
 import { nodeOverLimits } from './object-limits.ts';
 import { losesQuorum } from './quorum.ts';
 import { refuseNew } from './violations.ts';
@@ -21,7 +22,8 @@ const BLACKLIST_GRACE_MS = 7 * 24 * 3_600_000;
 /**
  * Replaces the spec of a node. A change of the desired role is carried out by the role manager.
  * Throws SWM_NOT_FOUND, SWM_OUT_OF_SEQUENCE, and SWM_FAILED_PRECONDITION for a demotion that would
- * leave the swarm without managers or without quorum.
+ * leave the swarm without managers or without quorum, and for the promotion of a node whose release is
+ * too old.
  */
 export async function updateNode(
   context: ControlContext,
@@ -33,6 +35,7 @@ export async function updateNode(
   return updateObject(context, 'node', { id, version }, (node, tx) => {
     refuseNew(nodeOverLimits(spec), nodeOverLimits(node.spec));
     if (isDemotion(node, spec)) refuseDemotion(context, tx, node);
+    checkPromotion(tx, node, spec);
     return { ...node, spec };
   });
 }

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
+import { levelOf } from '../../common/feature-level.ts';
 import { isGossipIdentityProven, publicKeyOf } from '../../common/gossip-identity.ts';
 import { hostOf, parseIpPort } from '../../common/ip-port.ts';
 import { canonicalIpv6 } from '../../common/twin-address.ts';
@@ -36,7 +37,10 @@ export function checkGossipIdentity(
   if (leader) checkFamilies(node, description, leader);
   // What is stored has been checked, and all nodes register when there is a new leader.
   const known = node.description;
-  if (known?.gossipPeerId === gossipPeerId && known.gossipProof.equals(gossipProof)) return;
+  if (known?.gossipPeerId === gossipPeerId) {
+    // A node that was downgraded to a release without proofs registers, so that its release is known.
+    if (known.gossipProof.equals(gossipProof) || levelOf(description) === 0) return;
+  }
   const key = publicKeyOf(gossipPeerId);
   if (!key) throw invalid(node, `"${gossipPeerId}" is no gossip identity`);
   const owner = { clusterId: theCluster(tx)?.id ?? '', nodeId: node.id };

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isIncompatible, runningReleaseOf } from '../../common/feature-level.ts';
 import type { GossipPeer, SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import type { WeightedPeer } from '../../proto/gen/swarm/types.ts';
@@ -15,7 +16,9 @@ export type SharedContent = Omit<SessionMessage, 'sessionId' | 'node'>;
 
 export function sharedContent(tx: ReadTx, members: readonly MemberStatus[]): SharedContent {
   const cluster = theCluster(tx);
+  const names = [...tx.all('node')].flatMap((node) => nameIfIncompatible(node) ?? []).sort();
   return {
+    ...(names.length > 0 ? { incompatibleNodes: { names } } : {}),
     managers: weightedManagers(members),
     networkBootstrapKeys: cluster?.networkBootstrapKeys ?? [],
     rootCa: trustBundleOf(cluster?.rootCa),
@@ -39,9 +42,20 @@ function ordersIn(node: Node | undefined): Node | undefined {
 /** True when a change may concern the sessions of all nodes. */
 export function concernsAll(change: StoreChange): boolean {
   if (change.kind !== 'node') return change.kind === 'cluster';
-  const before = change.type === 'create' ? undefined : peerOf(oldNode(change));
-  const after = change.type === 'remove' ? undefined : peerOf(change.object);
+  const before = change.type === 'create' ? undefined : sharedPart(oldNode(change));
+  const after = change.type === 'remove' ? undefined : sharedPart(change.object);
   return !isDeepStrictEqual(before, after);
+}
+
+/** What all sessions are told of a node; undefined if nothing. */
+function sharedPart(node: Node) {
+  const peer = peerOf(node);
+  return peer && [peer, nameIfIncompatible(node)];
+}
+
+function nameIfIncompatible(node: Node): string | undefined {
+  const release = runningReleaseOf(node);
+  return release && isIncompatible(release) ? release.name : undefined;
 }
 
 function oldNode(change: StoreChange & { kind: 'node' }): Node {

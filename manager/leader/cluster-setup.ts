@@ -13,7 +13,7 @@ import {
 import { IssuanceState, NodeRole } from '../../proto/gen/swarm/types.ts';
 import { allocateNetwork } from '../allocator/network.ts';
 import { generateJoinToken, newUnlockKey } from '../ca/index.ts';
-import { PREDEFINED_LABEL } from '../control/index.ts';
+import { PREDEFINED_LABEL, recordStoredFeatures } from '../control/index.ts';
 import type { BootstrapMode, ManagerSecurity } from '../manager-init.ts';
 import type { WriteTx } from '../store/types.ts';
 
@@ -34,7 +34,7 @@ export interface ClusterSetup {
 /**
  * What a leader makes sure of before it does anything else: on a fresh cluster the cluster object and
  * the ingress network (the first, so that it gets the first subnet and VXLAN id), and always its own
- * node and the predefined networks. Changes nothing when all is there.
+ * node, the predefined networks and the required feature level. Changes nothing when all is there.
  */
 export function setUpCluster(tx: WriteTx, setup: ClusterSetup): void {
   const { clusterId } = setup.securityConfig.identity;
@@ -50,6 +50,7 @@ export function setUpCluster(tx: WriteTx, setup: ClusterSetup): void {
     const annotations = { name, labels: { [PREDEFINED_LABEL]: 'true' } };
     createNetwork(tx, setup, NetworkSpec.fromPartial({ annotations, driverConfig: { name } }));
   }
+  recordStoredFeatures(tx);
 }
 
 const INGRESS = { name: 'ingress' };

@@ -2,11 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { unlessAborted } from '../../common/abort.ts';
 import type { Clock } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { runningReleaseOf } from '../../common/feature-level.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Startable } from '../../common/startable.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
+import { requiredLevel } from '../control/index.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Store } from '../store/types.ts';
 
@@ -23,7 +25,7 @@ export interface RoleManagerComponents {
 export type RoleChange =
   | { readonly type: 'promote'; readonly nodeId: string }
   | { readonly type: 'demote'; readonly nodeId: string }
-  /** A demoted manager, or one whose node is gone, still among the Raft members. */
+  /** A Raft member that was demoted, downgraded below the required feature level, or removed. */
   | { readonly type: 'evict'; readonly nodeId: string; readonly raftId: number };
 
 interface Member {
@@ -39,10 +41,11 @@ interface Member {
 export function nextRoleChanges(
   nodes: Iterable<Node>,
   members: readonly Member[],
+  minLevel = 0,
 ): readonly RoleChange[] {
   const byId = new Map(Array.from(nodes, (node) => [node.id, node]));
   const evictions = members
-    .filter(({ nodeId }) => byId.get(nodeId)?.spec?.desiredRole !== NodeRole.MANAGER)
+    .filter(({ nodeId }) => !mayBeMember(byId.get(nodeId), minLevel))
     .map(({ nodeId, raftId }): RoleChange => ({ type: 'evict', nodeId, raftId }));
   const isMember = new Set(members.map(({ nodeId }) => nodeId));
   const changes: RoleChange[] = [];
@@ -53,6 +56,12 @@ export function nextRoleChanges(
     else if (!isMember.has(nodeId)) changes.push({ type: 'demote', nodeId });
   }
   return [...changes, ...evictions];
+}
+
+/** An evicted manager discards its log, with any snapshot that lacks fields, and joins again once upgraded. */
+function mayBeMember(node: Node | undefined, minLevel: number): boolean {
+  if (node?.spec?.desiredRole !== NodeRole.MANAGER) return false;
+  return (runningReleaseOf(node)?.level ?? minLevel) >= minLevel;
 }
 
 /** Carries out `nextRoleChanges` while this manager leads; what fails is tried again after 5 s. */
@@ -94,7 +103,9 @@ export class RoleManager implements Startable {
 
   #next(): readonly RoleChange[] {
     const { store, consensus } = this.#components;
-    return store.view((tx) => nextRoleChanges(tx.all('node'), consensus.members()));
+    return store.view((tx) =>
+      nextRoleChanges(tx.all('node'), consensus.members(), requiredLevel(tx)),
+    );
   }
 
   async #carryOut(change: RoleChange, signal: AbortSignal): Promise<void> {

@@ -68,7 +68,12 @@ export function callUnary<Request, Response>(
   });
 }
 
+/** The `host:port` that `client` calls. */
+export function targetOf(client: Client): string {
+  return client.getChannel().getTarget().replace(/^dns:/, '');
+}
+
 function late(client: Client, timeoutMs: number): SwarmError {
-  const server = client.getChannel().getTarget().replace(/^dns:/, '');
+  const server = targetOf(client);
   return new SwarmError('SWM_TIMEOUT', `no answer from ${server} within ${timeoutMs / 1000} s`);
 }

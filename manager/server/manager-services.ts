@@ -5,13 +5,25 @@ import { DispatcherService, ResourceAllocatorService } from '../../proto/gen/swa
 import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { type Caller, callerOf, caService, nodeCaService, trustBundleOf } from '../ca/index.ts';
+import {
+  type Caller,
+  callerOf,
+  caService,
+  nodeCaService,
+  refuseIncompatibleNode,
+  trustBundleOf,
+} from '../ca/index.ts';
 import {
   type Consensus,
   createRaftMembershipService,
   createRaftService,
 } from '../consensus/index.ts';
-import { type ControlContext, controlService, resourceAllocatorService } from '../control/index.ts';
+import {
+  type ControlContext,
+  controlService,
+  requiredLevel,
+  resourceAllocatorService,
+} from '../control/index.ts';
 import { dispatcherService } from '../dispatcher/service.ts';
 import type { LeaderRole } from '../leader/leader-role.ts';
 import { waitForNextLeader } from '../leader/leader-wait.ts';
@@ -33,6 +45,8 @@ export interface ManagerServicesComponents extends ManagerComponents, LeaderProx
   readonly role: () => LeaderRole | undefined;
   /** The control operations here; they throw SWM_NOT_LEADER elsewhere than at the leader. */
   readonly control: (request?: RequestId) => ControlApi;
+  /** The same at the leader, wherever that is. */
+  readonly routedControl: ControlApi;
   readonly controlContext: ControlContext;
   readonly catchUp: Pick<CatchUp, 'run'>;
 }
@@ -53,6 +67,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
     createRaftMembershipService({
       consensus,
       callerOf: (call) => currentRole(store, callerOf(call)),
+      requiredLevel: () => store.view(requiredLevel),
     }),
   );
   const tellCommit = () => consensus()?.tellCommit();
@@ -71,7 +86,15 @@ export function addManagerServices(components: ManagerServicesComponents): void 
     getRootCaCertificate: ca.getRootCaCertificate,
   });
   const nodeCa = nodeCaService({ authority, forget: (nodeId) => forgetNode(components, nodeId) });
-  server.add(NodeCAService, leaderProxy(components, NodeCAService, nodeCa));
+  server.add(NodeCAService, {
+    ...leaderProxy(components, NodeCAService, nodeCa),
+    // Not forwarded: a leader of release 333c462d does not have this method.
+    nodeCertificateStatus: refuseIncompatibleNode({
+      ...components,
+      members: () => consensus()?.members() ?? [],
+      removeNode: (nodeId) => components.routedControl.removeNode(nodeId, false),
+    }),
+  });
   const dispatcher = dispatcherService({ dispatcher: () => leading().dispatcher, callerOf });
   server.add(DispatcherService, leaderProxy(components, DispatcherService, dispatcher));
   const broker = () => leading().logBroker;

@@ -4,6 +4,7 @@ import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Random, shuffled } from '../../common/random.ts';
+import { FEATURE_LEVEL } from '../../common/version.ts';
 import { CAService } from '../../proto/gen/swarm/ca.ts';
 import {
   RaftMembershipServiceService as MembershipService,
@@ -112,7 +113,7 @@ async function joinAt(
   const client = clientOf(components, target);
   try {
     const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock };
-    const request = { addr, raftId: 0 };
+    const request = { addr, raftId: 0, featureLevel: FEATURE_LEVEL };
     return (await callUnary(client, MembershipService.join, request, options)).response;
   } finally {
     client.close();

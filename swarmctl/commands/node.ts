@@ -9,6 +9,7 @@ import { naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
 import { type Column, printList } from '../output/list.ts';
 import { printNode } from '../output/node-pretty.ts';
+import { printVersionWarnings } from '../output/version-warnings.ts';
 import { printTasks } from './tasks.ts';
 
 interface NodeRow {
@@ -37,6 +38,12 @@ const COLUMNS: readonly Column<NodeRow>[] = [
     key: 'EngineVersion',
     header: 'ENGINE VERSION',
     value: ({ node }) => node.Description.Engine.EngineVersion ?? '',
+  },
+  {
+    key: 'FeatureLevel',
+    header: 'FEATURE LEVEL',
+    value: ({ node }) => String(node.Description.Engine.FeatureLevel ?? ''),
+    hidden: true,
   },
   { key: 'TLSStatus', header: 'TLS STATUS', value: tlsStatus, hidden: true },
   { key: 'Self', header: 'SELF', value: ({ self }) => String(self), hidden: true },
@@ -113,6 +120,7 @@ async function list(
     }))
     .sort((a, b) => naturalCompare(hostname(a.node), hostname(b.node)));
   printList(context, rows, COLUMNS, flags, ({ node }) => node.ID);
+  printVersionWarnings(context, info);
 }
 
 const hostname = ({ Description }: NodeObject) => Description.Hostname ?? '';

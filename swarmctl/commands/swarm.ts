@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { Info, NodeObject, Swarm } from '../api-types.ts';
 import { type Context, print } from '../context.ts';
 import { collect, parseAvailability, parseCount } from '../options/parse.ts';
+import { printVersionWarnings } from '../output/version-warnings.ts';
 import {
   addSpecOptions,
   emptySpec,
@@ -79,6 +80,7 @@ function addJoin(parent: Command, context: Context): void {
       const info = await context.api.get<Info>('/info');
       const role = info.Swarm.ControlAvailable ? 'manager' : 'worker';
       print(context, `This node joined a swarm as a ${role}.`);
+      printVersionWarnings(context, info);
     },
   );
 }

@@ -5,6 +5,7 @@ import { binarySize } from './human.ts';
 /** `node inspect --pretty`. */
 export function printNode(context: Context, node: NodeObject): void {
   const { Description: description, Spec: spec, Status: status } = node;
+  const level = description.Engine.FeatureLevel;
   const lines = [
     `ID:\t\t\t${node.ID}`,
     ...(spec.Name ? [`Name:\t\t\t${spec.Name}`] : []),
@@ -25,6 +26,7 @@ export function printNode(context: Context, node: NodeObject): void {
     ` Memory:\t\t${binarySize(description.Resources.MemoryBytes ?? 0)}`,
     ...pluginLines(node),
     `Engine Version:\t\t${description.Engine.EngineVersion ?? ''}`,
+    ...(level === undefined ? [] : [`Feature Level:\t\t${level}`]),
     ...labelLines('Engine Labels:', description.Engine.Labels),
     ...tlsLines(node),
   ];

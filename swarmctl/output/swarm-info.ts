@@ -8,6 +8,10 @@ export interface SwarmInfo {
   readonly ControlAvailable: boolean;
   readonly Error: string;
   readonly RemoteManagers: readonly { readonly NodeID: string; readonly Addr: string }[] | null;
+  readonly NodeVersion?: string;
+  readonly NodeFeatureLevel?: number;
+  readonly FeatureLevel?: number;
+  readonly RequiredFeatureLevel?: number;
   readonly Nodes?: number;
   readonly Managers?: number;
   readonly Cluster?: ClusterInfo;
@@ -50,11 +54,25 @@ export function swarmLines(swarm: SwarmInfo): string[] {
     ...error,
     ` Is Manager: ${swarm.ControlAvailable}`,
     ...(swarm.Cluster && swarm.ControlAvailable ? clusterLines(swarm, swarm.Cluster) : []),
+    ...versionLines(swarm),
     ` Node Address: ${swarm.NodeAddr}`,
     ...(addresses.length > 0
       ? [' Manager Addresses:', ...addresses.map((address) => `  ${address}`)]
       : []),
   ];
+}
+
+/** Docker and release 0.1.0 report none of these, and workers only those of the node. */
+function versionLines(swarm: SwarmInfo): string[] {
+  const facts = {
+    'Feature Level': swarm.FeatureLevel,
+    'Required Feature Level': swarm.RequiredFeatureLevel,
+    'Node Version': swarm.NodeVersion,
+    'Node Feature Level': swarm.NodeFeatureLevel,
+  };
+  return Object.entries(facts).flatMap(([name, value]) =>
+    value === undefined ? [] : ` ${name}: ${value}`,
+  );
 }
 
 function clusterLines(swarm: SwarmInfo, cluster: ClusterInfo): string[] {

@@ -19,6 +19,8 @@ export interface SwarmNodeState {
   readonly error: string;
   /** The managers this node knows of; `addr` is host:port. */
   readonly remoteManagers: readonly { readonly nodeId: string; readonly addr: string }[];
+  /** The nodes that this one cannot talk to because of their release, as far as its session tells. */
+  readonly versionWarnings?: readonly string[];
 }
 
 /** POST /swarm/init. Addresses are as the user wrote them: '', an IP, an interface, with or without port. */

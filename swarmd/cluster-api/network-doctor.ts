@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import { within } from '../../common/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { clusterVersionWarnings } from '../api/convert/version-warnings.ts';
 import { badRequest } from '../api/http/errors.ts';
 import { Query } from '../api/http/query.ts';
 import { absenceOf } from './absence.ts';
@@ -68,7 +69,14 @@ export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRou
       withCauses(tracing, findingsOf(nodes)),
       ipv6Troubles(tracing, nodes),
     ]);
-    const diagnosis = { network: name || 'ingress', nodes, troubles: troubles.flat() };
+    const versions = call.manager
+      .readLocal((tx) => clusterVersionWarnings(tx, call.own.id))
+      .map((what) => ({ what, advice: '' }));
+    const diagnosis = {
+      network: name || 'ingress',
+      nodes,
+      troubles: [...versions, ...troubles.flat()],
+    };
     // Services fail where nodes do not reach each other, which would only be told again.
     if (diagnosis.troubles.length > 0) return diagnosis;
     const parts = { call, tracing, goals: new Goals({ ...components, call, tracing }) };

@@ -1,3 +1,4 @@
+import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { SecurityConfig } from '../../manager/index.ts';
 import type { NodeDescription, NodeTLSInfo } from '../../proto/gen/swarm/types.ts';
 import type { SystemInfo } from '../api/node-api.ts';
@@ -51,6 +52,7 @@ export function describeNode(
     espNonce: gossip.espNonce,
     routes,
     wireguardKey: gossip.wireguardKey,
+    featureLevel: FEATURE_LEVEL,
   };
 }
 

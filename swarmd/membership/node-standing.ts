@@ -1,6 +1,7 @@
 import type { SwarmError } from '../../common/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { sessionVersionWarnings } from '../api/convert/version-warnings.ts';
 import type { LocalNodeState, SwarmNodeState } from '../api/node-api.ts';
 import { splitHostPort } from '../machine/addresses.ts';
 import type { Membership } from './membership.ts';
@@ -49,6 +50,7 @@ export class NodeStanding {
   state(): SwarmNodeState {
     const { membership } = this;
     const { nodeId = '', record } = membership ?? this.#locked ?? {};
+    const versionWarnings = sessionVersionWarnings(membership?.session);
     return {
       nodeId,
       nodeAddr: record ? (splitHostPort(record.advertiseAddr, 0)?.host ?? '') : '',
@@ -56,6 +58,7 @@ export class NodeStanding {
       role: this.#role(),
       error: this.#error || membership?.trouble || textOf(membership?.manager?.failure),
       remoteManagers: this.#managers(),
+      ...(versionWarnings.length > 0 ? { versionWarnings } : {}),
     };
   }
 

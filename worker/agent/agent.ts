@@ -239,6 +239,7 @@ export class Agent implements AgentApi {
       vxlanUdpPort: message.vxlanUdpPort,
       grantKeys: message.grantKeys,
       espKeys: message.espKeys,
+      incompatibleNodes: message.incompatibleNodes?.names,
     };
     this.#session = state;
     this.#askForGrants();

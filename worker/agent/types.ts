@@ -14,6 +14,8 @@ export interface SessionState {
   readonly grantKeys: readonly Uint8Array[];
   /** Secrets of 32 bytes, in the same order: those of encrypted networks are derived from them. */
   readonly espKeys: readonly Uint8Array[];
+  /** The names of the nodes whose release cannot gossip with that of the leader. */
+  readonly incompatibleNodes?: readonly string[] | undefined;
 }
 
 /** The worker side of a node: runs what the dispatcher assigns and reports on it. */

@@ -1,3 +1,4 @@
+import { levelOf } from '../../../common/feature-level.ts';
 import type { JsonReader } from '../../../common/json-reader.ts';
 import type { MemberStatus } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
@@ -130,6 +131,7 @@ function descriptionToApi(description: NodeDescription | undefined) {
     Resources: resources ? amountsToApi(resources) : {},
     Engine: {
       ...nonEmpty('EngineVersion', engine?.engineVersion ?? ''),
+      ...optional('FeatureLevel', levelOf(description)),
       ...nonEmptyMap('Labels', engine?.labels ?? {}),
       ...nonEmptyList('Plugins', plugins),
     },

@@ -1,9 +1,10 @@
+import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import type { Container } from '../../../worker/index.ts';
 import type { SwarmNodeState, SystemInfo } from '../node-api.ts';
 import { API_VERSION, ENGINE_VERSION, MIN_API_VERSION } from '../versions.ts';
 import { clusterToApi } from './cluster.ts';
-import { genericResourcesToApi } from './common.ts';
+import { genericResourcesToApi, nonEmptyList } from './common.ts';
 
 const GO_ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };
 
@@ -158,6 +159,8 @@ export interface SwarmFacts {
   readonly cluster: Cluster | undefined;
   readonly nodes: number;
   readonly managers: number;
+  readonly featureLevel: number;
+  readonly requiredFeatureLevel: number;
 }
 
 /** `Info.Swarm`; `facts` are known while this node is a manager that serves. */
@@ -165,6 +168,7 @@ export function swarmInfoToApi(
   state: SwarmNodeState,
   facts: SwarmFacts | undefined,
   warnings: readonly string[] = [],
+  versionWarnings: readonly string[] = [],
 ) {
   const managers = state.remoteManagers.map(({ nodeId, addr }) => ({ NodeID: nodeId, Addr: addr }));
   return {
@@ -174,10 +178,15 @@ export function swarmInfoToApi(
     ControlAvailable: facts !== undefined,
     Error: state.error,
     RemoteManagers: managers.length > 0 ? managers : null,
+    NodeVersion: VERSION,
+    NodeFeatureLevel: FEATURE_LEVEL,
+    ...nonEmptyList('VersionWarnings', versionWarnings),
     ...(facts
       ? {
           Nodes: facts.nodes,
           Managers: facts.managers,
+          FeatureLevel: facts.featureLevel,
+          RequiredFeatureLevel: facts.requiredFeatureLevel,
           ...(facts.cluster ? { Cluster: clusterToApi(facts.cluster) } : {}),
           ...(warnings.length > 0 ? { Warnings: warnings } : {}),
         }

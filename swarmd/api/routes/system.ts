@@ -1,5 +1,11 @@
 import type { FastifyReply } from 'fastify';
-import { type ManagerApi, objectsOverLimits, routeConflicts } from '../../../manager/index.ts';
+import {
+  clusterLevel,
+  type ManagerApi,
+  objectsOverLimits,
+  requiredLevel,
+  routeConflicts,
+} from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { swarmWarnings } from '../convert/swarm-warnings.ts';
 import {
@@ -9,6 +15,7 @@ import {
   swarmInfoToApi,
   versionToApi,
 } from '../convert/system.ts';
+import { clusterVersionWarnings } from '../convert/version-warnings.ts';
 import { notImplemented } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
@@ -35,13 +42,19 @@ export const systemRoutes: RouteGroup = (app, components) => {
       ? await objectsOverLimits(components, (read) => manager.readLocal(read))
       : [];
     const facts = manager && swarmFacts(manager);
+    const state = node.state();
+    const versionWarnings =
+      manager?.readLocal((tx) => clusterVersionWarnings(tx, state.nodeId)) ??
+      state.versionWarnings ??
+      [];
     return infoToApi({
       system: node.systemInfo(),
       containers: node.engine.list(),
       images: (await node.engine.images.list()).length,
-      swarm: swarmInfoToApi(node.state(), facts, warnings),
+      swarm: swarmInfoToApi(state, facts, warnings, versionWarnings),
       // `docker info` shows these, but not those of the swarm.
       warnings: [
+        ...versionWarnings,
         ...node.netdriver.warnings(),
         ...shortened(conflicts, 'subnets overlap routes of nodes'),
         ...shortened(overLimits, 'stored objects are over a limit'),
@@ -87,6 +100,8 @@ function swarmFacts(manager: ManagerApi): SwarmFacts {
   return manager.readLocal((tx) => ({
     cluster: [...tx.all('cluster')][0],
     nodes: tx.count('node'),
+    featureLevel: clusterLevel(tx),
+    requiredFeatureLevel: requiredLevel(tx),
     // Nodes that only have the role are not counted: they are managers once they are Raft members.
     managers: manager.members().length,
   }));

@@ -1,0 +1,91 @@
+import { SwarmError } from '../../common/errors.ts';
+import {
+  describeNodes,
+  MIN_COMPATIBLE_LEVEL,
+  type NodeRelease,
+  releaseOf,
+  requireManagerLevel,
+} from '../../common/feature-level.ts';
+import { FEATURE_LEVEL } from '../../common/version.ts';
+import type { Node } from '../../proto/gen/swarm/objects.ts';
+import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
+import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
+import type { Kind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
+import { FEATURES, type Feature, featuresOf } from './features.ts';
+
+/** The lowest level among the managers, which is at most that of this one. */
+export function clusterLevel(tx: ReadTx): number {
+  return Math.min(FEATURE_LEVEL, ...concerned(tx, 'managers').map(({ level }) => level));
+}
+
+/** The level that every manager must have. It never falls. */
+export function requiredLevel(tx: ReadTx): number {
+  const [cluster] = tx.all('cluster');
+  return cluster?.requiredFeatureLevel ?? 0;
+}
+
+/** The features that stored objects use now. */
+export function featuresInUse(tx: ReadTx): Feature[] {
+  return FEATURES.filter(({ kind, isUsedBy }) => [...tx.all(kind)].some(isUsedBy));
+}
+
+/** An object before and after a request. */
+interface Change<K extends Kind> {
+  readonly before: ObjectTypes[K] | undefined;
+  readonly after: ObjectTypes[K];
+}
+
+/** The features that a request adds. Throws SWM_FAILED_PRECONDITION with the nodes to upgrade. */
+export function checkFeatures<K extends Kind>(tx: ReadTx, kind: K, change: Change<K>): Feature[] {
+  const stored = featuresOf(kind, change.before);
+  const added = featuresOf(kind, change.after).filter((feature) => !stored.includes(feature));
+  for (const feature of added) {
+    const outdated = concerned(tx, feature.scope).filter(({ level }) => level < feature.level);
+    if (outdated.length > 0) throw upgradeNeeded(feature, outdated);
+  }
+  return added;
+}
+
+/** `checkFeatures`, and records their level. */
+export function admitFeatures<K extends Kind>(tx: WriteTx, kind: K, change: Change<K>): void {
+  for (const { level } of checkFeatures(tx, kind, change)) raiseRequiredLevel(tx, level);
+}
+
+/** Records the level of what releases stored that did not record it, if all managers have that level. */
+export function recordStoredFeatures(tx: WriteTx): void {
+  const supported = clusterLevel(tx);
+  for (const { level } of featuresInUse(tx)) if (level <= supported) raiseRequiredLevel(tx, level);
+}
+
+/** Throws SWM_FAILED_PRECONDITION when `spec` promotes a node whose release is too old for a manager. */
+export function checkPromotion(tx: ReadTx, node: Node, spec: NodeSpec): void {
+  if (spec.desiredRole !== NodeRole.MANAGER || node.spec?.desiredRole === NodeRole.MANAGER) return;
+  const release = releaseOf(node);
+  if (!release) return;
+  // An incompatible node could not fetch its manager certificate.
+  const required = Math.max(MIN_COMPATIBLE_LEVEL, requiredLevel(tx));
+  requireManagerLevel(`node ${describeNodes([release])}`, release.level, required);
+}
+
+/** A manager that is down still counts, since it can lead when it returns. A worker that is down does not. */
+function concerned(tx: ReadTx, scope: Feature['scope']): NodeRelease[] {
+  const counts = ({ role, spec, status }: Node) =>
+    role === NodeRole.MANAGER ||
+    spec?.desiredRole === NodeRole.MANAGER ||
+    (scope === 'nodes' && status?.state !== NodeState.DOWN);
+  return [...tx.all('node')].filter(counts).flatMap((node) => releaseOf(node) ?? []);
+}
+
+function raiseRequiredLevel(tx: WriteTx, level: number): void {
+  const [cluster] = tx.all('cluster');
+  if (!cluster || level <= requiredLevel(tx)) return;
+  tx.update('cluster', { ...cluster, requiredFeatureLevel: level });
+}
+
+function upgradeNeeded({ name, level, scope }: Feature, nodes: readonly NodeRelease[]): SwarmError {
+  return new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    `${name} requires feature level ${level} on all ${scope}: upgrade ${describeNodes(nodes)}`,
+    { hint: 'Demote and remove a node that is gone for good.' },
+  );
+}

@@ -1,0 +1,70 @@
+import { encryptionOf, VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
+import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
+import type { PortConfig } from '../../proto/gen/swarm/types.ts';
+import type { Kind, ObjectTypes } from '../store/types.ts';
+import { networksOf } from './validate-service.ts';
+
+/** Something that a stored object can use, and that releases below `level` do not implement. */
+export interface Feature {
+  readonly level: number;
+  /** `nodes` when agents or the data plane take part in it. */
+  readonly scope: 'managers' | 'nodes';
+  readonly kind: Kind;
+  /** The subject of "… requires feature level 1". */
+  readonly name: string;
+  readonly isUsedBy: (object: ObjectTypes[Kind]) => boolean;
+}
+
+/** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0. */
+export const FEATURES: readonly Feature[] = [
+  feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
+  feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
+  feature(1, 'nodes', 'service', 'a port with ip= or iface=', anyPort(hasAddresses)),
+  feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
+  feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),
+  feature(1, 'managers', 'service', `the option ${VIRTUAL_IP_OPTION}`, hasFixedVip),
+];
+
+export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
+  return object ? FEATURES.filter((each) => each.kind === kind && each.isUsedBy(object)) : [];
+}
+
+function feature<K extends Kind>(
+  level: number,
+  scope: Feature['scope'],
+  kind: K,
+  name: string,
+  isUsedBy: (object: ObjectTypes[K]) => boolean,
+): Feature {
+  return { level, scope, kind, name, isUsedBy: isUsedBy as Feature['isUsedBy'] };
+}
+
+function isEncrypted({ spec }: Network): boolean {
+  const { name, options = {} } = spec?.driverConfig ?? {};
+  return name !== 'bridge' && encryptionOf(options) !== undefined;
+}
+
+function hasIpv6({ spec }: Network): boolean {
+  return spec?.ipv6Enabled ?? false;
+}
+
+function anyPort(test: (port: PortConfig) => boolean): (service: Service) => boolean {
+  return ({ spec }) => spec?.endpoint?.ports.some(test) ?? false;
+}
+
+function hasAddresses({ on }: PortConfig): boolean {
+  return (on?.names.length ?? 0) > 0;
+}
+
+function hasProxyProtocol({ proxyProtocol }: PortConfig): boolean {
+  return Boolean(proxyProtocol);
+}
+
+function prefersLocal({ preferLocal }: PortConfig): boolean {
+  return preferLocal ?? false;
+}
+
+function hasFixedVip({ spec }: Service): boolean {
+  const networks = spec ? networksOf(spec) : [];
+  return networks.some(({ driverAttachmentOpts }) => VIRTUAL_IP_OPTION in driverAttachmentOpts);
+}

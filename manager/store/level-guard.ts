@@ -1,0 +1,27 @@
+import { requireManagerLevel } from '../../common/feature-level.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
+import type { StateMachine } from '../consensus/types.ts';
+import type { Store } from './types.ts';
+
+/**
+ * Makes Raft fail as soon as the store requires a higher feature level than this release has, as after
+ * a downgrade. The manager then neither leads nor writes a snapshot without the fields unknown to it.
+ */
+export function guardedByLevel(store: Store & StateMachine, clusterId: string): StateMachine {
+  const check = () => {
+    const required = store.view((tx) => tx.get('cluster', clusterId)?.requiredFeatureLevel);
+    requireManagerLevel(`this node (${VERSION})`, FEATURE_LEVEL, required);
+  };
+  return {
+    apply(index, data) {
+      store.apply(index, data);
+      check();
+    },
+    async restore(index, chunks) {
+      await store.restore(index, chunks);
+      check();
+    },
+    snapshot: () => store.snapshot(),
+    discardProposals: () => store.discardProposals(),
+  };
+}

@@ -1,0 +1,153 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FEATURE_LEVEL } from '../../../common/version.ts';
+import {
+  clusterLevel,
+  recordStoredFeatures,
+  requiredLevel,
+} from '../../../manager/control/feature-gate.ts';
+import { FEATURES } from '../../../manager/control/features.ts';
+import { guardOlderLeader } from '../../../manager/control/older-leader.ts';
+import { nextRoleChanges } from '../../../manager/leader/role-manager.ts';
+import type { ControlApi } from '../../../manager/types.ts';
+import { Network, type Node } from '../../../proto/gen/swarm/objects.ts';
+import { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
+import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
+import { nodeOfRelease } from '../../support/releases.ts';
+import { type Bench, CLUSTER_ID, controlBench, networkSpec, serviceSpec } from './fixture.ts';
+
+const ENCRYPTED = networkSpec('vault', { driverConfig: { options: { encrypted: '' } } });
+const withPort = (port: object) =>
+  serviceSpec('web', { endpoint: { ports: [{ targetPort: 80, publishedPort: 80, ...port }] } });
+const PROMOTED = NodeSpec.fromPartial({ annotations: {}, desiredRole: NodeRole.MANAGER });
+
+async function benchWith(...nodes: Node[]): Promise<Bench> {
+  const bench = await controlBench();
+  await add(bench, nodeOfRelease('manager-1', 'current'), ...nodes);
+  return bench;
+}
+
+function add({ store }: Bench, ...nodes: Node[]): Promise<void> {
+  return store.batch(nodes, (tx, node) => tx.create('node', node));
+}
+
+function promote({ store, control }: Pick<Bench, 'store' | 'control'>, id: string) {
+  const version = store.view((tx) => tx.get('node', id)?.meta?.version?.index) ?? 0;
+  return control.updateNode(id, version, PROMOTED);
+}
+
+const REQUESTS: Record<string, (control: ControlApi) => Promise<unknown>> = {
+  'an encrypted network': (control) => control.createNetwork(ENCRYPTED),
+  'an overlay with IPv6': (control) =>
+    control.createNetwork(networkSpec('six', { ipv6Enabled: true, ipv4Disabled: true })),
+  'a port with ip= or iface=': (control) =>
+    control.createService(withPort({ on: { names: ['eth1'] } })),
+  'a port with proxy-protocol': (control) => control.createService(withPort({ proxyProtocol: 2 })),
+  'a port with prefer=local': (control) => control.createService(withPort({ preferLocal: true })),
+};
+
+for (const [name, request] of Object.entries(REQUESTS)) {
+  test(`${name} is refused with the nodes to upgrade, and admitted without them`, async () => {
+    const old = nodeOfRelease('worker-1', '582bb62b');
+    const { control, store } = await benchWith(old, nodeOfRelease('worker-2', '333c462d'));
+    await assert.rejects(request(control), {
+      code: 'SWM_FAILED_PRECONDITION',
+      message: `${name} requires feature level 1 on all nodes: upgrade worker-1 (0.1.0 build 582bb62b)`,
+    });
+    const count = () => store.view((tx) => tx.count('service') + tx.count('network'));
+    assert.deepEqual([count(), store.view(requiredLevel)], [1, 0]);
+    await control.removeNode(old.id, true);
+    await request(control);
+    assert.deepEqual([count(), store.view(requiredLevel)], [2, 1]);
+  });
+}
+
+test('no feature is above the level of this release', () => {
+  assert.ok(FEATURES.every(({ level }) => level <= FEATURE_LEVEL));
+});
+
+test('a feature of the managers does not wait for workers', async () => {
+  const bench = await benchWith(nodeOfRelease('worker-1', '582bb62b'));
+  const ipam = { configs: [{ subnet: '10.9.0.0/24' }] };
+  await bench.control.createNetwork(networkSpec('app', { ipam }));
+  const create = (name: string, vip: string) => {
+    const networks = [{ target: 'app', driverAttachmentOpts: { 'swarm.virtual-ip': vip } }];
+    return bench.control.createService(serviceSpec(name, { networks }));
+  };
+  await create('one', '10.9.0.50');
+  await add(bench, nodeOfRelease('manager-2', '582bb62b'));
+  await assert.rejects(create('two', '10.9.0.51'), /on all managers: upgrade manager-2 /);
+});
+
+test('a worker that is down does not count, and a manager that is down does', async () => {
+  const bench = await benchWith(nodeOfRelease('worker-1', '582bb62b', NodeState.DOWN));
+  await bench.control.createService(withPort({ preferLocal: true }));
+  assert.equal(bench.store.view(clusterLevel), FEATURE_LEVEL);
+  await add(bench, nodeOfRelease('manager-2', '582bb62b', NodeState.DOWN));
+  await assert.rejects(bench.control.createNetwork(ENCRYPTED), /upgrade manager-2 \(/);
+  assert.equal(bench.store.view(clusterLevel), 0);
+});
+
+test('only what an update adds is checked', async () => {
+  const bench = await benchWith();
+  const { id, meta } = await bench.control.createService(withPort({ preferLocal: true }));
+  await add(bench, nodeOfRelease('worker-1', '582bb62b'));
+  const update = (port: object) =>
+    bench.control.updateService(id, meta?.version?.index ?? 0, withPort(port), false);
+  await assert.rejects(update({ proxyProtocol: 1 }), /proxy-protocol requires/);
+  const { spec } = await update({ name: 'http' });
+  assert.equal(spec?.endpoint?.ports[0]?.preferLocal, true);
+});
+
+test('a node below the required level is not promoted', async () => {
+  const bench = await benchWith(
+    nodeOfRelease('worker-1', '582bb62b'),
+    nodeOfRelease('worker-2', '333c462d'),
+    nodeOfRelease('worker-3', '333c462d'),
+  );
+  await assert.rejects(promote(bench, 'worker-1'), /worker-1 .* level 0, .* requires level 1/);
+  await promote(bench, 'worker-2');
+  await bench.store.update((tx) => {
+    tx.update('cluster', { ...tx.get('cluster', CLUSTER_ID)!, requiredFeatureLevel: 2 });
+  });
+  await assert.rejects(promote(bench, 'worker-3'), /worker-3 .* level 1, .* requires level 2/);
+});
+
+test('a new leader records what an older one stored, if all managers support it', async () => {
+  const { store } = await benchWith(nodeOfRelease('manager-2', '582bb62b'));
+  const network = Network.fromPartial({ id: 'vault', spec: ENCRYPTED });
+  await store.update((tx) => tx.create('network', network));
+  await store.update(recordStoredFeatures);
+  assert.equal(store.view(requiredLevel), 0);
+  await store.update((tx) => tx.remove('node', 'manager-2'));
+  await store.update(recordStoredFeatures);
+  assert.equal(store.view(requiredLevel), 1);
+});
+
+test('a follower refuses what an older leader would accept and drop', async () => {
+  const old = [nodeOfRelease('manager-2', '582bb62b'), nodeOfRelease('worker-1', '582bb62b')];
+  const { store } = await benchWith(...old);
+  const leader = await controlBench();
+  const control = guardOlderLeader(leader.control, { store, leaderId: 'manager-2' });
+  for (const request of Object.values(REQUESTS)) {
+    await assert.rejects(request(control), /upgrade manager-2, worker-1 /);
+  }
+  await assert.rejects(promote({ store, control }, 'worker-1'), /cannot be a manager/);
+  const { id, meta } = await control.createService(withPort({}));
+  const proxied = withPort({ proxyProtocol: 2 });
+  const update = control.updateService(id, meta?.version?.index ?? 0, proxied, false);
+  await assert.rejects(update, /upgrade manager-2/);
+});
+
+test('a downgraded manager is evicted, but not on a description that may be stale', () => {
+  const nodes = [
+    nodeOfRelease('manager-1', 'current'),
+    nodeOfRelease('manager-2', '333c462d'),
+    nodeOfRelease('manager-3', '333c462d', NodeState.UNKNOWN),
+  ];
+  const members = nodes.map(({ id }, i) => ({ nodeId: id, raftId: i + 1 }));
+  assert.deepEqual(nextRoleChanges(nodes, members, 1), []);
+  assert.deepEqual(nextRoleChanges(nodes, members, 2), [
+    { type: 'evict', nodeId: 'manager-2', raftId: 2 },
+  ]);
+});
