@@ -22,6 +22,7 @@ export const errorCatalogue = {
   SWM_LOCKED: { http: 503, grpc: Grpc.FAILED_PRECONDITION },
   SWM_TIMEOUT: { http: 500, grpc: Grpc.DEADLINE_EXCEEDED },
   SWM_DAMAGED: { http: 500, grpc: Grpc.DATA_LOSS },
+  SWM_NEWER_FORMAT: { http: 400, grpc: Grpc.FAILED_PRECONDITION },
   SWM_INTERNAL: { http: 500, grpc: Grpc.INTERNAL },
 } as const;
 

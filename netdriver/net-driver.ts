@@ -45,6 +45,7 @@ export class NetDriver implements NetDriverApi {
   }
 
   async start(running: readonly SandboxState[]): Promise<void> {
+    const assigned = await this.#parts.attachmentsFile.load();
     this.#parts.follower.start();
     await this.#parts.esp.start();
     this.#parts.wireguard.start();
@@ -52,7 +53,7 @@ export class NetDriver implements NetDriverApi {
     this.#parts.firewall.hold();
     await this.#parts.networks.start(networksIn(running));
     for (const state of running) await this.#adopt(state);
-    await this.#parts.overlays.adoptAttachments(await this.#parts.attachmentsFile.load());
+    await this.#parts.overlays.adoptAttachments(assigned);
     await this.#parts.firewall.release();
     const inUse = [...this.#sandboxes.values()].map((sandbox) => sandbox.netns);
     await removeLeftovers(

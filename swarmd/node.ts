@@ -68,7 +68,7 @@ export class SwarmNode implements SwarmNodeApi {
       ...components,
       standing: this.#standing,
       reload: ({ record, unlockKey }) => this.#restore(record, unlockKey),
-      isFinal: (error) => this.#isDamage(error),
+      isFinal: (error) => this.#isUnreadable(error),
     });
   }
 
@@ -122,7 +122,7 @@ export class SwarmNode implements SwarmNodeApi {
       standing.membership = await this.#restore(record);
       if (standing.membership) this.#starts.begin(standing.membership);
     } catch (error) {
-      if (!this.#isDamage(error)) throw error;
+      if (!this.#isUnreadable(error)) throw error;
     }
   }
 
@@ -290,9 +290,9 @@ export class SwarmNode implements SwarmNodeApi {
   }
 
   /** If so, it is reported, and not tried again: another try would find the same. */
-  #isDamage(error: unknown): boolean {
-    if (!isSwarmError(error, 'SWM_DAMAGED')) return false;
-    this.#components.logger.error({ err: error.message }, 'the membership of this node is damaged');
+  #isUnreadable(error: unknown): boolean {
+    if (!isSwarmError(error, 'SWM_DAMAGED', 'SWM_NEWER_FORMAT')) return false;
+    this.#components.logger.error({ err: error.message }, 'the swarm state cannot be loaded');
     this.#standing.damaged(error);
     return true;
   }
@@ -316,7 +316,7 @@ export class SwarmNode implements SwarmNodeApi {
       standing.membership = await this.#restore(record, unlockKey);
       if (standing.membership) this.#starts.begin(standing.membership);
     } catch (error) {
-      if (!this.#isDamage(error)) standing.set('error', errorMessage(error));
+      if (!this.#isUnreadable(error)) standing.set('error', errorMessage(error));
     }
   }
 

@@ -1,3 +1,5 @@
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import type { RaftMembership } from '../../proto/gen/swarm/raft.ts';
 import type { Kind } from '../store/types.ts';
 
@@ -13,10 +15,7 @@ export const TLS_KEY = 'certificates/swarm-node.key';
 export const KEYS = 'raft/keys.json';
 const CHUNK = /^raft\/snapshot\/\d{8}$/;
 
-export const FORMAT = 1;
-
 export interface BackupManifest {
-  readonly format: number;
   /** RFC 3339. */
   readonly createdAt: string;
   readonly clusterId: string;
@@ -39,6 +38,24 @@ export interface BackupFile {
   /** Hexadecimal. */
   readonly sha256: string;
 }
+
+/** Its version is that of the whole archive. */
+export const BACKUP_FORMAT = new StoredFormat({
+  versionField: 'format',
+  shape: is.object<BackupManifest>({
+    createdAt: is.string,
+    clusterId: is.string,
+    nodeId: is.string,
+    index: is.number,
+    term: is.number,
+    membership: is.opaque(),
+    locked: is.boolean,
+    objects: is.mapOf(is.number),
+    files: is.listOf(
+      is.object<BackupFile>({ name: is.string, size: is.number, sha256: is.string }),
+    ),
+  }),
+});
 
 export function chunkName(n: number): string {
   return `raft/snapshot/${String(n).padStart(8, '0')}`;

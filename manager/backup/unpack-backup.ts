@@ -7,9 +7,9 @@ import { pipeline } from 'node:stream/promises';
 import { extract } from 'tar-stream';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import {
+  BACKUP_FORMAT,
   type BackupFile,
   type BackupManifest,
-  FORMAT,
   isBackupFile,
   KEYS,
   MANIFEST,
@@ -18,36 +18,42 @@ import {
 
 /**
  * Unpacks a backup into the directory `target` and checks it against its manifest. Throws
- * SWM_INVALID_ARGUMENT when the archive is none, or is not as it was written.
+ * SWM_INVALID_ARGUMENT when the archive is none, or is not as it was written, and SWM_NEWER_FORMAT.
  */
 export async function unpackBackup(
   archive: AsyncIterable<Uint8Array>,
   target: string,
 ): Promise<BackupManifest> {
-  let found: BackupFile[];
-  try {
-    found = await unpack(archive, target);
-  } catch (error) {
-    if (isSwarmError(error)) throw error;
-    throw damaged(errorMessage(error), error);
-  }
-  const last = found.pop();
-  if (last?.name !== MANIFEST) throw damaged('it has no manifest at its end: it was cut short');
-  const manifest = readManifest(await readFile(join(target, MANIFEST), 'utf8'));
+  const { found, foreign } = await unpack(archive, target).catch((error: unknown) => {
+    throw isSwarmError(error) ? error : damaged(errorMessage(error), error);
+  });
+  // The version comes first: a later format may have files that this one does not know.
+  const manifest = found.pop()?.name === MANIFEST ? await readManifest(target) : undefined;
+  if (foreign !== undefined) throw damaged(`"${foreign}" does not belong into one`);
+  if (!manifest) throw damaged('it has no manifest at its end: it was cut short');
   check(manifest, found);
   return manifest;
 }
 
-async function unpack(archive: AsyncIterable<Uint8Array>, target: string): Promise<BackupFile[]> {
+interface Unpacked {
+  readonly found: BackupFile[];
+  /** The first entry that is no file of a backup. Such entries are skipped, never written. */
+  readonly foreign: string | undefined;
+}
+
+async function unpack(archive: AsyncIterable<Uint8Array>, target: string): Promise<Unpacked> {
   const tar = extract();
   const found: BackupFile[] = [];
+  let foreign: string | undefined;
   const feeding = pipeline(Readable.from(archive), tar);
   // Told by the loop as well.
   feeding.catch(() => undefined);
   for await (const entry of tar) {
     const { name, type } = entry.header;
     if (type !== 'file' || !isBackupFile(name)) {
-      throw damaged(`"${name}" does not belong into one`);
+      foreign ??= name;
+      entry.resume();
+      continue;
     }
     const path = join(target, name);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
@@ -65,21 +71,15 @@ async function unpack(archive: AsyncIterable<Uint8Array>, target: string): Promi
     found.push({ name, size, sha256: hash.digest('hex') });
   }
   await feeding;
-  return found;
+  return { found, foreign };
 }
 
-function readManifest(text: string): BackupManifest {
-  let manifest: BackupManifest;
-  try {
-    manifest = JSON.parse(text) as BackupManifest;
-  } catch (error) {
-    throw damaged('its manifest cannot be read', error);
-  }
-  if (manifest.format === FORMAT) return manifest;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `the backup has format ${manifest.format}, and this version reads format ${FORMAT}`,
-  );
+async function readManifest(target: string): Promise<BackupManifest> {
+  const text = await readFile(join(target, MANIFEST), 'utf8');
+  return BACKUP_FORMAT.load(() => JSON.parse(text), {
+    name: 'this backup',
+    damaged: (what) => damaged(`its manifest cannot be read: ${what}`),
+  });
 }
 
 function check({ files }: BackupManifest, found: readonly BackupFile[]): void {

@@ -10,11 +10,11 @@ import { type Capture, frame, Vault } from '../consensus/index.ts';
 import { kinds } from '../store/kinds.ts';
 import type { Store } from '../store/types.ts';
 import {
+  BACKUP_FORMAT,
   type BackupFile,
   type BackupManifest,
   CERTIFICATE,
   chunkName,
-  FORMAT,
   KEYS,
   MANIFEST,
   ROOT_CA,
@@ -43,7 +43,6 @@ export function writeBackup(components: BackupComponents): AsyncIterable<Buffer>
   const { clusterId, nodeId } = securityConfig.identity;
   const { index, term, membership } = state;
   const about: Omit<BackupManifest, 'files'> = {
-    format: FORMAT,
     createdAt: new Date(clock.now()).toISOString(),
     clusterId,
     nodeId,
@@ -111,6 +110,6 @@ async function writeAll(
     await add(entry);
   }
   const manifest: BackupManifest = { ...about, files };
-  await add([MANIFEST, Buffer.from(`${JSON.stringify(manifest, null, 2)}\n`)]);
+  await add([MANIFEST, Buffer.from(`${JSON.stringify(BACKUP_FORMAT.stamp(manifest), null, 2)}\n`)]);
   tar.finalize();
 }

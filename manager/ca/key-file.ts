@@ -1,24 +1,33 @@
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 import { decodeChecked, encodeChecked } from '../../common/checksum.ts';
 import { damagedFile } from '../../common/damage.ts';
-import { errorMessage, type SwarmError } from '../../common/errors.ts';
+import type { SwarmError } from '../../common/errors.ts';
 import { type Files, machineFiles } from '../../common/files.ts';
 import type { Random } from '../../common/random.ts';
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import { unlockKeyNeeded, wrongUnlockKey } from './unlock-key.ts';
 
 const KEY_SIZE = 32;
 const NONCE_SIZE = 12;
 const TAG_SIZE = 16;
-const FORMAT = 1;
 
 /** What is on disk: JSON with base64 keys, the newest first, each wrapped when `locked`. */
 interface KeyFileContent {
-  readonly format: number;
   readonly locked: boolean;
   readonly keys: readonly string[];
   /** Wrapped likewise. */
   readonly passphrase: string;
 }
+
+const FORMAT = new StoredFormat({
+  versionField: 'format',
+  shape: is.object<KeyFileContent>({
+    locked: is.boolean,
+    keys: is.listOf(is.string),
+    passphrase: is.string,
+  }),
+});
 
 interface Secrets {
   readonly keys: readonly Uint8Array[];
@@ -69,7 +78,8 @@ export class KeyFile {
 
   /**
    * Reads the file, or makes it with fresh keys. Throws SWM_LOCKED without the unlock key that it
-   * needs, SWM_UNAUTHENTICATED with a wrong one, SWM_DAMAGED when it is not what was written.
+   * needs, SWM_UNAUTHENTICATED with a wrong one, SWM_DAMAGED when it is not what was written,
+   * SWM_NEWER_FORMAT when a later release wrote it.
    */
   static async open(components: KeyFileComponents, init: KeyFileInit): Promise<KeyFile> {
     return (await KeyFile.read(components, init)) ?? (await KeyFile.#create(components, init));
@@ -159,12 +169,11 @@ export class KeyFile {
     const encode = (secret: Uint8Array) =>
       Buffer.from(unlockKey ? this.#wrapped(secret, unlockKey) : secret).toString('base64');
     const content: KeyFileContent = {
-      format: FORMAT,
       locked: unlockKey !== undefined,
       keys: secrets.keys.map(encode),
       passphrase: encode(secrets.passphrase),
     };
-    return encodeChecked(content);
+    return encodeChecked(FORMAT.stamp(content));
   }
 
   #wrapped(secret: Uint8Array, unlockKey: Uint8Array): Buffer {
@@ -177,14 +186,8 @@ export class KeyFile {
 async function readContent(files: Files, path: string): Promise<KeyFileContent | undefined> {
   const text = await files.read(path);
   if (text === undefined) return undefined;
-  let content: KeyFileContent;
-  try {
-    content = decodeChecked<KeyFileContent>(text);
-  } catch (error) {
-    throw damagedKeyFile(path, errorMessage(error));
-  }
-  if (content.format === FORMAT) return content;
-  throw damagedKeyFile(path, `it has format ${content.format}, and ${FORMAT} is known`);
+  const source = { name: path, damaged: (what: string) => damagedKeyFile(path, what) };
+  return FORMAT.load(() => decodeChecked(text), source);
 }
 
 /** Without the keys in it, what they seal cannot be read. */

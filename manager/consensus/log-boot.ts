@@ -78,7 +78,7 @@ async function bootstrap(disk: LogDisk, random: Random, init: BootInit): Promise
   const raftId = newRaftId(random, () => false);
   const self = { raftId, nodeId: init.nodeId, addr: init.addr, learner: false };
   const entry = changeEntry(1, 1, ConfChangeType.AddNode, self);
-  const identity: LogIdentity = { format: 1, raftId, nodeId: init.nodeId };
+  const identity: LogIdentity = { raftId, nodeId: init.nodeId };
   const hardState = { term: 1, vote: 0, commit: 1 };
   await disk.write({ identity, hardState, entries: [entry], prevTerm: 0, sync: true });
   return { identity, hardState, snapshot: undefined, entries: [entry], prevTerm: 0 };
@@ -90,7 +90,7 @@ async function join(
   answer: NonNullable<BootInit['join']>,
 ): Promise<StoredLog> {
   const { raftId, membership } = answer;
-  const identity: LogIdentity = { format: 1, raftId, nodeId: init.nodeId, joined: membership };
+  const identity: LogIdentity = { raftId, nodeId: init.nodeId, joined: membership };
   const hardState = { term: 0, vote: 0, commit: 0 };
   await disk.write({ identity, hardState, sync: true });
   return { identity, hardState, snapshot: undefined, entries: [], prevTerm: 0 };
@@ -124,7 +124,7 @@ async function forceNewCluster(
       changeEntry(term, last + 2 + i, ConfChangeType.RemoveNode, member),
     ),
   ];
-  const identity: LogIdentity = { format: 1, raftId, nodeId: init.nodeId };
+  const identity: LogIdentity = { raftId, nodeId: init.nodeId };
   const hardState = { term, vote: 0, commit: last + changes.length };
   await disk.write({ identity, hardState, entries: changes, prevTerm, sync: true });
   return {

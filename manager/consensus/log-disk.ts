@@ -9,6 +9,7 @@ import {
   damagedLog,
   HARD_STATE_KEY,
   IDENTITY_KEY,
+  LOG_FORMAT,
   type LogIdentity,
   MANIFEST_KEY,
   packKey,
@@ -97,7 +98,7 @@ export class LogDisk {
 
   async write(write: LogWrite): Promise<void> {
     const ops: LogOp[] = [];
-    if (write.identity) ops.push(this.#put(IDENTITY_KEY, toJson(write.identity)));
+    if (write.identity) ops.push(this.#put(IDENTITY_KEY, toJson(LOG_FORMAT.stamp(write.identity))));
     this.#hardState = write.hardState ?? this.#hardState;
     // With every synced write: one that LevelDB lost, in the midst of others, then takes no vote along.
     const hardState = write.sync ? this.#hardState : write.hardState;

@@ -7,6 +7,7 @@ import {
   fromJson,
   HARD_STATE_KEY,
   IDENTITY_KEY,
+  LOG_FORMAT,
   type LogIdentity,
   MANIFEST_KEY,
   PACKS,
@@ -37,7 +38,7 @@ export async function loadLog(
     const sealed = await db.get(key);
     return sealed && fromJson<T>(unseal(vault, dir, key, sealed));
   };
-  const identity = await get<LogIdentity>(IDENTITY_KEY);
+  const identity = await loadIdentity(db, vault, dir);
   const hardState = await get<HardState>(HARD_STATE_KEY);
   const snapshot = await get<SnapshotManifest>(MANIFEST_KEY);
   const tail = new TailReader(dir, snapshot?.index ?? 0);
@@ -55,6 +56,20 @@ export async function loadLog(
   const commit = Math.max(hardState.commit, snapshot?.index ?? 0);
   const log = { identity, hardState: { ...hardState, commit }, snapshot, entries, prevTerm };
   return { log, packs };
+}
+
+async function loadIdentity(
+  db: LogDb,
+  vault: Vault,
+  dir: string,
+): Promise<LogIdentity | undefined> {
+  const sealed = await db.get(IDENTITY_KEY);
+  if (!sealed) return undefined;
+  const plain = unseal(vault, dir, IDENTITY_KEY, sealed);
+  return LOG_FORMAT.load(() => fromJson(plain), {
+    name: `the Raft log in ${dir}`,
+    damaged: (what) => damagedLog(dir, `the value "${IDENTITY_KEY}" is invalid: ${what}.`),
+  });
 }
 
 /** Joins packs in key order into one log. */

@@ -1,15 +1,26 @@
 import type { ConfState, Entry, HardState } from 'raft-ts';
 import { SwarmError } from '../../common/errors.ts';
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import type { RaftMembership } from '../../proto/gen/swarm/raft.ts';
 
 /** Whose log this is. Written once, with the first entries. */
 export interface LogIdentity {
-  readonly format: 1;
   readonly raftId: number;
   readonly nodeId: string;
   /** The members as of joining: whom to ask until the log says more. */
   readonly joined?: RaftMembership;
 }
+
+/** Its version is that of the whole log: entries, hard state and snapshots. It is read first. */
+export const LOG_FORMAT = new StoredFormat({
+  versionField: 'format',
+  shape: is.object<LogIdentity>({
+    raftId: is.number,
+    nodeId: is.string,
+    joined: is.optional(is.opaque<RaftMembership>()),
+  }),
+});
 
 /** A snapshot's description; its data are `chunks` values of their own. */
 export interface SnapshotManifest {

@@ -71,7 +71,7 @@ export async function restoreLog(
     };
     const snapshot = { id: held.id, index, term: restored.term, confState, membership, ...size };
     await disk.write({
-      identity: { format: 1, raftId, nodeId },
+      identity: { raftId, nodeId },
       hardState: { term: restored.term + 1, vote: 0, commit: index },
       snapshot,
       sync: true,

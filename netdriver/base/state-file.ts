@@ -2,25 +2,43 @@ import { readFile } from 'node:fs/promises';
 import { writeFileAtomic } from '../../common/atomic-file.ts';
 import { decodeChecked, encodeChecked } from '../../common/checksum.ts';
 import { damagedFile } from '../../common/damage.ts';
-import { errorMessage, type SwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError, type SwarmError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import type { StoredFormat } from '../../common/stored-format.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 /** A JSON file that outlives the daemon: always whole, as the last save or the one before left it. */
 export class StateFile<T extends object> {
   readonly #path: string;
+  readonly #format: StoredFormat<T>;
   #saving: Promise<void> = Promise.resolve();
 
-  constructor(path: string) {
+  constructor(path: string, format: StoredFormat<T>) {
     this.#path = path;
+    this.#format = format;
   }
 
-  /** Undefined when there is none. Throws SWM_DAMAGED when it is not what was saved. */
+  /** Undefined when there is none. Throws SWM_DAMAGED or SWM_NEWER_FORMAT. */
   async load(): Promise<T | undefined> {
+    let text: string;
     try {
-      return decodeChecked<T>(await readFile(this.#path, 'utf8'));
+      text = await readFile(this.#path, 'utf8');
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return undefined;
       throw this.#damaged(errorMessage(error));
+    }
+    const source = { name: this.#path, damaged: (what: string) => this.#damaged(what) };
+    return this.#format.load(() => decodeChecked(text), source);
+  }
+
+  /** For content that can be rebuilt: a damaged file counts as none. A newer one is still refused. */
+  async loadUnlessDamaged(logger: Logger): Promise<T | undefined> {
+    try {
+      return await this.load();
+    } catch (error) {
+      if (!isSwarmError(error, 'SWM_DAMAGED')) throw error;
+      logger.warn({ err: error.message }, 'a damaged network state file is ignored and rebuilt');
+      return undefined;
     }
   }
 
@@ -33,7 +51,7 @@ export class StateFile<T extends object> {
 
   /** Saves happen in the order of the calls. */
   save(value: T): Promise<void> {
-    const text = encodeChecked(value);
+    const text = encodeChecked(this.#format.stamp(value));
     const saving = this.#saving.then(() => writeFileAtomic(this.#path, text));
     this.#saving = saving.catch(() => {});
     return saving;

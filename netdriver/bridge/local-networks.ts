@@ -6,7 +6,10 @@ import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { checkNetworkOptions, DEVICE_OPTION } from '../../common/network-options.ts';
 import type { Random } from '../../common/random.ts';
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import { bridgeDevice, DEFAULT_BRIDGE_DEVICE, GATEWAY_NETWORK } from '../base/names.ts';
+import { localNetworkShape } from '../base/shapes.ts';
 import { StateFile } from '../base/state-file.ts';
 import { hasIpv6, ipv4SubnetsOf } from '../base/twins.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
@@ -21,13 +24,16 @@ export type LocalNetworkSpec = Parameters<NetDriverApi['createLocalNetwork']>[0]
 type StoredSpec = Omit<LocalNetworkSpec, 'subnets'> & { readonly subnets: readonly SubnetConfig[] };
 
 export interface LocalNetworksFile {
-  readonly version: 1;
   readonly networks: readonly LocalNetwork[];
 }
 
+export const LOCAL_NETWORKS_FORMAT = new StoredFormat({
+  shape: is.object<LocalNetworksFile>({ networks: is.listOf(localNetworkShape) }),
+});
+
 /** Below the state directory of the driver. */
 export const networksFile = (stateDir: string) =>
-  new StateFile<LocalNetworksFile>(`${stateDir}/local-networks.json`);
+  new StateFile(`${stateDir}/local-networks.json`, LOCAL_NETWORKS_FORMAT);
 
 interface Components {
   readonly kernel: Kernel;
@@ -264,7 +270,7 @@ export class LocalNetworks {
   }
 
   #save(): Promise<void> {
-    return this.#components.file.save({ version: 1, networks: this.list() });
+    return this.#components.file.save({ networks: this.list() });
   }
 }
 

@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { TABLE } from '../base/names.ts';
 import { StateFile } from '../base/state-file.ts';
@@ -32,7 +34,6 @@ const LOOPBACK = { ipv4: '127.0.0.1', ipv6: '::1' } as const;
 
 /** Kept on disk: which states were made since the nonce was drawn. */
 export interface EspRecord {
-  readonly version: 1;
   readonly bootId: string;
   /** 16 bytes in base64. */
   readonly nonce: string;
@@ -46,8 +47,19 @@ export interface EspRecord {
   readonly port: number;
 }
 
+const FORMAT = new StoredFormat({
+  shape: is.object<EspRecord>({
+    bootId: is.string,
+    nonce: is.string,
+    leaving: is.listOf(is.string),
+    spent: is.listOf(is.string),
+    keys: is.listOf(is.number),
+    port: is.number,
+  }),
+});
+
 export function espFile(stateDir: string): StateFile<EspRecord> {
-  return new StateFile(`${stateDir}/esp.json`);
+  return new StateFile(`${stateDir}/esp.json`, FORMAT);
 }
 
 type EspKernel = Pick<
@@ -106,7 +118,7 @@ export class Esp {
     }
     if (this.#obstacles.ipv4 && this.#obstacles.ipv6) return;
     // A damaged file says nothing of what was made, as a missing one.
-    const record = await this.#components.file.load().catch(() => undefined);
+    const record = await this.#components.file.loadUnlessDamaged(this.#components.logger);
     if (record && !this.#isSpent(record)) this.#record = record;
     else await this.#renew(record?.port ?? 0);
   }
@@ -222,7 +234,7 @@ export class Esp {
   async #renew(port: number): Promise<void> {
     const nonce = Buffer.from(this.#components.random.bytes(NONCE_BYTES)).toString('base64');
     const nothing = { leaving: [], spent: [], keys: [] };
-    await this.#save({ version: 1, bootId: this.#bootId, nonce, ...nothing, port });
+    await this.#save({ bootId: this.#bootId, nonce, ...nothing, port });
     await this.#components.kernel.applyIpsec(removals(this.#present()));
   }
 

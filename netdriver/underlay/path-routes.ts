@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import { overlaps } from '../../common/twin-address.ts';
 import { StateFile } from '../base/state-file.ts';
 import { HOST, type Kernel, type Route } from '../kernel/types.ts';
@@ -22,12 +23,24 @@ interface PathRoute extends Hop {
 }
 
 interface PathRoutesFile {
-  readonly version: 1;
   readonly routes: readonly PathRoute[];
 }
 
+const FORMAT = new StoredFormat({
+  shape: is.object<PathRoutesFile>({
+    routes: is.listOf(
+      is.object<PathRoute>({
+        to: is.string,
+        mtu: is.number,
+        dev: is.string,
+        via: is.optional(is.string),
+      }),
+    ),
+  }),
+});
+
 export function pathRoutesFile(stateDir: string): StateFile<PathRoutesFile> {
-  return new StateFile(`${stateDir}/path-routes.json`);
+  return new StateFile(`${stateDir}/path-routes.json`, FORMAT);
 }
 
 /** Removes what a daemon that is gone left of them. */
@@ -63,11 +76,7 @@ export class PathRoutes {
 
   async start(): Promise<void> {
     const { file, logger } = this.#components;
-    try {
-      this.#routes = (await file.load())?.routes ?? [];
-    } catch (error) {
-      logger.warn({ err: errorMessage(error) }, 'the ways to other nodes are measured anew');
-    }
+    this.#routes = (await file.loadUnlessDamaged(logger))?.routes ?? [];
   }
 
   mtuTo(address: string): number | undefined {
@@ -132,7 +141,7 @@ export class PathRoutes {
 
   async #keep(routes: readonly PathRoute[]): Promise<void> {
     this.#routes = routes;
-    await this.#components.file.save({ version: 1, routes });
+    await this.#components.file.save({ routes });
   }
 }
 

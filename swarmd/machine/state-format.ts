@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '../../common/atomic-file.ts';
 import { decodeCheckedText, encodeCheckedText } from '../../common/checksum.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { refuseNewer } from '../../common/stored-format.ts';
 
 /**
  * Counts the changes of what is below the state directory that an earlier release would misread. What it can
@@ -11,19 +11,13 @@ import { SwarmError } from '../../common/errors.ts';
 export const STATE_FORMAT = 1;
 
 /**
- * Throws SWM_FAILED_PRECONDITION when a newer release has changed the state directory into what this one does
+ * Throws SWM_NEWER_FORMAT when a newer release has changed the state directory into what this one does
  * not know. From then on releases before this one are refused in the same way.
  */
 export async function claimState(stateDir: string, known = STATE_FORMAT): Promise<void> {
   const path = join(stateDir, 'format');
   const found = await readFormat(path);
-  if (found > known) {
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
-      `a newer release of swarmd wrote ${stateDir} (format ${found}, this one knows ${known})`,
-      { hint: 'Install that release again.' },
-    );
-  }
+  refuseNewer(stateDir, found, known);
   if (found < known) await writeFileAtomic(path, encodeCheckedText(`${known}\n`));
 }
 

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { removeTemporaries, writeFileAtomic } from '../../common/atomic-file.ts';
 import { decodeChecked, encodeChecked } from '../../common/checksum.ts';
 import { damagedFile } from '../../common/damage.ts';
-import { errorMessage, type SwarmError } from '../../common/errors.ts';
+import type { SwarmError } from '../../common/errors.ts';
+import * as is from '../../common/shape.ts';
+import { StoredFormat } from '../../common/stored-format.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 /** What a node must remember of its membership besides its certificate. */
@@ -20,6 +22,18 @@ export interface NodeRecord {
   readonly unfinished?: true;
 }
 
+const NODE_FORMAT = new StoredFormat({
+  shape: is.object<NodeRecord>({
+    listenAddr: is.string,
+    advertiseAddr: is.string,
+    advertiseInterface: is.optional(is.string),
+    dataPathAddr: is.string,
+    dataPathPort: is.number,
+    managers: is.listOf(is.string),
+    unfinished: is.optional(is.oneOf(true)),
+  }),
+});
+
 /** The folder of one membership: gone when the node leaves. */
 export const swarmDir = (stateDir: string): string => join(stateDir, 'swarm');
 
@@ -35,7 +49,7 @@ const gossipKeyPath = (stateDir: string) => join(swarmDir(stateDir), 'gossip.key
 
 /**
  * Undefined when the node is in no swarm. Throws SWM_DAMAGED when the record is not what was written,
- * or is missing beside what it belongs to.
+ * or is missing beside what it belongs to, and SWM_NEWER_FORMAT.
  */
 export async function readNodeRecord(stateDir: string): Promise<NodeRecord | undefined> {
   const path = recordPath(stateDir);
@@ -45,15 +59,12 @@ export async function readNodeRecord(stateDir: string): Promise<NodeRecord | und
     if (!(await isThere(tasksDir(stateDir)))) return undefined;
     throw damagedMembership(path, 'it is missing');
   }
-  try {
-    return decodeChecked<NodeRecord>(text.toString('latin1'));
-  } catch (error) {
-    throw damagedMembership(path, errorMessage(error));
-  }
+  const source = { name: path, damaged: (what: string) => damagedMembership(path, what) };
+  return NODE_FORMAT.load(() => decodeChecked(text.toString('latin1')), source);
 }
 
 export async function writeNodeRecord(stateDir: string, record: NodeRecord): Promise<void> {
-  await writeFileAtomic(recordPath(stateDir), encodeChecked(record));
+  await writeFileAtomic(recordPath(stateDir), encodeChecked(NODE_FORMAT.stamp(record)));
 }
 
 /**

@@ -105,6 +105,24 @@ test('a backup that is not whole is told from one that is', async (t) => {
   await refused(escaping, /"\.\.\/outside" does not belong into one/);
 });
 
+test('a backup of a later release is refused as such, whatever files it has', async (t) => {
+  const node = await bootstrapNode(t);
+  const archive = await collect(await node.manager.backup({ local: true }));
+  await node.manager.stop();
+  const later = await edited(archive, (name, content) =>
+    name === 'manifest.json'
+      ? [
+          ['stacks/1', content],
+          [name, Buffer.from('{"format":2}')],
+        ]
+      : [[name, content]],
+  );
+  await assert.rejects(restore(t, later, undefined), {
+    code: 'SWM_NEWER_FORMAT',
+    message: 'a newer release of swarmd wrote this backup (format 2, this one knows 1)',
+  });
+});
+
 async function versionOfSecret({ manager }: TestNode, name: string): Promise<number> {
   const spec = SecretSpec.fromPartial({ annotations: { name }, data: Buffer.from(SECRET) });
   return (await manager.control.createSecret(spec)).meta?.version?.index ?? 0;

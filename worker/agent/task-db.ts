@@ -2,8 +2,9 @@ import { mkdir, rename, rm } from 'node:fs/promises';
 import { Level } from 'level';
 import { decodeRecord, encodeRecord } from '../../common/checksum.ts';
 import { isDiskTrouble } from '../../common/damage.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { checkLevelFiles } from '../../common/level-files.ts';
+import { claimLevel } from '../../common/level-version.ts';
 import type { Logger } from '../../common/logger.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskStatus } from '../../proto/gen/swarm/types.ts';
@@ -24,6 +25,8 @@ export interface TaskDb {
 
 const TASK = 'task/';
 const STATUS = 'status/';
+/** Of the keys and checksums. The values are protobuf messages, which only gain fields. */
+const LAYOUT_VERSION = 1;
 
 type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: Buffer }
@@ -49,11 +52,12 @@ export class LevelTaskDb implements TaskDb {
     this.#logger = logger;
   }
 
-  /** One that cannot be opened is put aside, as `<path>.damaged`, and begun anew. */
+  /** One that cannot be opened is put aside, as `<path>.damaged`, and begun anew. Throws SWM_NEWER_FORMAT. */
   static async open(path: string, { logger }: { readonly logger: Logger }): Promise<LevelTaskDb> {
     try {
       return new LevelTaskDb(await openLevel(path), logger);
     } catch (error) {
+      if (isSwarmError(error, 'SWM_NEWER_FORMAT')) throw error;
       const cause = (error as { cause?: { code?: string } }).cause ?? error;
       if ((cause as { code?: string }).code === 'LEVEL_LOCKED') throw error;
       if (isDiskTrouble(errorMessage(cause))) throw error;
@@ -147,6 +151,7 @@ async function openLevel(path: string): Promise<Level<string, Buffer>> {
   const level = new Level<string, Buffer>(path, { valueEncoding: 'buffer' });
   await level.open();
   try {
+    await claimLevel(level, LAYOUT_VERSION);
     // Some damage shows only where it is read.
     await level.values().all();
   } catch (error) {

@@ -2,18 +2,23 @@ import { mkdir } from 'node:fs/promises';
 import { Level } from 'level';
 import { checksumOfRecord, decodeRecord, encodeRecord } from '../../common/checksum.ts';
 import { damagedFile, isDiskTrouble } from '../../common/damage.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { checkLevelFiles } from '../../common/level-files.ts';
+import { claimLevel } from '../../common/level-version.ts';
+import type { StoredFormat } from '../../common/stored-format.ts';
 import { WriteMark } from '../../common/write-mark.ts';
 import { isNoRoom } from '../runtime/image/no-room.ts';
 import { Mutex } from './mutex.ts';
 import type { ContainerRecord } from './record.ts';
+import { CONTAINER_FORMAT, VOLUME_FORMAT } from './record-formats.ts';
 import type { VolumeInfo } from './types.ts';
 
 const CONTAINER_PREFIX = 'container/';
 const VOLUME_PREFIX = 'volume/';
 const END = '\xff';
 const COUNT_KEY = '#written';
+/** Of the keys and checksums. Each record has a version of its own, and is migrated when it is read. */
+const LAYOUT_VERSION = 1;
 
 /** Whether a write is on disk when it is done, or may be lost in a power failure. */
 interface Durability {
@@ -46,7 +51,7 @@ export class EngineDatabase {
     this.#mark = new WriteMark(`${init.path}.mark`);
   }
 
-  /** Throws SWM_DAMAGED when something that was written is missing. */
+  /** Throws SWM_DAMAGED when something that was written is missing, and SWM_NEWER_FORMAT. */
   async open(): Promise<void> {
     try {
       // LevelDB would make it readable by everybody.
@@ -54,12 +59,13 @@ export class EngineDatabase {
       await checkLevelFiles(this.#path);
       this.#level = new Level(this.#path, { valueEncoding: 'buffer' });
       await this.#level.open();
+      await claimLevel(this.#level, LAYOUT_VERSION);
       const [count, sum] = split(await this.#level.get(COUNT_KEY));
       await this.#mark.open(count);
       await this.#checkSum(sum);
     } catch (error) {
       await this.#level?.close().catch(() => undefined);
-      throw this.#openError(error);
+      throw isSwarmError(error) ? error : this.#openError(error);
     }
   }
 
@@ -69,12 +75,12 @@ export class EngineDatabase {
   }
 
   containers(): Promise<ContainerRecord[]> {
-    return this.#values<ContainerRecord>(CONTAINER_PREFIX);
+    return this.#values(CONTAINER_PREFIX, CONTAINER_FORMAT);
   }
 
   /** A new record is to be synced; what it changes to is less than what is lost with the power. */
   putContainer(record: ContainerRecord, durability: Durability): Promise<void> {
-    return this.#put(CONTAINER_PREFIX + record.id, record, durability);
+    return this.#put(CONTAINER_PREFIX + record.id, CONTAINER_FORMAT.stamp(record), durability);
   }
 
   deleteContainer(id: string): Promise<void> {
@@ -82,18 +88,18 @@ export class EngineDatabase {
   }
 
   volumes(): Promise<VolumeInfo[]> {
-    return this.#values<VolumeInfo>(VOLUME_PREFIX);
+    return this.#values(VOLUME_PREFIX, VOLUME_FORMAT);
   }
 
   putVolume(volume: VolumeInfo): Promise<void> {
-    return this.#put(VOLUME_PREFIX + volume.name, volume, { sync: true });
+    return this.#put(VOLUME_PREFIX + volume.name, VOLUME_FORMAT.stamp(volume), { sync: true });
   }
 
   deleteVolume(name: string): Promise<void> {
     return this.#delete(VOLUME_PREFIX + name);
   }
 
-  async #values<T>(prefix: string): Promise<T[]> {
+  async #values<T extends object>(prefix: string, format: StoredFormat<T>): Promise<T[]> {
     const range = { gte: prefix, lt: prefix + END };
     const entries = await this.#level
       .iterator(range)
@@ -104,7 +110,10 @@ export class EngineDatabase {
     return entries.map(([key, stored]) => {
       const data = decodeRecord(key, stored);
       if (!data) throw this.#damaged(`the record "${key}" fails its checksum`);
-      return JSON.parse(data.toString()) as T;
+      return format.load(() => JSON.parse(data.toString()), {
+        name: `the record "${key}" of ${this.#path}`,
+        damaged: (what) => this.#damaged(`the record "${key}" is invalid: ${what}`),
+      });
     });
   }
 

@@ -85,7 +85,7 @@ export class Networking {
       }
       if (endpoint) await sandboxes.disconnect(entry, endpoint.networkId);
       // One that is to run again has its addresses of the swarm all the same.
-      for (const { network: name = '', networkId } of entry.record.attachments) {
+      for (const { network: name, networkId } of entry.record.attachments) {
         if (listed.includes(name)) await attachments.release(entry, networkId);
       }
       const networks = Object.fromEntries(

@@ -25,9 +25,10 @@ export interface InjectedPath {
 export interface SwarmAttachment {
   readonly id: string;
   readonly networkId: string;
-  /** Its key in `networks`, and the IPv4 address; records of older versions have neither. */
-  readonly network?: string;
-  readonly address?: string;
+  /** Its key in `networks`. */
+  readonly network: string;
+  /** Without prefix; '' when it is not known. */
+  readonly address: string;
 }
 
 /** All that the engine knows of a container; what its database holds. Replaced, never changed. */

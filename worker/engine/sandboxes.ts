@@ -138,7 +138,7 @@ export class Sandboxes {
 
   /** Puts another attachment in the place of one, with the same address if it is still free. */
   async reconnect(entry: ContainerEntry, lost: SwarmAttachment): Promise<void> {
-    const { networkId, network = networkId, address } = lost;
+    const { networkId, network, address } = lost;
     const settings = entry.record.networks[network] ?? {};
     const same = address ? { IPAMConfig: { ...settings.IPAMConfig, IPv4Address: address } } : {};
     const taking = this.#endpoint(entry, network, { ...settings, ...same });

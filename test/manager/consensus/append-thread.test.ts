@@ -39,7 +39,7 @@ class FakeDisk {
 function setUp() {
   const disk = new FakeDisk();
   const tail = new LogTail({
-    identity: { format: 1, raftId: 1, nodeId: 'n' },
+    identity: { raftId: 1, nodeId: 'n' },
     hardState: { term: 1, vote: 0, commit: 0 },
     snapshot: undefined,
     entries: [],

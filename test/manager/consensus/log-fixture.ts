@@ -5,7 +5,7 @@ import type { LogIdentity, StoredLog } from '../../../manager/consensus/log-reco
 import { type KeyRing, Vault } from '../../../manager/consensus/vault.ts';
 import { KEYS } from './harness.ts';
 
-export const IDENTITY: LogIdentity = { format: 1, raftId: 7, nodeId: 'n' };
+export const IDENTITY: LogIdentity = { raftId: 7, nodeId: 'n' };
 
 export function diskAt(dir: string, keys: KeyRing = KEYS): LogDisk {
   return new LogDisk({ vault: new Vault({ keys, random: systemRandom }) }, { dir });

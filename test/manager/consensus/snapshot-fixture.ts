@@ -72,7 +72,7 @@ export async function snapshotOnDisk(dir: string): Promise<SnapshotOnDisk> {
     confState: snapMessage(100).snapshot!.metadata.confState,
   };
   const manifest: SnapshotManifest = { id, ...metadata, membership: MEMBERSHIP, ...written };
-  const identity = { format: 1, raftId: LEADER, nodeId: 'leader' } as const;
+  const identity = { raftId: LEADER, nodeId: 'leader' } as const;
   const hardState = { term: 3, vote: 0, commit: 100 };
   await disk.write({ identity, hardState, snapshot: manifest, sync: true });
   const tail = new LogTail({ identity, hardState, snapshot: manifest, entries: [], prevTerm: 3 });

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, describe, test } from 'node:test';
+import * as is from '../../../common/shape.ts';
+import { StoredFormat } from '../../../common/stored-format.ts';
 import { StateFile } from '../../../netdriver/base/state-file.ts';
-import { LocalNetworks, type LocalNetworksFile } from '../../../netdriver/bridge/local-networks.ts';
+import { LOCAL_NETWORKS_FORMAT, LocalNetworks } from '../../../netdriver/bridge/local-networks.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
@@ -17,7 +19,7 @@ async function networksOn(kernel: FakeKernel, path = `${folder}/${files++}/netwo
     kernel,
     clock: new VirtualClock(),
     random: seededRandom(files),
-    file: new StateFile<LocalNetworksFile>(path),
+    file: new StateFile(path, LOCAL_NETWORKS_FORMAT),
   });
   await networks.start(new Set());
   return { networks, path };
@@ -75,7 +77,7 @@ describe('local networks', () => {
     const bridge = networks.find('bridge');
     assert.ok(bridge);
     await kernel.apply('', [{ op: 'set-route', to: '172.17.3.0/24', dev: 'tun0' }]);
-    const file = new StateFile<LocalNetworksFile>(path);
+    const file = new StateFile(path, LOCAL_NETWORKS_FORMAT);
     const components = { kernel, clock: new VirtualClock(), random: seededRandom(1), file };
     const held = new LocalNetworks(components);
     await held.start(new Set([bridge.id]));
@@ -144,17 +146,21 @@ describe('local networks', () => {
 });
 
 describe('a state file', () => {
+  const format = new StoredFormat({ shape: is.object({ n: is.number }) });
+
   test('is replaced as a whole, and the last save wins', async () => {
     const path = `${folder}/state/file.json`;
-    const file = new StateFile<{ n: number }>(path);
+    const file = new StateFile(path, format);
     assert.equal(await file.load(), undefined);
     await Promise.all([1, 2, 3].map((n) => file.save({ n })));
-    assert.deepEqual(await new StateFile(path).load(), { n: 3 });
+    assert.deepEqual(await new StateFile(path, format).load(), { n: 3 });
     assert.deepEqual(readdirSync(`${folder}/state`), ['file.json']);
   });
 
   test('that cannot be read is not taken for an empty one', async () => {
     writeFileSync(`${folder}/broken.json`, '{');
-    await assert.rejects(new StateFile(`${folder}/broken.json`).load(), { code: 'SWM_DAMAGED' });
+    await assert.rejects(new StateFile(`${folder}/broken.json`, format).load(), {
+      code: 'SWM_DAMAGED',
+    });
   });
 });

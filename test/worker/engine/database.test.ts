@@ -5,10 +5,10 @@ import { type TestContext, test } from 'node:test';
 import { Level } from 'level';
 import { encodeRecord } from '../../../common/checksum.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
-import type { ContainerRecord } from '../../../worker/engine/record.ts';
 import { tempDir } from '../../support/cleanup.ts';
+import { containerRecord } from './container-record.ts';
 
-const container = (id: string, name: string) => ({ id, name }) as unknown as ContainerRecord;
+const container = (id: string, name: string) => containerRecord({ id, name });
 
 /** Three containers, one of which changed and one of which is gone again. */
 async function filled(t: TestContext): Promise<string> {
@@ -41,7 +41,7 @@ test('what was put is there after a restart, what was deleted is not', async (t)
 test('a database that lost its end is refused, and says what to do', async (t) => {
   const path = await filled(t);
   const log = (await readdir(path)).find((name) => name.endsWith('.log')) as string;
-  await truncate(join(path, log), 300);
+  await truncate(join(path, log), 1000);
   await assert.rejects(names(path), (error: Error & { code: string; hint: string }) => {
     assert.equal(error.code, 'SWM_DAMAGED');
     assert.match(error.message, /engine\.db is damaged: 5 writes were made to it, and it has only/);

@@ -17,30 +17,12 @@ import {
 } from '../../../worker/engine/restart-policy.ts';
 import type { EndpointSettings, HostConfig } from '../../../worker/engine/types.ts';
 import { validate } from '../../../worker/engine/validate.ts';
+import { containerRecord } from './container-record.ts';
 
 const CONFIG = { Image: 'x', Cmd: ['sh'] };
 
 function record(hostConfig: HostConfig, more: Partial<ContainerRecord> = {}): ContainerRecord {
-  return {
-    id: 'c',
-    name: 'c',
-    createdAt: 0,
-    config: CONFIG,
-    hostConfig,
-    networks: {},
-    imageId: '',
-    mounts: [],
-    injected: [],
-    taskId: '',
-    taskEndpoints: [],
-    state: newState,
-    healthLog: [],
-    failingStreak: 0,
-    restartCount: 0,
-    stoppedByUser: false,
-    attachments: [],
-    ...more,
-  };
+  return containerRecord({ config: CONFIG, hostConfig, ...more });
 }
 
 describe('detach keys', () => {
