@@ -1,0 +1,56 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { converges, Lab, script } from '../../e2e/lab.ts';
+import { installOn } from '../../e2e/upgrade-steps.ts';
+import { checkoutOf } from '../checkout.ts';
+import { Fixture, fetchResponses, type Report } from './fixture.ts';
+import { deployWorkload, STANDALONE_CONTAINERS, unlock } from './workload.ts';
+
+const RECORDED_PATHS = [
+  '/swarm',
+  '/nodes/manager',
+  '/nodes/worker-1',
+  ...['web', 'api', 'job', 'idle'].map((name) => `/services/${name}`),
+  '/secrets/token',
+  '/configs/page',
+  ...['ingress', 'app', 'back', 'lan', 'bridge'].map((name) => `/networks/${name}`),
+  '/volumes/data',
+  ...STANDALONE_CONTAINERS.map((name) => `/containers/${name}/json`),
+];
+
+/** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
+async function writeState(lab: Lab, fixture: Fixture): Promise<Report> {
+  await deployWorkload(lab);
+  if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
+  await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
+  const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
+  const responses = await fetchResponses(lab, RECORDED_PATHS);
+  return { writtenAt: Date.now(), unlockKey, responses };
+}
+
+async function upgradeTo(lab: Lab, commit: string, unlockKey: string): Promise<void> {
+  for (const host of lab.hosts) await installOn(lab, host, checkoutOf(commit));
+  await unlock(lab, unlockKey);
+  // Written once the node has had a session.
+  for (const host of lab.hosts) {
+    await converges(() => lab.exec(host, 'test', '-f', '/var/lib/swarm/swarm/members'));
+  }
+}
+
+const commits = process.argv.slice(2);
+const [first, ...later] = commits;
+if (!first) throw new Error('usage: npm run compat:state -- COMMIT [LATER-COMMIT...]');
+const fixture = new Fixture(commits);
+rmSync(fixture.directory, { recursive: true, force: true });
+mkdirSync(fixture.directory, { recursive: true });
+try {
+  const lab = await Lab.up({ workers: 1, registry: false, checkout: checkoutOf(first) });
+  const report = await writeState(lab, fixture);
+  for (const commit of later) await upgradeTo(lab, commit, report.unlockKey);
+  for (const host of lab.hosts) await lab.verb('poweroff', host);
+  for (const host of lab.hosts) fixture.pack(lab, host);
+  writeFileSync(fixture.reportFile, JSON.stringify(report, undefined, 2));
+  execFileSync('npx', ['biome', 'format', '--write', fixture.reportFile]);
+} finally {
+  await script('down');
+}
