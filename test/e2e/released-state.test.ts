@@ -52,25 +52,27 @@ for (const fixture of FIXTURES) {
       assert.deepEqual(await changesSince(lab, fixture.report().responses), []);
     });
 
+    test('accepts a new published port and a forced update', () => assertAcceptsChanges(lab, 8081));
+
+    const { backup } = fixture;
+    if (backup) {
+      test('is restored from its backup', async () => {
+        await recoverManager(lab, backup);
+        await assertServicesRun(lab);
+        await converges(async () =>
+          // The backup was taken before the manager was locked.
+          assert.deepEqual(await changesSince(lab, fixture.report().responses), [
+            '/swarm.Spec.EncryptionConfig.AutoLockManagers: true, now false',
+          ]),
+        );
+      });
+    }
+
+    // Last, since it changes the container's state.
     test("keeps a stopped container's log and writable layer", async () => {
       assert.match(await lab.swarmctl(lab.manager, 'logs', 'stopped'), /^logged$/);
       const output = await lab.swarmctl(lab.manager, 'start', '-a', 'stopped');
       assert.equal(output, 'the layer\nlogged');
-    });
-
-    test('accepts a new published port and a forced update', () => assertAcceptsChanges(lab, 8081));
-
-    const { backup } = fixture;
-    if (!backup) return;
-    test('is restored from its backup', async () => {
-      await recoverManager(lab, backup);
-      await assertServicesRun(lab);
-      await converges(async () =>
-        // The backup was taken before the manager was locked.
-        assert.deepEqual(await changesSince(lab, fixture.report().responses), [
-          '/swarm.Spec.EncryptionConfig.AutoLockManagers: true, now false',
-        ]),
-      );
     });
   });
 }

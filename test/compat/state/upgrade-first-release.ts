@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { IS_IPV6, Lab, noLab, script } from '../../e2e/lab.ts';
-import { powerCycle, runningContainers, upgradeTogether } from '../../e2e/upgrade-steps.ts';
+import {
+  installOn,
+  powerCycle,
+  runningContainers,
+  upgradeTogether,
+} from '../../e2e/upgrade-steps.ts';
 import { checkoutOf } from '../checkout.ts';
-import { RELEASES } from '../releases.ts';
+import { LAST_RELEASE, RELEASES } from '../releases.ts';
 import {
   assertAcceptsChanges,
   assertServicesRun,
@@ -49,5 +54,11 @@ describe(`an upgrade of all nodes together from ${commit}`, { skip }, () => {
     const services = await lab.swarmctl(lab.manager, 'service', 'ls', '--format', '{{.Name}}');
     assert.deepEqual(services.split('\n').sort(), ['api', 'idle', 'job', 'web']);
     await assertAcceptsChanges(lab, 8083);
+  });
+
+  test(`leaves state that ${LAST_RELEASE.commit} can still read`, async () => {
+    for (const host of lab.hosts) await installOn(lab, host, checkoutOf(LAST_RELEASE.commit));
+    await assertServicesRun(lab);
+    await assertAcceptsChanges(lab, 8084);
   });
 });

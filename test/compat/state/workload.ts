@@ -40,7 +40,36 @@ const DEPLOY = `
     --stop-timeout 1 ${BUSYBOX} ${HTTPD}
   swarmctl create --name created -v /anonymous ${BUSYBOX} ${IMAGE} sleep 1`;
 
-export const STANDALONE_CONTAINERS = ['stopped', 'local', 'client', 'created'];
+/** What the first release cannot store. Extend it when a release stores something new. */
+const DEPLOY_LATER = `
+  swarmctl network create --ipv6 --subnet fd00:29::/64 --subnet 172.28.0.0/24 \\
+    --aux-address router=172.28.0.9 dual
+  swarmctl network create --config-only --subnet 172.27.0.0/24 template
+  swarmctl network create -d bridge --scope swarm --config-from template per-node
+  swarmctl network create -d overlay --ipv6 -o encrypted sealed
+  curl -fsS --unix-socket /run/swarm/swarmd.sock 'http://swarmd/containers/create?name=linked' \\
+    --json '{"Image":"${IMAGE}","Cmd":["sh"],"HostConfig":{"Links":["created:other"]}}'
+  ${SERVICE} --name bound --replicas 0 --network per-node -p 127.0.0.1:8060:80 ${HTTPD}`;
+
+/** API paths of the objects that `deployWorkload` creates. */
+export const WORKLOAD_PATHS = [
+  '/swarm',
+  '/nodes/manager',
+  '/nodes/worker-1',
+  ...['web', 'api', 'job', 'idle'].map((name) => `/services/${name}`),
+  '/secrets/token',
+  '/configs/page',
+  ...['ingress', 'app', 'back', 'lan', 'bridge'].map((name) => `/networks/${name}`),
+  '/volumes/data',
+  ...['stopped', 'local', 'client', 'created'].map((name) => `/containers/${name}/json`),
+];
+
+/** Returns the API paths of the objects that it creates. */
+export async function deployLaterFeatures(lab: Lab): Promise<string[]> {
+  await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_LATER);
+  const networks = ['dual', 'template', 'per-node', 'sealed'].map((name) => `/networks/${name}`);
+  return [...networks, '/containers/linked/json', '/services/bound'];
+}
 
 /** Fills a swarm of a manager and a worker with objects of every kind, and waits until they run. */
 export async function deployWorkload(lab: Lab): Promise<void> {

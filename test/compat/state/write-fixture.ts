@@ -3,28 +3,18 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { converges, Lab, script } from '../../e2e/lab.ts';
 import { installOn } from '../../e2e/upgrade-steps.ts';
 import { checkoutOf } from '../checkout.ts';
+import { RELEASES } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
-import { deployWorkload, STANDALONE_CONTAINERS, unlock } from './workload.ts';
-
-const RECORDED_PATHS = [
-  '/swarm',
-  '/nodes/manager',
-  '/nodes/worker-1',
-  ...['web', 'api', 'job', 'idle'].map((name) => `/services/${name}`),
-  '/secrets/token',
-  '/configs/page',
-  ...['ingress', 'app', 'back', 'lan', 'bridge'].map((name) => `/networks/${name}`),
-  '/volumes/data',
-  ...STANDALONE_CONTAINERS.map((name) => `/containers/${name}/json`),
-];
+import { deployLaterFeatures, deployWorkload, unlock, WORKLOAD_PATHS } from './workload.ts';
 
 /** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
-async function writeState(lab: Lab, fixture: Fixture): Promise<Report> {
+async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<Report> {
   await deployWorkload(lab);
+  const laterPaths = commit === RELEASES[0].commit ? [] : await deployLaterFeatures(lab);
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
   const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
-  const responses = await fetchResponses(lab, RECORDED_PATHS);
+  const responses = await fetchResponses(lab, [...WORKLOAD_PATHS, ...laterPaths]);
   return { writtenAt: Date.now(), unlockKey, responses };
 }
 
@@ -45,7 +35,7 @@ rmSync(fixture.directory, { recursive: true, force: true });
 mkdirSync(fixture.directory, { recursive: true });
 try {
   const lab = await Lab.up({ workers: 1, registry: false, checkout: checkoutOf(first) });
-  const report = await writeState(lab, fixture);
+  const report = await writeState(lab, fixture, first);
   for (const commit of later) await upgradeTo(lab, commit, report.unlockKey);
   for (const host of lab.hosts) await lab.verb('poweroff', host);
   for (const host of lab.hosts) fixture.pack(lab, host);
