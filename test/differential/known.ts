@@ -215,6 +215,12 @@ const containers: readonly Known[] = [
   },
   {
     request: /GET \/info$/,
+    path: /^ProductLicense$/,
+    theirs: ABSENT,
+    reason: '`ProductLicense` is an empty string where Docker omits it.',
+  },
+  {
+    request: /GET \/info$/,
     path: /^BridgeNfIp6?tables$/,
     theirs: /boolean/,
     reason: 'Nothing here depends on whether the kernel shows bridged packets to iptables.',

@@ -129,6 +129,7 @@ function engine(system: SystemInfo) {
     ExperimentalBuild: false,
     LiveRestoreEnabled: true,
     Isolation: '',
+    ProductLicense: '',
     CDISpecDirs: null,
   };
 }
