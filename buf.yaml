@@ -15,3 +15,12 @@ lint:
     ]
   # Names and numbers there are containerd's.
   ignore: [proto/containerd]
+# test/compat/wire.test.ts checks these against the last release.
+breaking:
+  use:
+    - WIRE
+    - RPC_NO_DELETE
+    - PACKAGE_SERVICE_NO_DELETE
+    # A renamed field looks like a reused number. To rename one, add [json_name = "oldName"].
+    - FIELD_SAME_JSON_NAME
+  ignore: [proto/containerd]
