@@ -67,7 +67,7 @@ test('service create converges with the CLI’s own progress', { skip }, async (
   const create = ['service', 'create', '--name', 'web', '--replicas', '2', '--publish', '8080:80'];
   const output = await docker('manager', ...create, '--network', 'net', image('whoami'));
   assert.match(output, /overall progress: 2 out of 2 tasks/);
-  assert.match(output, /verify: Service \w{25} converged/);
+  assert.match(output, /verify: Service (\w{25} )?converged/);
   assert.match(await docker('manager', 'service', 'ls'), /web\s+replicated\s+2\/2/);
   assert.match(await docker('manager', 'service', 'ps', 'web'), /web\.1 .* Running/);
   assert.match(await docker('manager', 'service', 'inspect', '--pretty', 'web'), /Replicas:\s+2/);

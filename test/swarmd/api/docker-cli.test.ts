@@ -18,6 +18,10 @@ import { type Served, serve } from './served.ts';
 const found = spawnSync('docker', ['--version'], { encoding: 'utf8' });
 const skip = found.status === 0 ? false : 'there is no docker command on this machine';
 
+/** Docker 20.10, which Debian 12 has, words a 404 itself. */
+const notFound = (kind: string, name: string) =>
+  new RegExp(`Error response from daemon: ${kind} ${name} not found|No such ${kind}: ${name}`);
+
 interface Output {
   readonly code: number | null;
   readonly out: string;
@@ -181,7 +185,7 @@ cliTest('service create, ls, ps, inspect, scale, update, rm', async (t) => {
   const gone = await docker(served, ['service', 'rm', 'web', 'nope']);
   assert.equal(gone.code, 1);
   assert.equal(gone.out, 'web\n');
-  assert.match(gone.err, /Error response from daemon: service nope not found/);
+  assert.match(gone.err, notFound('service', 'nope'));
 });
 
 cliTest('a service with everything survives its update', async (t) => {
@@ -204,6 +208,7 @@ cliTest('a service with everything survives its update', async (t) => {
 cliTest('stack deploy and rm', async (t) => {
   const served = await serve(t);
   const file = [
+    'version: "3.8"',
     'services:',
     '  web:',
     '    image: nginx:alpine',
@@ -216,7 +221,7 @@ cliTest('stack deploy and rm', async (t) => {
   const first = await ok(served, deploy, file);
   assert.match(first, /Creating network st_back\nCreating service st_web\n/);
   assert.match(await ok(served, deploy, file), /Updating service st_web \(id: \w+\)/);
-  assert.deepEqual(table(await ok(served, 'stack ls'))[1], ['st', '1']);
+  assert.deepEqual(table(await ok(served, 'stack ls'))[1]?.slice(0, 2), ['st', '1']);
   assert.equal(table(await ok(served, 'stack services st'))[1]?.[1], 'st_web');
   const removed = await ok(served, 'stack rm st');
   assert.equal(removed, 'Removing service st_web\nRemoving network st_back\n');
@@ -249,7 +254,7 @@ cliTest('secrets and configs', async (t) => {
   assert.match(await ok(served, 'config inspect --pretty cfg1'), /Data:\nport=1/);
   const gone = await docker(served, ['secret', 'rm', 'sec1', 'nope']);
   assert.equal(gone.out, 'sec1\n');
-  assert.match(gone.err, /Error response from daemon: secret nope not found/);
+  assert.match(gone.err, notFound('secret', 'nope'));
 });
 
 cliTest('network ls, create, inspect, connect, rm, prune', async (t) => {
@@ -267,7 +272,7 @@ cliTest('network ls, create, inspect, connect, rm, prune', async (t) => {
   assert.equal(await ok(served, 'network rm ov1'), 'ov1\n');
   const missing = await docker(served, ['network', 'rm', 'ov1']);
   assert.equal(missing.code, 1);
-  assert.match(missing.err, /Error response from daemon: network ov1 not found/);
+  assert.match(missing.err, notFound('network', 'ov1'));
   await ok(served, 'network create -d overlay lone');
   assert.equal(await ok(served, 'network prune -f'), 'Deleted Networks:\nlone\n\n');
 });
@@ -315,7 +320,7 @@ cliTest('exec, logs, cp, stop, wait, rm', async (t) => {
   assert.equal(await ok(served, 'rm -f c1'), 'c1\n');
   const missing = await docker(served, ['exec', 'c1', 'ls']);
   assert.equal(missing.code, 1);
-  assert.match(missing.err, /Error response from daemon: No such container: c1/);
+  assert.match(missing.err, /Error( response from daemon)?: No such container: c1/);
 });
 
 cliTest('images, pull, login errors, volumes, events', async (t) => {
