@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { converges, image, Lab, lines } from '../../e2e/lab.ts';
+import { RecordingClient } from './client.ts';
+import { blockHeartbeats, diagnoseFaults, diagnoseHealthy } from './diagnostics.ts';
+import { fieldEntries } from './entries.ts';
+import * as workload from './workload.ts';
+
+const { waitFor } = workload;
+const NGINX = `{${image('nginx')}}`;
+
+/** The entries that the daemons of a built checkout show in a lab; by default, of this checkout. */
+export async function observeOnline(checkout?: string): Promise<string[]> {
+  process.env['NODE_OPTIONS'] = `--import ${resolve('test/compat/api/observe-daemon.mjs')}`;
+  const lab = await Lab.up({ workers: 1, checkout });
+  delete process.env['NODE_OPTIONS'];
+  const entries: string[] = [];
+  const socket = (name: string) => lab.file(lab.manager, `run/swarm/${name}.sock`);
+  const node = new RecordingClient('node', socket('swarmd'), entries);
+  const cluster = new RecordingClient('cluster', socket('cluster'), entries);
+  const hasClusterApi = existsSync(socket('cluster'));
+  try {
+    await node.readRoutes();
+    await createSwarmObjects(node);
+    await createEngineObjects(node);
+    await readSwarmObjects(node);
+    await readEngineObjects(node);
+    if (hasClusterApi) {
+      await cluster.readRoutes();
+      await readEngineObjects(cluster);
+      await diagnoseHealthy(cluster);
+      await blockHeartbeats(lab);
+    }
+    entries.push(...(await formatKeys(lab)), ...(await metrics(lab, node)));
+    if (hasClusterApi) entries.push(...(await diagnoseFaults(lab, cluster)));
+    await removeObjects(node);
+    return entries;
+  } finally {
+    node.api.close();
+    cluster.api.close();
+    await lab.down();
+  }
+}
+
+async function createSwarmObjects(node: RecordingClient): Promise<void> {
+  await node.must('POST /networks/create', workload.NETWORK);
+  const secret = await node.must('POST /secrets/create', workload.payload('key'));
+  const config = await node.must('POST /configs/create', workload.payload('site'));
+  const web = workload.webService(secret.ID, config.ID);
+  await node.must('POST /services/create', web);
+  const modes = {
+    job: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } },
+    agent: { Global: {} },
+    sweep: { GlobalJob: {} },
+  };
+  for (const [name, mode] of Object.entries(modes)) {
+    await node.must('POST /services/create', workload.pendingService(name, mode));
+  }
+  await waitFor(node.api, '/tasks', /"State":"running"/, 2);
+  // An update adds PreviousSpec. Labels alone restart no task.
+  await converges(async () => {
+    const { Version } = await node.api.call<{ Version: { Index: number } }>('GET', '/services/web');
+    const spec = { ...web, Labels: { tier: 'updated' } };
+    await node.must(`POST /services/{web}/update?version=${Version.Index}`, spec);
+  });
+}
+
+async function createEngineObjects(node: RecordingClient): Promise<void> {
+  await node.must(`POST /images/create?fromImage=${image('busybox')}&tag=latest`);
+  await node.must('POST /volumes/create', workload.VOLUME);
+  await node.must('POST /networks/create', { Name: 'local', Driver: 'bridge' });
+  await node.must('POST /containers/create?name=box', workload.CONTAINER);
+  await node.must('POST /containers/{box}/start');
+  await node.must('POST /networks/{local}/connect', { Container: 'box' });
+  const exec = await node.must('POST /containers/{box}/exec', { Cmd: ['touch', '/new'] });
+  await node.must(`POST /exec/{${exec.Id}}/start`, { Detach: true });
+  await waitFor(node.api, `/exec/${exec.Id}/json`, /"ExitCode":0/);
+  await node.send(`GET /exec/{${exec.Id}}/json`);
+  await waitFor(node.api, '/containers/box/json', /"Status":"healthy"/);
+  await node.send('POST /containers/{box}/update', { CpuShares: 512 });
+  await node.send('POST /commit?container=box&repo=committed&pause=false');
+  await node.send(`POST /images/${NGINX}/tag?repo=spare`);
+}
+
+async function readSwarmObjects(node: RecordingClient): Promise<void> {
+  for (const kind of ['nodes', 'services', 'tasks', 'secrets', 'configs']) {
+    for (const { ID } of await node.must(`GET /${kind}?status=true`)) {
+      await node.send(`GET /${kind}/{${ID}}?insertDefaults=true`);
+      if (kind === 'tasks') await node.send(`GET /tasks/{${ID}}/placement`);
+    }
+  }
+  await node.send('GET /swarm');
+  await node.send('GET /swarm/unlockkey');
+}
+
+async function readEngineObjects(client: RecordingClient): Promise<void> {
+  const paths = [
+    '/version',
+    '/info',
+    '/system/df',
+    '/containers/json?all=true&size=true',
+    '/containers/{box}/json?size=true',
+    '/containers/{box}/top',
+    '/containers/{box}/changes',
+    '/containers/{box}/stats?stream=false&one-shot=true',
+    '/images/json',
+    `/images/${NGINX}/json`,
+    `/images/${NGINX}/history`,
+    `/distribution/${NGINX}/json`,
+    '/networks',
+    '/networks/{app}?verbose=true',
+    '/networks/{local}',
+    '/volumes',
+    '/volumes/{data}',
+    `/events?since=1&until=${Math.floor(Date.now() / 1000)}`,
+  ];
+  for (const path of paths) await client.send(`GET ${path}`);
+}
+
+async function removeObjects(node: RecordingClient): Promise<void> {
+  await node.send('POST /containers/{box}/stop');
+  await node.send('POST /containers/{box}/wait');
+  await node.send('DELETE /images/{spare}');
+  for (const kind of ['containers', 'networks', 'volumes', 'images', 'build']) {
+    await node.send(`POST /${kind}/prune`);
+  }
+}
+
+const LISTS = [
+  ...['node', 'service', 'secret', 'config'].map((kind) => `${kind} ls`),
+  ...['container', 'image', 'network', 'volume'].map((kind) => `${kind} ls`),
+  'service ps web',
+];
+
+/** The keys that `--format` templates can use. */
+async function formatKeys(lab: Lab): Promise<string[]> {
+  const entries = LISTS.map(async (command) => {
+    const rows = await lab.swarmctl(lab.manager, ...command.split(' '), '--format', '{{json .}}');
+    return lines(rows).flatMap((row) => fieldEntries(`format ${command}`, JSON.parse(row)));
+  });
+  return (await Promise.all(entries)).flat();
+}
+
+/** The values of other labels depend on timing or name a container. */
+const STABLE_LABEL_VALUES = ['swarm_store_objects', 'swarm_raft_members'];
+
+async function metrics(lab: Lab, { api }: RecordingClient): Promise<string[]> {
+  // Labelled counters have no sample before their first event: cause a stall and a repair.
+  await api.call('GET', '/_observed/stall');
+  await lab.exec(lab.manager, 'nft', 'flush', 'ruleset');
+  const text = await converges(async () => {
+    const scraped = await api.call<string>('GET', '/metrics');
+    for (const [, name] of scraped.matchAll(/^# TYPE (\w+(?:stretches|repairs)_total)/gm)) {
+      assert.ok(scraped.includes(`\n${name}{`), `${name} has no sample`);
+    }
+    return scraped;
+  });
+  const types = Array.from(text.matchAll(/^# TYPE (.*)/gm), ([, type]) => `metric ${type}`);
+  const labels = [...text.matchAll(/^(\w+)\{(.*)\}/gm)].flatMap(([, name = '', pairs = '']) =>
+    Array.from(pairs.matchAll(/(\w+)="[^"]*"/g), ([pair, label]) => {
+      return `metric ${name}{${STABLE_LABEL_VALUES.includes(name) ? pair : label}}`;
+    }),
+  );
+  return [...types, ...labels];
+}
