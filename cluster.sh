@@ -71,23 +71,14 @@ wait_for() {
 prepare() {
   [ "$(id -u)" = 0 ] || die "needs root, for network namespaces: sudo ./cluster.sh $*"
   [ -z "${SWARM_LAB_PREPARED:-}" ] || return 0
-  local missing=() pair
-  for pair in containerd:containerd runc:runc nft:nftables ip:iproute2 conntrack:conntrack busybox:busybox-static \
-    docker-registry:docker-registry iptables:iptables curl:curl nsenter:util-linux ps:procps \
-    buildah:buildah tini-static:tini; do
-    command -v "${pair%%:*}" >/dev/null || missing+=("${pair##*:}")
-  done
-  [ -z "${clocks:-}" ] || libfaketime >/dev/null || missing+=(libfaketime) # Of up --clocks.
-  if [ ${#missing[@]} -gt 0 ]; then
-    say "installing ${missing[*]}"
-    (apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${missing[@]}") \
-      >/tmp/swarm-apt.log 2>&1 || die "apt-get failed, see /tmp/swarm-apt.log"
-  fi
+  local packages=lab
+  [ -z "${clocks:-}" ] || packages=clocks # Set by up --clocks.
+  "$REPO/test/support/install-packages.sh" $packages || die "could not install the packages that a lab needs"
   command -v node >/dev/null || die "needs Node.js 20.19 or later (https://nodejs.org)"
   cd "$REPO"
   if [ ! -d node_modules ] || [ package-lock.json -nt node_modules/.package-lock.json ]; then
     say "installing npm packages"
-    npm install --no-save --no-audit --no-fund >/tmp/swarm-npm.log 2>&1 || die "npm install failed, see /tmp/swarm-npm.log"
+    npm install >/tmp/swarm-npm.log 2>&1 || die "npm install failed, see /tmp/swarm-npm.log"
   fi
   (flock 9; build) 9<package.json # Several labs may come up at the same time.
 }

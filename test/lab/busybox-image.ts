@@ -4,8 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
-
-const BUSYBOX = '/bin/busybox';
+import { BUSYBOX } from '../support/tools.ts';
 
 /** An OCI image with one layer, ready to be pushed or packed. */
 export interface BuiltImage {

@@ -1,21 +1,53 @@
+import { writeFileSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { run } from 'node:test';
-import { spec } from 'node:test/reporters';
+import { spec, type TestEvent } from 'node:test/reporters';
+import { type Result, summaryOf } from './summary.ts';
+import { TOOLS } from './tools.ts';
 
 export interface TestRun {
-  /** Each is a process of its own. They start in this order: what takes longest should come first. */
+  /** Each runs in its own process. They start in this order, so the slowest should come first. */
   readonly files: readonly string[];
   readonly processes: number;
-  /** For each of them. */
+  /** Per process. */
   readonly timeoutMs: number;
 }
 
-/** What `node --test` does, which starts files in the order of their names. */
-export function runFiles({ files, processes, timeoutMs }: TestRun): void {
-  if (files.length === 0) throw new Error('there is no file of tests with such a name');
-  run({ files: [...files], concurrency: processes, timeout: timeoutMs })
-    .on('test:fail', () => {
+type Ended = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>['data'];
+
+/**
+ * Like `node --test`, but in the given order and with a summary. If `SWARM_TEST_RESULTS` names a
+ * file, the results go there instead, for test/main.ts to summarize.
+ */
+export async function runFiles({ files, processes, timeoutMs }: TestRun): Promise<void> {
+  if (files.length === 0) throw new Error('no test file matches that name');
+  const resultsFile = process.env['SWARM_TEST_RESULTS'];
+  delete process.env['SWARM_TEST_RESULTS'];
+  process.env['PATH'] += `:${TOOLS}`;
+  const paths = files.map((file) => resolve(file));
+  const results: Result[] = [];
+  const report = run({ files: paths, concurrency: processes, timeout: timeoutMs })
+    .on('test:pass', (test: Ended) => results.push(resultOf(test, 'passed')))
+    .on('test:fail', (test: Ended) => {
+      results.push(resultOf(test, 'failed'));
       process.exitCode = 1;
     })
-    .compose(new spec())
-    .pipe(process.stdout);
+    .on('test:complete', ({ name, nesting, details }) => {
+      // Unit test files share processes, and each is a top-level suite named by its path.
+      if (nesting > 0 || !name.endsWith('.test.ts')) return;
+      const outcome = details.passed ? 'passed' : 'failed';
+      results.push({ kind: 'file', name: relative('.', name), outcome, ms: details.duration_ms });
+    })
+    .compose(new spec());
+  report.pipe(process.stdout);
+  await finished(report);
+  if (resultsFile) writeFileSync(resultsFile, JSON.stringify(results));
+  else console.log(summaryOf(results, performance.now()));
+}
+
+function resultOf({ name, skip, details }: Ended, outcome: 'passed' | 'failed'): Result {
+  const result = { kind: details.type ?? 'test', name, ms: details.duration_ms } as const;
+  if (!skip) return { ...result, outcome };
+  return { ...result, outcome: 'skipped', reason: skip === true ? 'no reason given' : skip };
 }

@@ -55,4 +55,4 @@ const files = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
 const folder = mkdtempSync(join(COMPILED, 'groups-'));
 process.on('exit', () => rmSync(folder, { recursive: true }));
 const paths = Array.from(groupsOf(files), ([name, members]) => writeGroup(folder, name, members));
-runFiles({ files: paths, processes: PROCESSES, timeoutMs: PROCESS_TIMEOUT_MS });
+await runFiles({ files: paths, processes: PROCESSES, timeoutMs: PROCESS_TIMEOUT_MS });

@@ -215,7 +215,8 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       assert.deepEqual(await answers(1, 'probe', VIP), { [`one ${OWN}`]: 1 });
     });
 
-    test('what one left, the other removes', { skip: chooser === 'nftables' }, async () => {
+    if (chooser === 'nftables') return;
+    test('what one left, the other removes', async () => {
       await balancer.apply(service({ one: 1 }));
       const rules = newBalancer(false);
       assert.ok(rules.adopt(`${OWN}/24`));

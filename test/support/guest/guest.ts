@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { errorMessage } from '../../../common/errors.ts';
 import { nativeBeside } from '../../../packaging/bundle.ts';
+import { BUSYBOX } from '../tools.ts';
 import { archiveOf } from './archive.ts';
 import { boot, QEMU } from './boot.ts';
 import { debianLinux, moduleFiles } from './linux.ts';
@@ -54,7 +55,7 @@ export async function runInGuest(guest: GuestTest): Promise<string> {
       ['/init', INIT],
       ['/test/main.mjs', bundle],
       ['/test/koffi.node', koffi()],
-      ...[process.execPath, 'busybox', ...guest.programs].flatMap(withLibraries),
+      ...[process.execPath, BUSYBOX, ...guest.programs].flatMap(withLibraries),
       ...moduleFiles(linux).map(
         (file) => [join(modules.path, file), join(modules.folder, file)] as const,
       ),

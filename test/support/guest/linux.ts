@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { BUSYBOX } from '../tools.ts';
 
 /** Kernels are kept here between runs; a new version of the package has another name. */
 const CACHE = '/var/tmp/swarm-linux';
@@ -50,7 +51,7 @@ function download(name: string, folder: string): void {
   for (const path of readdirSync(modules, { recursive: true, encoding: 'utf8' })) {
     if (path.includes('.ko') && !WANTED.test(path)) rmSync(join(modules, path));
   }
-  run('busybox', 'depmod', '-b', 'root', release);
+  run(BUSYBOX, 'depmod', '-b', 'root', release);
   renameSync(join(work, 'root'), folder);
   rmSync(work, { recursive: true });
 }

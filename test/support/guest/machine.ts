@@ -3,6 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { eventually } from '../eventually.ts';
+import { BUSYBOX } from '../tools.ts';
 import { archiveOf } from './archive.ts';
 import { boot } from './boot.ts';
 import { bundleTest, koffi, noGuest } from './guest.ts';
@@ -53,7 +54,7 @@ export async function runOnGuestMachine(test: MachineTest): Promise<string> {
     const first = moduleFiles(linux).filter((file) => FIRST_MODULES.test(`/${file}`));
     const contents = new Map<string, string>([
       ['/init', INIT],
-      ['/bin/busybox', '/bin/busybox'],
+      ['/bin/busybox', BUSYBOX],
       ...first.map((file) => [join(modules.path, file), join(modules.folder, file)] as const),
     ]);
     writeFileSync(archive, archiveOf(contents));

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { pack } from 'tar-stream';
+import { BUSYBOX } from '../../support/tools.ts';
 
 const LINKS = ['sh', 'cat', 'echo', 'sleep', 'ls', 'id', 'env', 'seq', 'kill', 'true', 'false'];
 const MORE = [
@@ -24,7 +25,7 @@ export async function busyboxTar(
   const tar = pack();
   const dirs = ['bin', 'etc', 'proc', 'sys', 'dev', 'tmp', 'data', 'home'];
   for (const name of dirs) tar.entry({ name: `${name}/`, type: 'directory', mode: 0o755 });
-  tar.entry({ name: 'bin/busybox', mode: 0o755 }, await readFile('/bin/busybox'));
+  tar.entry({ name: 'bin/busybox', mode: 0o755 }, await readFile(BUSYBOX));
   for (const name of [...LINKS, ...MORE]) {
     tar.entry({ name: `bin/${name}`, type: 'symlink', linkname: 'busybox' });
   }

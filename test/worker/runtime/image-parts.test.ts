@@ -162,7 +162,7 @@ describe('compression', () => {
 
   for (const program of ['bzip2', 'xz', 'zstd']) {
     const { error, stdout } = spawnSync(program, ['-c'], { input: 'what was packed' });
-    it(`of ${program} is taken off by it`, { skip: error && 'not installed' }, async () => {
+    it(`of ${program} is taken off by it`, { skip: error && `no ${program}` }, async () => {
       assert.equal(await textBehind([stdout]), 'what was packed');
       const cut = textBehind([stdout.subarray(0, -9)]);
       await assert.rejects(cut, { code: 'SWM_INVALID_ARGUMENT', message: /is damaged: / });

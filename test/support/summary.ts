@@ -1,0 +1,49 @@
+/** What one test, suite or file came to. */
+export interface Result {
+  readonly kind: 'test' | 'suite' | 'file';
+  readonly name: string;
+  readonly outcome: 'passed' | 'failed' | 'skipped';
+  /** Why it was skipped. */
+  readonly reason?: string;
+  readonly ms: number;
+}
+
+const SLOWEST_FILES = 10;
+
+/** The last lines of a test run. A skipped suite never declares its tests, so it counts as one. */
+export function summaryOf(results: readonly Result[], totalMs: number): string {
+  const files = results.filter(({ kind }) => kind === 'file');
+  const tests = results.filter(({ kind }) => kind === 'test');
+  const passed = tests.filter(({ outcome }) => outcome === 'passed');
+  const failed = tests.filter(({ outcome }) => outcome === 'failed');
+  const failedFiles = files.filter(({ outcome }) => outcome === 'failed');
+  const skipped = results.filter(({ outcome }) => outcome === 'skipped');
+  const slowest = files.toSorted((a, b) => b.ms - a.ms).slice(0, SLOWEST_FILES);
+  return [
+    '',
+    'Slowest files:',
+    ...slowest.map(({ name, ms }) => `  ${duration(ms).padStart(6)}  ${name}`),
+    ...(failedFiles.length > 0 ? ['Failed files:'] : []),
+    ...failedFiles.map(({ name }) => `  ${name}`),
+    `Passed: ${passed.length}, failed: ${failed.length}, in ${duration(totalMs)}`,
+    `Skipped: ${countOf(skipped)}`,
+    ...Array.from(new Set(skipped.map(({ reason }) => reason)), (reason) => {
+      return `  ${countOf(skipped.filter((result) => result.reason === reason))}: ${reason}`;
+    }),
+  ].join('\n');
+}
+
+function countOf(results: readonly Result[]): string {
+  const suites = results.filter(({ kind }) => kind === 'suite').length;
+  const tests = plural(results.length - suites, 'test');
+  return suites > 0 ? `${tests} and ${plural(suites, 'whole suite')}` : tests;
+}
+
+function plural(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+function duration(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
+}
