@@ -1,4 +1,4 @@
-/** `npm run docs:config` writes packaging/swarmd.yaml, the configuration file in which nothing is set. */
+/** `npm run docs:cli` writes packaging/swarmd.yaml, with every option commented out. */
 import { writeFile } from 'node:fs/promises';
 import { DEFAULT_FILE, daemonOptions } from '../swarmd/options/options.ts';
 
@@ -9,9 +9,9 @@ if (process.argv[2] === '--write') await writeFile(PAGE, defaultConfig());
 
 export function defaultConfig(): string {
   const intro =
-    `${DEFAULT_FILE}: the options of swarmd, as "swarmd --help" has them. What is commented out shows ` +
-    'defaults or examples. After a change, "systemctl reload swarmd" takes over what is marked with ' +
-    '(reload); the rest needs "systemctl restart swarmd", which leaves containers running.';
+    `${DEFAULT_FILE}: the options of swarmd. Commented lines show defaults or examples. ` +
+    '"systemctl reload swarmd" applies the options marked (reload). The others require ' +
+    '"systemctl restart swarmd", which leaves containers running.';
   const options = daemonOptions.map(({ key, description, example, isLive }) =>
     [comment(`${description}${isLive ? ' (reload)' : ''}`), `#${key}: ${example}`].join('\n'),
   );

@@ -1,6 +1,6 @@
-# /etc/swarm/swarmd.yaml: the options of swarmd, as "swarmd --help" has them. What is commented out
-# shows defaults or examples. After a change, "systemctl reload swarmd" takes over what is marked
-# with (reload); the rest needs "systemctl restart swarmd", which leaves containers running.
+# /etc/swarm/swarmd.yaml: the options of swarmd. Commented lines show defaults or examples.
+# "systemctl reload swarmd" applies the options marked (reload). The others require "systemctl
+# restart swarmd", which leaves containers running.
 
 # what must survive a reboot
 #state-dir: /var/lib/swarm

@@ -1,77 +1,92 @@
 import type { Known } from './compare.ts';
 
+/** A row of docs/reference/api.md. */
+export interface Intended extends Known {
+  /** The requests that it affects; undefined if the test setup causes it, not the product. */
+  readonly where: string | undefined;
+}
+
 const ABSENT = /^(undefined|null|""|0|\[\]|\{\})$/;
 
 /** What is asked: bodies, and how answers tell that something is wrong. */
-const requests: readonly Known[] = [
+const requests: readonly Intended[] = [
   {
     request:
       / with (no|empty) body| with (null|a list|cut JSON|bad JSON|two objects|text|no content type|a charset) /,
     path: /^(message|status)$/,
     ours: /^"(400 )?(invalid JSON|un(expected|supported))/,
-    reason: 'A body that is no JSON object is refused before anything else is looked at.',
+    where: 'any request with a JSON body',
+    reason: 'A body that is not a JSON object gets 400 before any other check.',
   },
   {
     path: /^(message|status)$/,
     ours: /^"(400 )?invalid JSON: [\w.[\]/-]+ must be /,
+    where: 'any request with a JSON body',
     reason:
-      'A value that a field cannot have is refused, and the message names the field and what it may be. ' +
-      'Docker takes some of them as the default, and names types of Go for others.',
+      'A value of the wrong type gets 400, with the field and the expected type. Docker uses the default for some, and names Go types for others.',
   },
   {
     path: /^message$/,
     theirs: /^"(error reading volume filters: )?invalid (value for )?filter/,
     ours: /^"invalid filter/,
-    reason: 'Messages about filters name the one that is wrong.',
+    where: '`GET` with `filters`',
+    reason: 'The error for an unknown filter names it.',
   },
   {
     request: /^GET \/\S+ \{/,
     path: /^status$/,
     theirs: /^"(200|500 )/,
     ours: /^"400 (Invalid [\w-]+ filter: '|invalid|failed to parse)/,
-    reason: 'A word that a filter cannot have gets status 400; Docker has 500 or an empty list.',
+    where: '`GET` with `filters`',
+    reason: 'An invalid filter value gets 400. Docker returns 500 or an empty list.',
   },
   {
     path: /^message$/,
     theirs:
       /strconv|base64|cannot unmarshal|malformed|mismatched|plugin|ingress network|only one service mode|unsupported runtime|expanding hostname|"invalid (name|protocol|cpu value|CredentialSpec|Config)/,
-    reason: 'Some messages have other words than those of Docker, with the same status.',
+    where:
+      '`POST /services/create`, `POST /containers/create`, `POST /networks/create`, and requests with malformed parameters',
+    reason: 'Some validation errors have the same status but different wording.',
   },
   {
     path: /^status$/,
     theirs: /^"(400|409|500) /,
     ours: /^"4\d\d .*(not found|pre-defined|from a driver|one operator)|^"501 /,
-    reason:
-      'What is not there has status 404, and what is not supported 501; Docker has 400 or 500 for some of it.',
+    where: 'any request for a missing object or an unsupported feature',
+    reason: 'The status is 404 or 501, where Docker sometimes returns 400, 409 or 500.',
   },
   {
     path: /^status$/,
     theirs: /^"(20[01]|0)"$/,
     ours: /^"(400|501) (a swarm network cannot|invalid (container|device|mount|signal|specification|tmpfs|user|bind|DNS|hostname|Privileges|placement|generic|pool|com.docker)|unknown templating|bad format|Minimum memory|error looking up volume plugin|.* is not a valid domain|ContainerSpec|TaskSpec|EndpointSpec|sysctl|ulimit|Decoding seccomp|could not parse|the election tick)|^"404 configuration network /,
+    where:
+      '`POST /services/create`, `POST /containers/create`, `POST /networks/create`, `POST /swarm/update`',
     reason:
-      'What could not work is refused at once; Docker accepts it, and tasks fail or it does nothing.',
+      'A spec that cannot work is rejected. Docker accepts it, and then tasks fail or the value is ignored.',
   },
   {
     path: /^Warnings?\b/,
     ours: /ignored|turns encryption on/,
-    reason: 'An option without effect gets a warning; Docker accepts it silently.',
+    where: '`POST /containers/create`, `POST /networks/create`',
+    reason: 'An option without effect gets a warning. Docker accepts it silently.',
   },
   {
     path: /^status$/,
     theirs: /^"400 invalid JSON: json: cannot unmarshal/,
     ours: /^"20[01]"$/,
-    reason:
-      'One string is taken for a list of one word, and fields without a meaning here are not read.',
+    where: 'any request with a JSON body',
+    reason: 'A string is accepted for a one-element list, and unused fields are not type-checked.',
   },
 ];
 
 /** Where a request is wrong in two ways, or its words are not those of Docker. */
-const wording: readonly Known[] = [
+const wording: readonly Intended[] = [
   {
     path: /^message$/,
     theirs: /^"(unrecognized filter value|invalid filter 'status)/,
     ours: /^"Invalid (health|status) filter: '/,
-    reason: 'Messages about filters name the words that there are.',
+    where: '`GET /containers/json`',
+    reason: 'The error for an invalid `status` or `health` filter lists the valid values.',
   },
   {
     request: /^container /,
@@ -79,174 +94,197 @@ const wording: readonly Known[] = [
     theirs:
       /^"(invalid (mount config|Cap(Add|Drop)|config for network|port)|bad format for add-host|unknown or invalid runtime)/,
     ours: /^"(invalid (mount|specification|capability|MAC|IP|port)|unknown or invalid runtime)/,
-    reason: 'Messages about a container name the value that is wrong, in other words than Docker.',
+    where: '`POST /containers/create`',
+    reason:
+      'Errors for invalid mounts, capabilities, addresses, ports and runtimes are worded differently.',
   },
   {
     request: /^container /,
     path: /^status$/,
     theirs: /^"500 /,
     ours: /^"400 /,
-    reason:
-      'A container that cannot be as it is described gets status 400; Docker has 500 for some.',
+    where: '`POST /containers/create`',
+    reason: 'An invalid configuration gets 400, where Docker sometimes returns 500.',
   },
   {
     request: /^container /,
     path: /^Warnings\.\d+$/,
     theirs:
       /^"(Your kernel does not support Block I|The container-wide MacAddress|OOM killer is disabled)/,
-    reason: 'Warnings name the field that has no effect; nothing is said of what works.',
+    where: '`POST /containers/create`',
+    reason: 'Warnings name the ignored field. Options that work get no warning.',
   },
   {
     request: /"status":\{"CREATED"/,
     path: /^status$/,
-    reason: 'The words of a filter are taken in any case.',
+    where: '`GET /containers/json`',
+    reason: 'Values of the `status` filter are case-insensitive.',
   },
   {
     request: / of nothing > /,
     path: /^(message|status)?$/,
+    where:
+      '`POST /containers/{id}/attach`, `POST /images/{name}/push`, `PUT /volumes/{name}` and others, for a missing object',
     reason:
-      'That something is not there is said before anything else is looked at, by attach as a plain answer. There are ' +
-      'no volumes of the swarm. A push is refused in its stream.',
+      'Existence is checked first. Attach answers with a plain error, and push with an error in its stream.',
   },
 ];
 
-const swarm: readonly Known[] = [
+const swarm: readonly Intended[] = [
   {
     request: /\/nodes/,
     path: /^((manager|worker)\.)?(Description\.|Status\.Addr$)/,
-    reason: 'Nodes tell the plugins and the release of `swarmd`, not those of Docker.',
+    where: '`GET /nodes`, `GET /nodes/{id}`',
+    reason: '`Description` has the version and plugins of `swarmd`.',
   },
   {
     request: /\/(services|tasks)/,
     path: /(^|\.)Endpoint\.(Ports|Spec|VirtualIPs)\b/,
     theirs: ABSENT,
-    reason: 'A new service is shown with its ports and addresses as soon as it has them.',
+    where: '`GET /services`, `GET /tasks`',
+    reason: 'A new service has its `Endpoint` ports and VIPs immediately.',
   },
   {
     request: /\/(swarm|info)$/,
     path: /(^|\.)DefaultAddrPool(\.0)?$/,
     theirs: ABSENT,
-    reason: 'The pool that addresses are taken from is shown also when nobody chose one.',
+    where: '`GET /swarm`, `GET /info`',
+    reason: '`DefaultAddrPool` is present even if it was not set.',
   },
   {
     request: /^swarm .*GET \/swarm$/,
     path: /^Spec\.(CAConfig(\.NodeCertExpiry)?|Dispatcher(\.HeartbeatPeriod)?|Raft\.(ElectionTick|HeartbeatTick|SnapshotInterval|LogEntriesForSlowFollowers))$/,
     theirs: ABSENT,
-    reason: 'What a swarm spec leaves out has its default; with Docker, some of it becomes zero.',
+    where: '`POST /swarm/update`',
+    reason:
+      'Omitted `CAConfig`, `Dispatcher` and `Raft` fields get their defaults. Docker zeroes some.',
   },
   {
     request: /^swarm TaskDefaults.*GET \/swarm$/,
     path: /^Spec\.TaskDefaults\b/,
     theirs: ABSENT,
-    reason: 'The log driver that tasks have by default is shown.',
+    where: '`GET /swarm`',
+    reason: '`Spec.TaskDefaults` shows the default log driver.',
   },
   {
     request: /^service .*GET \/services/,
     path: /\.Mounts\.\d+\.(Consistency|BindOptions)\b|\.Resources\.Limits\b|\.JobIteration\b/,
-    reason: 'Options of mounts are shown as they were sent, and limits below zero as none.',
+    where: '`GET /services/{id}`',
+    reason: 'Mount options are returned as sent, and negative limits as unset.',
   },
 ];
 
-const networks: readonly Known[] = [
+const networks: readonly Intended[] = [
   {
     request: /GET \/networks/,
     path: /Options\.com\.docker\.network\.bridge\.name$/,
     ours: /^"swarm0"$/,
-    reason: 'The default bridge is the device `swarm0`, so that both can be on one machine.',
+    where: '`GET /networks`, `GET /networks/{id}`',
+    reason: 'The default bridge device is `swarm0`, so that it can coexist with `docker0`.',
   },
   {
     request: /GET \/networks/,
     path: /^<generated name>\.EnableIPv6$/,
     ours: /^true$/,
-    reason:
-      'The gateway bridge, whose name looks like a generated one, has IPv6 where the host has it.',
+    where: '`GET /networks`, `GET /networks/{id}`',
+    reason: '`swarm_gwbridge` has `EnableIPv6` if the host has IPv6.',
   },
   {
     request: /^bridge (IPAM: .*203\.0\.113\.0.*203|Ingress: true)/,
     path: /^(message|status)$/,
-    reason: 'A bridge with two subnets, and one for ingress, are refused for another reason.',
+    where: '`POST /networks/create`',
+    reason: 'A bridge with two subnets, or with `Ingress`, is rejected with a different error.',
   },
 
   {
     request: /\/networks/,
     path: /(^|\.)EnableIPv4$/,
     theirs: /^undefined$/,
-    reason: 'Fields that came after version 1.45 are there, whatever version a client asks for.',
+    where: '`GET /networks`, `GET /networks/{id}`',
+    reason: '`EnableIPv4` is present in every API version.',
   },
   {
     request: /\/networks/,
     path: /(^|\.)(Driver|IPAM\.(Driver|Config|Options)\b.*|Options\b.*|Peers\b.*)$/,
     theirs: ABSENT,
-    reason:
-      'A new network of the swarm is shown with its driver, subnet and gateway at once; Docker adds ' +
-      'them a moment later.',
+    where: '`GET /networks`, `GET /networks/{id}`',
+    reason: 'A new swarm network has its driver, subnet and gateway immediately.',
   },
   {
     request: /\/networks/,
     path: /(^|\.)Status\.IPAM\./,
     theirs: /^undefined$/,
-    reason: 'A network of the swarm tells how full its subnets are, as Docker does from 1.52 on.',
+    where: '`GET /networks`, `GET /networks/{id}`',
+    reason: 'Swarm networks report subnet usage in `Status.IPAM`, as Docker does from API 1.52.',
   },
   {
     request: /\/networks/,
     path: /(^|\.)IPAM\.(Config\.0\.Subnet|Options\.com\.docker\.network\.ipam\.serial)$/,
     theirs: /^"(<address>\/\d+|true)"$/,
-    reason: 'Networks of one node take their subnets from pools of other sizes.',
+    where: '`POST /networks/create`',
+    reason: 'Node-local networks get subnets of a different size.',
   },
 ];
 
-const containers: readonly Known[] = [
+const containers: readonly Intended[] = [
   {
     request: /"":true/,
-    reason: 'A filter without a word finds everything.',
+    where: '`GET` with `filters`',
+    reason: 'An empty filter value matches everything.',
   },
   {
     request:
       /EndpointsConfig(\.shared-bridge)?: (typical|upper case|null|\{"nothing":\{\}\}) > |IPAMConfig: \{"IPv4Address":"198/,
     path: /^(status$|NetworkSettings\.Networks\.)/,
-    reason:
-      'Endpoints without settings are taken as they are by default. Whether a network has the address ' +
-      'that a container wants is looked at when it starts.',
+    where: '`POST /containers/create`',
+    reason: 'An empty `EndpointsConfig` entry gets the defaults. A static IP is checked at start.',
   },
   {
     request: /NetworkMode: "host" > GET/,
     path: /^Config\.Hostname$/,
-    reason: 'Hosts of the two labs have other names.',
+    where: undefined,
+    reason: 'The two labs have different host names.',
   },
   {
     request: /GET \/info$/,
     path: /^ProductLicense$/,
     theirs: ABSENT,
+    where: '`GET /info`',
     reason: '`ProductLicense` is an empty string where Docker omits it.',
   },
   {
     request: /GET \/info$/,
     path: /^BridgeNfIp6?tables$/,
     theirs: /boolean/,
-    reason: 'Nothing here depends on whether the kernel shows bridged packets to iptables.',
+    where: '`GET /info`',
+    reason:
+      '`BridgeNfIptables` and `BridgeNfIp6tables` are absent; swarm-ts does not depend on them.',
   },
   {
     request: /GET \/(images\/json|system\/df)/,
     path: /(^|\.)bench:latest\./,
-    reason: 'The lab of the other engine has one more image.',
+    where: undefined,
+    reason: 'The Docker lab has one more image.',
   },
   {
     request: /GET \/system\/df$/,
     path: /\.SizeRw$/,
     theirs: /^undefined$/,
-    reason: 'The size of a container is there also when it is zero.',
+    where: '`GET /system/df`',
+    reason: '`SizeRw` is present even if it is 0.',
   },
 
   {
     request: /^container |GET \/(containers|images|system|info|version)/,
     path: /(^|\.)((Resolv|Hostname|Hosts|Log|Conf)+Path|(Storage|Graph)?Driver(Status)?|MaskedPaths|NetworkID|GwPriority|Plugins|RegistryConfig|Runtimes|Components)\b/,
+    where: '`GET /containers/{id}/json`, `GET /images/{name}/json`, `GET /info`, `GET /version`',
     reason:
-      'Containers have files and layers in other places, and more paths of /proc and /sys are masked.',
+      'File paths, drivers and components are those of swarm-ts, and `MaskedPaths` is longer.',
   },
 ];
 
 /** Differences that are meant, each with the reason. */
-export const known: readonly Known[] = [
+export const known: readonly Intended[] = [
   ...requests,
   ...wording,
   ...swarm,
@@ -255,8 +293,9 @@ export const known: readonly Known[] = [
   {
     theirs: /^(null|undefined|\[\]|\{\})$/,
     ours: /^(null|undefined|\[\]|\{\})$/,
+    where: 'any request',
     reason:
-      'An empty list or map may be `null`, empty or absent where Docker has another of the three.',
+      'An empty list or map may be `null`, empty or absent where Docker uses another of the three.',
   },
 ];
 

@@ -1,6 +1,5 @@
 /** `npm run docs:api` writes what docs/reference/api.md has from the code; a test compares the two. */
 import { readFile, writeFile } from 'node:fs/promises';
-import type { Known } from '../differential/compare.ts';
 import { engineRoutes } from '../differential/engine-routes.ts';
 import { known } from '../differential/known.ts';
 import { type ApiBench, apiBench } from '../swarmd/api/bench.ts';
@@ -25,16 +24,16 @@ export async function withGenerated(page: string): Promise<string> {
 /** A row for each path of the Engine API: the methods that are served, and those that are not. */
 async function routeTable(): Promise<string> {
   const bench = await apiBench();
-  const rows = ['| path | served | not served |', '|---|---|---|'];
+  const rows = ['| Path | Served | Not supported |', '|---|---|---|'];
   for (const path of new Set(routes().map(([, path]) => path))) {
     const served: string[] = [];
     const refused: string[] = [];
     for (const [method] of routes().filter(([, other]) => other === path)) {
-      const reason = await refusal(bench, method, path);
-      if (reason === undefined) served.push(method);
-      else refused.push(`${method}: ${reason}`);
+      const status = await refusal(bench, method, path);
+      if (status === undefined) served.push(method);
+      else refused.push(`${method} (${status})`);
     }
-    rows.push(`| \`${path}\` | ${served.join(', ')} | ${refused.join('; ')} |`);
+    rows.push(`| \`${path}\` | ${served.join(', ')} | ${refused.join(', ')} |`);
   }
   return rows.join('\n');
 }
@@ -45,16 +44,18 @@ function routes(): [method: string, path: string][] {
     .map((route) => route.split(' ') as [string, string]);
 }
 
-/** What a client is told, or undefined where there is an answer of another kind. */
+/** The status of a route that never succeeds; undefined for one that is served. */
 async function refusal({ app }: ApiBench, method: string, path: string) {
   // Nothing has this name, and the time is over: no answer goes on.
   const url = `${path.replace(/\{\w+\}/, 'nothing')}?until=1`;
   const { statusCode, body } = await app.inject({ method: method as 'GET', url });
-  const isRefused = statusCode === 501 || body.includes('"page not found"');
-  return isRefused ? (JSON.parse(body) as { message: string }).message.split('\n')[0] : undefined;
+  if (statusCode === 501) return '501';
+  // No plugin can be installed, so a request for one never succeeds.
+  const isNeverFound = statusCode === 404 && path.startsWith('/plugins/');
+  return isNeverFound || body.includes('"page not found"') ? '404' : undefined;
 }
 
 function differences(): string {
-  const list = (entries: readonly Known[]) => entries.map(({ reason }) => `- ${reason}`);
-  return list(known).join('\n');
+  const rows = known.flatMap(({ where, reason }) => (where ? [`| ${where} | ${reason} |`] : []));
+  return ['| Request | Difference |', '|---|---|', ...rows].join('\n');
 }

@@ -51,7 +51,8 @@ function problemsIn(lines: readonly string[]): string[] {
   // The arrows of a picture lead from swarmctl too.
   const commands = lines.filter((line) => !line.includes('-->'));
   return commands.flatMap((line) => {
-    const uncommented = line.replace(/(^|\s)#.*/, '');
+    // A quoted value is one word, whatever flags it contains.
+    const uncommented = line.replace(/(^|\s)#.*/, '').replace(/ '[^']*'/g, ' VALUE');
     return uncommented
       .split(/\||&&|;|\$\(|\)"/)
       .flatMap((command) => problemOf(command) ?? [])

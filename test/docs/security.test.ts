@@ -11,7 +11,7 @@ interface Row {
 const lines = readFileSync('docs/security.md', 'utf8').split('\n');
 const rows = lines
   .map((line) => line.split('|').map((cell) => cell.trim()))
-  .filter(([, who = '', may = '']) => may !== '' && !/^(-+|who or what)$/.test(who))
+  .filter(([, who = '', may = '']) => may !== '' && !/^(-+|Subject)$/.test(who))
   .map(([, who = '', , , proof = '']): Row => {
     const [, file = '', title = ''] = /^`(test\/[^`]+)`: (.+)$/.exec(proof) ?? [];
     return { who, file, title };

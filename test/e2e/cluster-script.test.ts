@@ -2,10 +2,15 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { image, LAB_NAME, Lab, lines, noLab, script } from './lab.ts';
+import { converges, image, LAB_NAME, Lab, lines, noLab, script, shell } from './lab.ts';
+import { assertOutput, commandsOf, stepsOf } from './manual-commands.ts';
 
-/** `cluster.sh` itself: the first five minutes, and that it leaves no trace. */
+/** Runs the commands of the README and the tutorial, and checks that `cluster.sh` leaves no trace. */
 const skip = noLab;
+const [up = '', ...tour] = commandsOf('README.md', './cluster.sh up');
+const down = tour.pop() ?? '';
+/** These commands depend on gossip or on tasks that are stopping, and are safe to repeat. */
+const REPEATABLE = /^curl | (ls|exec|trace|network rm) /;
 let foreignRules = '';
 
 before(async () => {
@@ -67,7 +72,7 @@ function assertNoTrace(): void {
 test('up makes a swarm of three hosts whose demo answers on each, seeing its client', {
   skip,
 }, async () => {
-  const { stdout, stderr, code } = await script('up');
+  const { stdout, stderr, code } = await shell(up);
   assert.equal(code, 0, stderr + stdout);
   for (const host of ['manager', 'worker-1', 'worker-2']) {
     assert.match(stdout, new RegExp(`^${host}: host=\\S+ client=192\\.168\\.77\\.1$`, 'm'));
@@ -85,6 +90,29 @@ test('up makes a swarm of three hosts whose demo answers on each, seeing its cli
     status.every((line) => /swarm active$/.test(line)),
     status.join('\n'),
   );
+});
+
+test('the quick start of the README scales the demo and reaches it', { skip }, async () => {
+  let output = '';
+  for (const command of tour) {
+    const { stdout, stderr, code } = await shell(command);
+    assert.equal(code, 0, `${command}\n${stderr}`);
+    output += `${stdout}\n`;
+  }
+  assert.match(output, /web\.2 .* Running [\s\S]* converged\nhost=\S+ client=192\.168\.77\.1\n$/);
+});
+
+test('the overlay tutorial prints what the page shows', { skip }, async () => {
+  const steps = stepsOf('docs/guides/overlay-tutorial.md');
+  assert.ok(steps.length > 10, `${steps.length} steps`);
+  for (const step of steps) {
+    const run = async () => {
+      const { stdout, stderr, code } = await script('exec', step.host, 'sh', '-c', step.command);
+      assert.equal(code, 0, `${step.command}\n${stdout}\n${stderr}`);
+      assertOutput(step, stdout);
+    };
+    await (REPEATABLE.test(step.command) ? converges(run) : run());
+  }
 });
 
 test('up again, unknown hosts and unknown verbs are refused with what to do', {
@@ -118,13 +146,22 @@ test('down leaves nothing, whatever was killed before', { skip }, async () => {
   await script('freeze', 'worker-2');
   process.kill(pid('worker-3', 'pid'), 'SIGKILL');
   process.kill(pid('manager', 'init'), 'SIGKILL');
-  const { code, stderr } = await script('down');
+  const { code, stderr } = await shell(down);
   assert.equal(code, 0, stderr);
   assertNoTrace();
 });
 
-test('a bare lab comes and goes without a trace too', { skip }, async () => {
-  const lab = await Lab.up({ workers: 0, swarm: false });
+test('the README forms a swarm of bare hosts, which leave no trace either', { skip }, async () => {
+  const lab = await Lab.up({ workers: 1, swarm: false });
+  // `npm run test:package` covers the lines that build and install the package.
+  const [init = '', join = '', create = ''] = commandsOf('README.md', 'swarmctl init').filter(
+    (command) => command.startsWith('swarmctl '),
+  );
+  const [token = ''] = /SWMTKN\S+/.exec(await lab.exec('manager', 'sh', '-c', init)) ?? [];
+  const ownJoin = join.replace(/SWMTKN\S+/, token).replace('10.0.0.1', lab.address('manager'));
+  await lab.exec('worker-1', 'sh', '-c', ownJoin);
+  await lab.exec('manager', 'sh', '-c', create.replace('nginx', image('nginx')));
+  await converges(async () => assert.match(await lab.http('worker-1', 80), /Welcome/));
   await lab.down();
   assertNoTrace();
 });

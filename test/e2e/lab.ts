@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { isIPv6 } from 'node:net';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Api } from '../bench/support/api.ts';
 import { eventually } from '../support/eventually.ts';
@@ -293,6 +293,11 @@ export function converges<T>(check: () => Promise<T>): Promise<T> {
 /** Runs a verb of cluster.sh, whatever comes of it. */
 export function script(...args: string[]): Promise<CommandResult> {
   return scriptWith('', ...args);
+}
+
+/** Runs a shell command in the checkout, with this lab's name. */
+export function shell(command: string): Promise<CommandResult> {
+  return run('bash', ['-c', `cd "$0" && ${command}`, dirname(SCRIPT)], '');
 }
 
 function scriptWith(stdin: string, ...args: string[]): Promise<CommandResult> {

@@ -128,8 +128,8 @@ describe('a firewall that comes after us', { skip: noRoot }, () => {
     run('', 'nft delete table inet filter');
   });
 
-  test('the rules of docs/operating.md let everything pass', async () => {
-    const docs = await readFile('docs/operating.md', 'utf8');
+  test('the rules of docs/guides/firewalls.md let everything pass', async () => {
+    const docs = await readFile('docs/guides/firewalls.md', 'utf8');
     const [, example = ''] = /```nft\n(.*?)```/s.exec(docs) ?? [];
     const ruleset = example.replaceAll('10.0.0.0/24', `${lab.clientIp}/24`);
     const path = `--net=${host.kernel.netnsPath('')}`;

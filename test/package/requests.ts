@@ -13,7 +13,7 @@ const LATE_MS = 1_000;
 const PATIENCE_MS = 10_000;
 /**
  * A client for each machine: the one outside, and the host of the lab. A single one could use a port for both,
- * which tasks mistake for one connection (see the limits in docs/internals/networking.md).
+ * which tasks mistake for one connection.
  */
 const CLIENTS: readonly Place[] = ['net', 'manager'].map((name) => ({
   kernel: new LinuxKernel(),

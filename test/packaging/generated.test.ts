@@ -9,7 +9,7 @@ import { ConfigFile } from '../../swarmd/options/config-file.ts';
 import { daemonOptions } from '../../swarmd/options/options.ts';
 import { tempDir } from '../support/cleanup.ts';
 
-test('packaging/swarmd.yaml is up to date (npm run docs:config)', () => {
+test('packaging/swarmd.yaml is up to date (npm run docs:cli)', () => {
   assert.equal(readFileSync(PAGE, 'utf8'), defaultConfig());
 });
 
