@@ -1,4 +1,5 @@
 import { status as Grpc } from '@grpc/grpc-js';
+import { abbreviate } from './abbreviate.ts';
 
 /**
  * The error catalogue: what a code means to an HTTP client and to a gRPC peer. docs/reference/errors.md has a
@@ -26,6 +27,8 @@ export const errorCatalogue = {
   SWM_INTERNAL: { http: 500, grpc: Grpc.INTERNAL },
 } as const;
 
+export const MESSAGE_LENGTH_MAX = 4_096;
+
 export type ErrorCode = keyof typeof errorCatalogue;
 
 export interface SwarmErrorInit {
@@ -43,10 +46,14 @@ export class SwarmError extends Error {
   readonly hint: string | undefined;
 
   constructor(code: ErrorCode, message: string, init: SwarmErrorInit = {}) {
-    super(message, init.cause === undefined ? undefined : { cause: init.cause });
+    // Messages quote user input, and travel in gRPC trailers, task statuses and logs.
+    super(
+      abbreviate(message, MESSAGE_LENGTH_MAX),
+      init.cause === undefined ? undefined : { cause: init.cause },
+    );
     this.name = 'SwarmError';
     this.code = code;
-    this.hint = init.hint;
+    this.hint = init.hint && abbreviate(init.hint, MESSAGE_LENGTH_MAX);
   }
 
   get httpStatus(): number {

@@ -18,9 +18,17 @@ export function readFields<T extends object>(
 export const text: Field<string> = (json, name) => json.string(name);
 export const flag: Field<boolean> = (json, name) => json.boolean(name);
 export const integer: Field<number> = (json, name) => json.integer(name);
+/** Of a field whose type in Docker's API has `bits` bits and no sign. */
+export function unsigned(bits: 16 | 32): Field<number> {
+  const max = 2 ** bits - 1;
+  return (json, name) => {
+    const value = json.integer(name);
+    return value >= 0 && value <= max ? value : json.fail(name, `an integer from 0 to ${max}`);
+  };
+}
 export const integers: Field<number[]> = (json, name) => {
   const list = json.value(name);
-  const isRight = Array.isArray(list) && list.every(Number.isInteger);
+  const isRight = Array.isArray(list) && list.every(Number.isSafeInteger);
   return isRight ? (list as number[]) : json.fail(name, 'a list of integers');
 };
 export const texts: Field<string[]> = (json, name) => json.strings(name);

@@ -1,6 +1,8 @@
 import { SwarmError } from './errors.ts';
 
 const WITH_STRINGS = 'an object with strings';
+/** The largest double that fits an int64. */
+const INTEGER_MAX = 2n ** 63n - 1024n;
 
 /**
  * Reads a JSON object that a client sent, field by field and with the type it must have. As for the
@@ -65,9 +67,10 @@ export class JsonReader {
   optionalInteger(key: string): number | undefined {
     const value = this.value(key);
     if (value === undefined) return undefined;
-    if (typeof value === 'number' && Number.isInteger(value) && Math.abs(value) < 2 ** 63) {
-      return value + 0; // no negative zero
+    if (typeof value === 'number' && Math.abs(value) >= 2 ** 63) {
+      return this.#fail(key, `an integer between -${INTEGER_MAX} and ${INTEGER_MAX}`, value);
     }
+    if (typeof value === 'number' && Number.isInteger(value)) return value + 0; // no negative zero
     return this.#fail(key, 'an integer', value);
   }
 
@@ -85,8 +88,8 @@ export class JsonReader {
   number(key: string): number {
     const value = this.value(key);
     if (value === undefined) return 0;
-    if (typeof value === 'number') return value;
-    return this.#fail(key, 'a number', value);
+    if (typeof value !== 'number') return this.#fail(key, 'a number', value);
+    return Number.isFinite(value) ? value : this.#fail(key, 'a finite number', value);
   }
 
   strings(key: string): string[] {
@@ -129,7 +132,7 @@ export class JsonReader {
   /** Base 64. */
   bytes(key: string): Buffer {
     const text = this.string(key);
-    if (!/^[A-Za-z0-9+/\s]*={0,2}\s*$/.test(text)) this.#fail(key, 'base 64', text);
+    if (!/^[A-Za-z0-9+/\s]*(={1,2}\s*)?$/.test(text)) this.#fail(key, 'base 64', text);
     return Buffer.from(text, 'base64');
   }
 
@@ -155,7 +158,8 @@ export class JsonReader {
   }
 
   #fail(key: string, wanted: string, found: unknown): never {
-    const shown = (JSON.stringify(found) ?? 'nothing').slice(0, 80);
+    const text = typeof found === 'number' ? String(found) : JSON.stringify(found);
+    const shown = (text ?? 'nothing').slice(0, 80);
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',
       `invalid JSON: ${this.#path}${key} must be ${wanted}, found ${shown}`,

@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { STREAM_ERROR_TRAILER } from '../../common/stream-error.ts';
+import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, print } from '../context.ts';
 import { collect, toTimestamp } from '../options/parse.ts';
@@ -42,6 +44,12 @@ async function events(context: Context, flags: EventFlags): Promise<void> {
     },
   });
   for await (const event of jsonLines<ApiEvent>(answer)) print(context, show(event));
+  const reason = answer.trailers[STREAM_ERROR_TRAILER];
+  if (reason) {
+    throw new CliError(
+      `the daemon ended the event stream: ${reason}. Later events are missing; read the output faster, or narrow it with --filter`,
+    );
+  }
 }
 
 function printer(format: string | undefined): (event: ApiEvent) => string {

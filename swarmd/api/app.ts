@@ -1,8 +1,11 @@
 import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from 'fastify';
+import { abbreviate } from '../../common/abbreviate.ts';
 import { isSwarmError } from '../../common/errors.ts';
+import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import type { ApiComponents, RouteGroup } from './components.ts';
 import { checkVersion, withoutVersion } from './http/api-version.ts';
 import { badRequest, httpErrorOf } from './http/errors.ts';
+import { urlLimitError } from './http/url-limits.ts';
 import { notFoundHandler } from './not-found.ts';
 import { archiveRoutes } from './routes/archive.ts';
 import { buildRoutes } from './routes/build.ts';
@@ -26,7 +29,7 @@ import { taskRoutes } from './routes/tasks.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
 
-const GROUPS: readonly RouteGroup[] = [
+export const ROUTE_GROUPS: readonly RouteGroup[] = [
   systemRoutes,
   diskUsageRoutes,
   eventRoutes,
@@ -65,7 +68,7 @@ export function createApp(
 ): FastifyInstance {
   const app = emptyApp(components.logger.child({ module: 'api' }));
   app.setNotFoundHandler(notFoundHandler);
-  for (const group of GROUPS) group(app, components);
+  for (const group of ROUTE_GROUPS) group(app, components);
   extend(app);
   return app;
 }
@@ -76,8 +79,9 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     loggerInstance,
     logController: new LogController({ disableRequestLogging: true }),
     exposeHeadRoutes: false,
-    rewriteUrl: ({ url = '/' }) => withoutVersion(url),
-    routerOptions: { ignoreTrailingSlash: true, maxParamLength: 1_024 },
+    // An oversized URL is kept from the router, and refused by the first hook.
+    rewriteUrl: ({ url = '/' }) => (urlLimitError(url) ? '/' : withoutVersion(url)),
+    routerOptions: { ignoreTrailingSlash: true, maxParamLength: REQUEST_LIMITS.path.max },
     schemaController: { compilersFactory: NO_SCHEMAS },
   });
   app.addHook('onRequest', async (request, reply) => {
@@ -88,6 +92,8 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
       server: `Docker/${ENGINE_VERSION} (linux)`,
       'content-type': JSON_TYPE,
     });
+    const oversized = urlLimitError(request.originalUrl);
+    if (oversized) throw oversized;
     checkVersion(request);
     if (request.url.includes('%00')) throw badRequest('a name in the URL has a zero byte');
   });
@@ -100,7 +106,8 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     return payload;
   });
   app.addHook('onResponse', async (request, { statusCode, elapsedTime }) => {
-    const { method, url } = request;
+    const { method } = request;
+    const url = loggedUrl(request.url);
     request.log.debug({ method, url, statusCode, ms: Math.round(elapsedTime) }, 'answered');
   });
   // Bodies are read by the handlers: as JSON, as a tar, or not at all.
@@ -109,11 +116,18 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
   app.setErrorHandler((error, request, reply) => {
     const { status, message } = httpErrorOf(error);
     if (status >= 500) {
-      request.log.warn({ err: loggedError(error) }, `${request.method} ${request.url} failed`);
+      request.log.warn(
+        { err: loggedError(error) },
+        `${request.method} ${loggedUrl(request.url)} failed`,
+      );
     }
     return reply.code(status).header('content-type', JSON_TYPE).send({ message });
   });
   return app;
+}
+
+export function loggedUrl(url: string): string {
+  return abbreviate(url, REQUEST_LIMITS.path.max);
 }
 
 function refuseSchema(): never {

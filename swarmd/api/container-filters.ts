@@ -45,10 +45,10 @@ export function selectContainers(
   const created = creationBounds(selection);
   for (const key of ['expose', 'publish']) filters.values(key).forEach(portRange);
   const everyState = all || limit > 0 || filters.has('status') || filters.has('exited');
-  const chosen = containers
+  const chosen = filters
+    .select(containers, (container) => matches(filters, container))
     .filter((container) => everyState || isUp(container.state))
     .filter(({ createdAt }) => createdAt > created.after && createdAt < created.before)
-    .filter((container) => matches(filters, container))
     .sort((a, b) => b.createdAt - a.createdAt);
   return limit > 0 ? chosen.slice(0, limit) : chosen;
 }

@@ -1,3 +1,5 @@
+import { REQUEST_LIMITS } from '../../common/limits/http.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import type { ImageSummary } from '../../worker/index.ts';
 import { notFound } from './http/errors.ts';
 import type { Filters } from './http/filters.ts';
@@ -15,9 +17,9 @@ export function selectImages(
   const timesOf = (key: string) => filters.values(key).map((ref) => find(images, ref).createdAt);
   const after = Math.max(...timesOf('since'), Number.NEGATIVE_INFINITY);
   const before = Math.min(...timesOf('before'), Number.POSITIVE_INFINITY);
-  return images
+  return filters
+    .select(images, (image) => matches(filters, image))
     .filter(({ createdAt }) => createdAt > after && createdAt < before && createdAt <= until)
-    .filter((image) => matches(filters, image))
     .map((image) => withMatchingTags(filters, image))
     .sort((a, b) => b.createdAt - a.createdAt);
 }
@@ -42,6 +44,7 @@ function withMatchingTags(filters: Filters, image: ImageSummary): ImageSummary {
 
 /** Shell patterns; a pattern without a tag stands for all of them. */
 function matchesReference(pattern: string, tag: string): boolean {
+  checkLimit(REQUEST_LIMITS.pattern, 'filters', pattern.length);
   const name = tag.replace(/:[^:/]*$/, '');
   const expression = new RegExp(
     `^${pattern

@@ -3,10 +3,13 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import type { ListenOptions, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { cannotListen, type ListenFailure } from '../../common/listen-error.ts';
 import { socketAnswers } from '../../common/socket-answers.ts';
 import type { Startable } from '../../common/startable.ts';
 import type { TlsIdentity } from '../../common/tls-files.ts';
+import { drainAfterResponse, refuseConnection } from './http/early-response.ts';
+import { badRequest } from './http/errors.ts';
 import { upgradeListener } from './http/upgrade.ts';
 
 /** Where the API is served. */
@@ -102,7 +105,20 @@ export function unboundApiServer(route: RequestListener): Server {
 }
 
 function takeApiRequests(server: Server, route: RequestListener): void {
-  server.on('request', route);
+  const responses = new WeakMap<Duplex, ServerResponse>();
+  server.on('request', (request, response) => {
+    responses.set(request.socket, response);
+    drainAfterResponse(request, response);
+    route(request, response);
+  });
+  server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+    const isParseError = error.code?.startsWith('HPE_');
+    // The parser reports its error again for each chunk that a lingering close discards.
+    if (isParseError && socket.writableEnded) return;
+    const isBusy = responses.get(socket)?.writableFinished === false;
+    if (isParseError && socket.writable && !isBusy) refuseConnection(socket, malformed(error));
+    else socket.destroy();
+  });
   server.on('upgrade', upgradeListener(route));
   // Long answers (logs, events, attach) have no end in time, and neither have long uploads.
   server.requestTimeout = 0;
@@ -114,7 +130,15 @@ function takeApiRequests(server: Server, route: RequestListener): void {
  * Filters with many names and the tokens of registries are longer than Node's 16 KiB, and dockerode
  * repeats a whole config in the query when it creates one.
  */
-const HEADER_LIMIT = { maxHeaderSize: 4 << 20 };
+const HEADER_LIMIT = { maxHeaderSize: REQUEST_LIMITS.headerBytes.max };
+
+function malformed({ code, message }: NodeJS.ErrnoException): Error {
+  return badRequest(
+    code === 'HPE_HEADER_OVERFLOW'
+      ? `the URL and headers of the request are over the limit of ${HEADER_LIMIT.maxHeaderSize} bytes`
+      : `malformed HTTP request: ${message}`,
+  );
+}
 
 function serverFor(address: ListenAddress, limits: { maxHeaderSize?: number }): Server {
   if (address.kind !== 'tcp' || !address.tls) return createServer(limits);

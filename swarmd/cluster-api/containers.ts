@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { endsWithin } from '../../common/deadline.ts';
 import { Limit } from '../../common/limit.ts';
+import { withinPatternLimit } from '../../common/user-pattern.ts';
 import { taskName } from '../../manager/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../api/container-filters.ts';
@@ -128,7 +129,8 @@ async function list(
   );
   // Nobody can say whether they match.
   const lost = CONTAINER_FILTERS.some((key) => filters.has(key)) ? [] : lostContainers(call, away);
-  const chosen = [...found, ...lost].filter(
+  const chosen = filters.select(
+    [...found, ...lost],
     ({ Created, Id, Names }) =>
       filters.pattern('name', Names.flatMap(namesInList)) &&
       since.every(({ id, at }) => Created >= at && Id !== id) &&
@@ -197,7 +199,7 @@ async function create(
   refuseTaken(name, candidates);
   call.manager.readLocal((tx) => refuseIngressPorts(tx, wish.ports));
   refuseAmbiguous(wish, candidates);
-  const node = placeWithVolumes(wish, candidates);
+  const node = withinPatternLimit('placement rules', () => placeWithVolumes(wish, candidates));
   await bringImage(call, { reference: wish.image, node, candidates });
   await bringVolumes(call, { names: wish.volumes, node, candidates });
   const asked = new URLSearchParams({ name, platform: query.string('platform') });

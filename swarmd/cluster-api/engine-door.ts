@@ -2,6 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type Duplex, duplexPair } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
+import { loggedUrl } from '../api/app.ts';
 import { withoutVersion } from '../api/http/api-version.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
@@ -93,7 +94,10 @@ export class EngineDoor {
     const [path = '', query] = withoutVersion(url).split('?');
     // Whoever looks at the usage asks every other second, and sees no more than numbers.
     const level = path === USAGE_PATH ? 'debug' : 'info';
-    logger[level]({ manager, by: headers[ASKED_BY], method, url }, 'a manager asks this engine');
+    logger[level](
+      { manager, by: headers[ASKED_BY], method, url: loggedUrl(url) },
+      'a manager asks this engine',
+    );
     const question = QUESTIONS[path];
     if (question) {
       question(node, new URLSearchParams(query), this.#components).then(

@@ -3,6 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { sleep } from '../../common/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { STREAM_ERROR_TRAILER } from '../../common/stream-error.ts';
+import type { EventStream } from '../api/events/event-stream.ts';
 import type { Filters } from '../api/http/filters.ts';
 import type { ClusterCall, ClusterComponents } from './cluster-call.ts';
 import { jsonLines } from './json-lines.ts';
@@ -17,8 +19,7 @@ export interface EventStreamsInit {
   readonly call: () => ClusterCall;
   readonly query: URLSearchParams;
   readonly filters: Filters;
-  readonly signal: AbortSignal;
-  readonly onEvent: (event: EventLine) => void;
+  readonly output: EventStream;
 }
 
 /** The events of all nodes, in their order. */
@@ -33,12 +34,13 @@ export class EventStreams {
   constructor(components: ClusterComponents & { readonly logger: Logger }, init: EventStreamsInit) {
     this.#components = components;
     this.#init = init;
-    this.#order = new EventOrder(components.clock, init.onEvent);
+    this.#order = new EventOrder(components.clock, (event) => init.output.send(event));
   }
 
   /** Resolves when the time that was asked for is over; rejects once this node is no manager. */
   async run(): Promise<void> {
-    const { call, query, signal } = this.#init;
+    const { call, output, query } = this.#init;
+    const { signal } = output;
     if (query.get('until')) {
       const current = call();
       await Promise.all(current.nodes.map((node) => this.#hear(current, node)));
@@ -66,14 +68,14 @@ export class EventStreams {
   }
 
   async #read(call: ClusterCall, node: ClusterNode): Promise<void> {
-    const { filters, query, signal } = this.#init;
+    const { filters, output, query } = this.#init;
     const isOwn = node.id === this.#components.node.state().nodeId;
     const asked = new URLSearchParams(query);
     asked.set('filters', JSON.stringify(eventFilters(filters, node)));
     const last = this.#last.get(node.id);
     if (last !== undefined) asked.set('since', String((last + 1_000_000) / 1e9));
     const request = call.request(node, 'GET', `/events?${asked}`);
-    signal.addEventListener('abort', () => request.destroy(), { once: true });
+    output.signal.addEventListener('abort', () => request.destroy(), { once: true });
     request.end();
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     request.on('error', () => undefined);
@@ -81,6 +83,11 @@ export class EventStreams {
       this.#last.set(node.id, event.timeNano);
       // Every manager tells what happens in the swarm.
       if (isOwn || event.scope !== 'swarm') this.#order.add(eventInCluster(event, node));
+    }
+    // The node has dropped events that a reconnect would skip unnoticed.
+    if (response.trailers[STREAM_ERROR_TRAILER]) {
+      this.#order.flush();
+      output.end(`the manager fell behind the events of node ${node.id}`);
     }
   }
 }

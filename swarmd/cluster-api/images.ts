@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { withinPatternLimit } from '../../common/user-pattern.ts';
 import { idIn } from '../../worker/index.ts';
 import { badRequest, conflict } from '../api/http/errors.ts';
 import { Query } from '../api/http/query.ts';
@@ -13,10 +14,10 @@ import { type ImageSummary, mergeImages } from './merge-images.ts';
 import type { ClusterNode } from './nodes.ts';
 import { passOn } from './pass-on.ts';
 import { splitPath, withQuery } from './paths.ts';
-import { meetsConstraint } from './placement.ts';
+import { type Candidate, meetsConstraint } from './placement.ts';
 import { pruneImages } from './prune-images.ts';
 import { removeImage } from './remove-image.ts';
-import { parseRule } from './rules.ts';
+import { parseRule, type Rule } from './rules.ts';
 import { serviceImages } from './service-images.ts';
 
 interface ByWildcard {
@@ -102,6 +103,10 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
 async function chosenNodes(call: ClusterCall, request: FastifyRequest) {
   const rules = new Query(request).strings('constraint').map(parseRule);
   const candidates = await candidatesOf(call);
+  return withinPatternLimit('constraint', () => nodesMeeting(rules, candidates));
+}
+
+function nodesMeeting(rules: readonly Rule[], candidates: readonly Candidate[]) {
   const nodes = candidates
     .filter(({ node, facts }) => facts && rules.every((rule) => meetsConstraint(rule, node, facts)))
     .map(({ node }) => node);

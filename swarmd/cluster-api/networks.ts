@@ -57,7 +57,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     const path = withFilters(request, '/networks', { filters, keys });
     const { answers, away } = await call.askAll({ path });
     markAway(reply, away);
-    return inCluster(answers, call.own).filter(({ Name }) =>
+    return filters.select(inCluster(answers, call.own), ({ Name }) =>
       filters.pattern('name', namesToFilter(Name)),
     );
   });

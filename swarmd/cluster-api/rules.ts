@@ -1,3 +1,5 @@
+import { REQUEST_LIMITS } from '../../common/limits/http.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { badRequest } from '../api/http/errors.ts';
 
 /** What a container wants of its node, as first Swarm spelled it: `storage!=disk`, `node==~worker-*`. */
@@ -24,6 +26,7 @@ const KINDS = { constraint: 'constraints', affinity: 'affinities' } as const;
 
 /** `KEY==VALUE` or `KEY!=VALUE`. A value may have `*`, or be a regular expression between slashes. */
 export function parseRule(text: string): Rule {
+  checkLimit(REQUEST_LIMITS.pattern, 'constraint or affinity', text.length);
   const [, key, operator, soft, value] = /^([\w][\w.-]*)\s*(==|!=)(~?)\s*(.+)$/.exec(text) ?? [];
   if (!key || !value) {
     throw badRequest(

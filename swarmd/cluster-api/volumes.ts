@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify';
+import { withinPatternLimit } from '../../common/user-pattern.ts';
 import { Filters } from '../api/http/filters.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { VOLUME_FILTERS } from '../api/routes/volumes.ts';
@@ -32,14 +33,13 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const path = withFilters(request, '/volumes', { filters, keys });
     const { answers, away } = await call.askAll({ path });
     markAway(reply, away);
-    const volumes = answers
-      .flatMap((answer) =>
-        contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
-          ...volume,
-          Name: `${answer.node.name}/${volume.Name}`,
-        })),
-      )
-      .filter(({ Name }) => filters.pattern('name', namesToFilter(Name)));
+    const all = answers.flatMap((answer) =>
+      contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
+        ...volume,
+        Name: `${answer.node.name}/${volume.Name}`,
+      })),
+    );
+    const volumes = filters.select(all, ({ Name }) => filters.pattern('name', namesToFilter(Name)));
     const warnings = away.map(({ reason }) => reason);
     return { Volumes: volumes, Warnings: warnings.length > 0 ? warnings : null };
   });
@@ -52,7 +52,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const candidates = (await candidatesOf(call)).filter(({ node }) => nodes.includes(node));
     const constraints = rulesOfLabels(labels).constraints.map(parseRule);
     const wish = { name, project: labels[PROJECT] ?? '', constraints };
-    const node = placeVolume(wish, candidates);
+    const node = withinPatternLimit('placement rules', () => placeVolume(wish, candidates));
     const body = changed(json, { Name: name });
     return passOn(call, request, reply, { node, path: '/volumes/create', body });
   });

@@ -10,6 +10,7 @@ import {
   text,
   textMap,
   texts,
+  unsigned,
   words,
 } from '../../../common/json-fields.ts';
 import type { ContainerConfig, EndpointSettings, HostConfig } from '../../../worker/index.ts';
@@ -80,7 +81,7 @@ const mountFields: Fields<Mount> = {
   ReadOnly: flag,
   Source: text,
   Target: mountTarget,
-  TmpfsOptions: object({ Mode: integer, SizeBytes: integer }),
+  TmpfsOptions: object({ Mode: unsigned(32), SizeBytes: integer }),
   Type: mountType,
   VolumeOptions: object({
     DriverConfig: object({ Name: text, Options: textMap }),
@@ -112,7 +113,7 @@ const portBindings: Field<SentBinding[]> = (json, port) => {
   throw badRequest(`invalid port specification: "${port}"`);
 };
 
-const weights = objects({ Path: text, Weight: integer });
+const weights = objects({ Path: text, Weight: unsigned(16) });
 const rates = objects({ Path: text, Rate: integer });
 
 export const hostFields: Fields<HostConfig> = {
@@ -123,7 +124,7 @@ export const hostFields: Fields<HostConfig> = {
   BlkioDeviceReadIOps: rates,
   BlkioDeviceWriteBps: rates,
   BlkioDeviceWriteIOps: rates,
-  BlkioWeight: integer,
+  BlkioWeight: unsigned(16),
   BlkioWeightDevice: weights,
   CapAdd: words,
   CapDrop: words,

@@ -19,6 +19,9 @@ export interface ApiEvent {
   readonly timeMs: number;
 }
 
+/** Events that a node keeps for `since`. */
+export const EVENT_HISTORY = 256;
+
 export interface EventHubInit {
   /** Events kept for `since`; the oldest goes first. */
   capacity?: number;
@@ -31,7 +34,7 @@ export class EventHub {
   readonly #past: ApiEvent[] = [];
 
   constructor(init: EventHubInit = {}) {
-    this.#capacity = init.capacity ?? 256;
+    this.#capacity = init.capacity ?? EVENT_HISTORY;
   }
 
   publish(event: ApiEvent): void {

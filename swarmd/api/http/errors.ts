@@ -1,5 +1,11 @@
 import { status as Grpc } from '@grpc/grpc-js';
-import { type ErrorCode, errorMessage, SwarmError } from '../../../common/errors.ts';
+import { abbreviate } from '../../../common/abbreviate.ts';
+import {
+  type ErrorCode,
+  errorMessage,
+  MESSAGE_LENGTH_MAX,
+  SwarmError,
+} from '../../../common/errors.ts';
 
 const NO_LEADER =
   "The swarm does not have a leader. It's possible that too few managers are online. " +
@@ -13,7 +19,10 @@ export function httpErrorOf(error: unknown): { status: number; message: string }
   if (error instanceof SwarmError) return { status: error.httpStatus, message: textOf(error) };
   const status = (error as { statusCode?: unknown } | null)?.statusCode;
   const known = typeof status === 'number' && status >= 400 && status < 600;
-  return { status: known ? status : 500, message: errorMessage(error) };
+  return {
+    status: known ? status : 500,
+    message: abbreviate(errorMessage(error), MESSAGE_LENGTH_MAX),
+  };
 }
 
 /**

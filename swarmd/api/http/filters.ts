@@ -1,5 +1,9 @@
 import type { FastifyRequest } from 'fastify';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { withinPatternLimit } from '../../../common/user-pattern.ts';
 import { badRequest } from './errors.ts';
+import { checkJsonLimits } from './json-limits.ts';
 import { Query } from './query.ts';
 
 /**
@@ -9,6 +13,8 @@ import { Query } from './query.ts';
  */
 export class Filters {
   readonly #values: ReadonlyMap<string, readonly string[]>;
+  /** So that matching an object does not take longer with more values. */
+  readonly #indexes = new Map<string, { values: Set<string>; lengths: number[] }>();
 
   /**
    * `words` has all values of the keys that have but a few; they are taken in upper case too, and an empty
@@ -23,10 +29,15 @@ export class Filters {
     for (const key of values.keys()) {
       if (!known.includes(key)) throw badRequest(`invalid filter '${key}'`);
     }
+    checkLimit(REQUEST_LIMITS.filterValues, 'filters', [...values.values()].flat().length);
     for (const [key, all] of Object.entries(words)) {
       values.set(key, knownWords(key, values.get(key) ?? [], all));
     }
     this.#values = values;
+    for (const [key, all] of values) {
+      const lengths = new Set(all.map(({ length }) => length));
+      this.#indexes.set(key, { values: new Set(all), lengths: [...lengths] });
+    }
   }
 
   has(key: string): boolean {
@@ -38,18 +49,28 @@ export class Filters {
   }
 
   is(key: string, value: string): boolean {
-    return !this.has(key) || this.values(key).includes(value);
+    return !this.has(key) || this.#includes(key, value);
   }
 
   anyOf(key: string, values: readonly string[]): boolean {
-    return !this.has(key) || this.values(key).some((wanted) => values.includes(wanted));
+    return !this.has(key) || values.some((value) => this.#includes(key, value));
   }
 
   prefix(key: string, value: string): boolean {
-    return !this.has(key) || this.values(key).some((wanted) => value.startsWith(wanted));
+    if (!this.has(key)) return true;
+    const lengths = this.#indexes.get(key)?.lengths ?? [];
+    return lengths.some((length) => this.#includes(key, value.slice(0, length)));
   }
 
-  /** Container and network names: the value is a regular expression, or a part of the name. */
+  /** `items.filter(predicate)` with a CPU limit, since filters can be patterns that backtrack. */
+  select<T>(items: readonly T[], predicate: (item: T) => boolean): T[] {
+    const work = () => items.filter(predicate);
+    return [...this.#values.keys()].some((key) => this.has(key))
+      ? withinPatternLimit('filters', work)
+      : work();
+  }
+
+  /** The value is a regular expression, or a part of the name. To be called inside `select`. */
   pattern(key: string, names: readonly string[]): boolean {
     if (!this.has(key)) return true;
     return this.values(key).some((wanted) => names.some((name) => matches(wanted, name)));
@@ -72,6 +93,10 @@ export class Filters {
     const no = words.some((word) => word === 'false' || word === '0');
     if (yes === no) throw badRequest(`invalid filter '${key}=${this.values(key).join(',')}'`);
     return yes;
+  }
+
+  #includes(key: string, value: string): boolean {
+    return this.#indexes.get(key)?.values.has(value) ?? false;
   }
 }
 
@@ -96,6 +121,7 @@ export function hasLabel(labels: Readonly<Record<string, string>>, wanted: strin
 
 function matches(pattern: string, text: string): boolean {
   if (text.includes(pattern)) return true;
+  checkLimit(REQUEST_LIMITS.pattern, 'filters', pattern.length);
   try {
     return new RegExp(pattern).test(text);
   } catch {
@@ -106,6 +132,7 @@ function matches(pattern: string, text: string): boolean {
 /** `null` says nothing, as a filter and as a value: clients send it for an empty map. */
 function parse(text: string): Map<string, readonly string[]> {
   if (text === '') return new Map();
+  checkJsonLimits(text, 'filters');
   let json: unknown;
   try {
     json = JSON.parse(text) ?? {};
@@ -119,7 +146,8 @@ function parse(text: string): Map<string, readonly string[]> {
 }
 
 function valuesOf(key: string, value: unknown): readonly string[] {
-  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string'))
+    return [...new Set(value)];
   const isMap = typeof value === 'object' && !Array.isArray(value);
   // That a value is there counts, and not whether it is true.
   if (isMap && Object.values(value ?? {}).every(isFlag)) return Object.keys(value ?? {});

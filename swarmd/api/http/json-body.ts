@@ -1,12 +1,18 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import { JsonReader } from '../../../common/json-reader.ts';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
+import { nextTurn } from '../../../common/turns.ts';
 import { badRequest } from './errors.ts';
+import { checkJsonLimits } from './json-limits.ts';
 import { findJsonFault } from './json-syntax.ts';
 import { upgradeBody } from './upgrade.ts';
 
-/** Above the largest config (1000 KiB, in base 64) and any sensible spec. */
-const MAX_BODY_BYTES = 8 * 1024 * 1024;
+const { bodyBytes } = REQUEST_LIMITS;
+const BODY = 'request body';
+/** For longer texts, other work runs between checking, parsing and converting. */
+const LONG_TEXT = 64 * 1024;
 
 /** The request's JSON object. Throws SWM_INVALID_ARGUMENT with the reason. */
 export async function readJson(request: FastifyRequest): Promise<JsonReader> {
@@ -20,7 +26,11 @@ export async function readOptionalJson(request: FastifyRequest): Promise<JsonRea
   const text = await readText(request);
   if (text.trim() === '') return undefined;
   checkContentType(request.headers['content-type'] ?? '');
-  return new JsonReader(parseObject(text));
+  checkJsonLimits(text, BODY);
+  if (text.length > LONG_TEXT) await nextTurn();
+  const fields = parseObject(text);
+  if (text.length > LONG_TEXT) await nextTurn();
+  return new JsonReader(fields);
 }
 
 function checkContentType(header: string): void {
@@ -56,6 +66,7 @@ function hasZeroByte(value: unknown): boolean {
 }
 
 async function readText({ raw }: FastifyRequest): Promise<string> {
+  checkLimit(bodyBytes, BODY, Number(raw.headers['content-length'] ?? 0));
   return (upgradeBody(raw) ?? (await readBody(raw))).toString('utf8');
 }
 
@@ -69,10 +80,10 @@ function readBody(raw: IncomingMessage): Promise<Buffer> {
     const onData = (chunk: Buffer) => {
       chunks.push(chunk);
       size += chunk.length;
-      if (size <= MAX_BODY_BYTES) return;
-      // The connection stays open, so that the client is told why.
-      raw.off('data', onData).pause();
-      reject(badRequest(`invalid JSON: the request body is larger than ${MAX_BODY_BYTES} bytes`));
+      if (size <= bodyBytes.max) return;
+      raw.off('data', onData);
+      chunks.length = 0;
+      reject(limitExceeded(bodyBytes, `${BODY} so far`, size));
     };
     raw.on('data', onData);
     raw.once('end', () => resolve(Buffer.concat(chunks)));

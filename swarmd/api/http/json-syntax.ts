@@ -22,6 +22,8 @@ class Fault extends Error {}
 /** Deeper than any API body, and far from the end of the stack. */
 const MAX_DEPTH = 1_000;
 
+const WHITESPACE = /[ \t\r\n]*/y;
+
 class Scanner {
   readonly #text: string;
   #at = 0;
@@ -32,7 +34,7 @@ class Scanner {
   }
 
   atEnd(): boolean {
-    while (/[ \t\r\n]/.test(this.#text[this.#at] ?? 'x')) this.#at++;
+    this.#skip(WHITESPACE);
     return this.#at >= this.#text.length;
   }
 
@@ -45,6 +47,12 @@ class Scanner {
     else if (char === 'f') this.#literal('false');
     else if (char === 'n') this.#literal('null');
     else this.#number();
+  }
+
+  #skip(run: RegExp): void {
+    run.lastIndex = this.#at;
+    run.test(this.#text);
+    this.#at = run.lastIndex;
   }
 
   #number(): void {

@@ -1,5 +1,8 @@
 import type { FastifyRequest } from 'fastify';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { badRequest } from './errors.ts';
+import { checkJsonLimits } from './json-limits.ts';
 
 /** The query string of a request, value by value. A key given twice counts once, the first. */
 export class Query {
@@ -14,14 +17,14 @@ export class Query {
   }
 
   string(key: string): string {
-    const value = this.#values[key];
-    const first = Array.isArray(value) ? value[0] : value;
-    return typeof first === 'string' ? first : '';
+    return this.strings(key)[0] ?? '';
   }
 
   strings(key: string): string[] {
     const value = this.#values[key];
-    return (Array.isArray(value) ? value : value === undefined ? [] : [value]) as string[];
+    const texts = (Array.isArray(value) ? value : value === undefined ? [] : [value]) as string[];
+    for (const { length } of texts) checkLimit(REQUEST_LIMITS.queryValue, key, length);
+    return texts;
   }
 
   /** As Docker reads flags: anything but nothing, 0, no, false and none is true. */
@@ -33,7 +36,9 @@ export class Query {
     const text = this.string(key);
     if (text === '') return undefined;
     if (!/^-?\d{1,15}$/.test(text)) {
-      throw badRequest(`invalid value for ${key}: wanted an integer, found "${text}"`);
+      throw badRequest(
+        `invalid value for ${key}: wanted an integer of at most 15 digits, found "${text}"`,
+      );
     }
     return Number(text);
   }
@@ -42,6 +47,7 @@ export class Query {
   json(key: string): unknown {
     const text = this.string(key);
     if (text === '') return undefined;
+    checkJsonLimits(text, key);
     try {
       return JSON.parse(text);
     } catch {

@@ -1,6 +1,9 @@
 import type { FastifyRequest } from 'fastify';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { type RegistryAuth, registryDomain } from '../../../worker/index.ts';
 import { badRequest } from './errors.ts';
+import { checkJsonLimits } from './json-limits.ts';
 
 const FIELDS = ['username', 'password', 'identitytoken', 'registrytoken', 'serveraddress'] as const;
 
@@ -8,6 +11,7 @@ const FIELDS = ['username', 'password', 'identitytoken', 'registrytoken', 'serve
 export function registryAuthHeader(request: FastifyRequest): string {
   const header = request.headers['x-registry-auth'];
   const text = (Array.isArray(header) ? header[0] : header) ?? '';
+  checkLimit(REQUEST_LIMITS.registryAuth, 'X-Registry-Auth', text.length);
   return text === '' || Object.keys(decode(text)).length === 0 ? '' : text;
 }
 
@@ -24,6 +28,7 @@ export function registryAuth(request: FastifyRequest): RegistryAuth | undefined 
 export function registryConfig(request: FastifyRequest): Record<string, RegistryAuth> {
   const header = request.headers['x-registry-config'];
   if (typeof header !== 'string' || header === '') return {};
+  checkLimit(REQUEST_LIMITS.registryConfig, 'X-Registry-Config', header.length);
   const entries = Object.entries(decode(header, 'X-Registry-Config'));
   const logins = entries
     .sort(([one], [other]) => other.length - one.length)
@@ -43,8 +48,10 @@ function credentials(json: Record<string, unknown>): RegistryAuth | undefined {
 }
 
 function decode(text: string, header = 'X-Registry-Auth'): Record<string, unknown> {
+  const decoded = Buffer.from(text, 'base64').toString('utf8');
+  checkJsonLimits(decoded, header);
   try {
-    const json: unknown = JSON.parse(Buffer.from(text, 'base64').toString('utf8'));
+    const json: unknown = JSON.parse(decoded);
     if (typeof json === 'object' && json !== null) return json as Record<string, unknown>;
   } catch {
     // Falls through to the same answer.

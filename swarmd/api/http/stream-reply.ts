@@ -1,6 +1,7 @@
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
 import { errorMessage } from '../../../common/errors.ts';
+import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { FailedStep } from '../../../worker/index.ts';
 import { httpErrorOf } from './errors.ts';
 import { endingInError } from './multiplex.ts';
@@ -69,7 +70,11 @@ export async function progressReply(
 ): Promise<void> {
   const emit = (line: object) => {
     openStream(reply, 'application/json');
+    if (reply.raw.destroyed) return;
     reply.raw.write(`${JSON.stringify(line)}\r\n`);
+    if (reply.raw.writableLength <= RESPONSE_LIMITS.pendingBytes.max) return;
+    reply.log.warn('closed the connection of a client that does not read its progress messages');
+    reply.raw.destroy();
   };
   try {
     await run(emit);

@@ -1,4 +1,6 @@
 import { parseDurationNs } from '../../../common/duration.ts';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { badRequest } from './errors.ts';
 
 /**
@@ -7,15 +9,23 @@ import { badRequest } from './errors.ts';
  */
 export function parseTime(text: string, now: number): number | undefined {
   if (text === '' || text === '0') return undefined;
-  if (/^-?\d+(\.\d+)?$/.test(text)) return Number(text) * 1_000;
+  checkLimit(REQUEST_LIMITS.time, 'since or until', text.length);
+  if (/^-?\d+(\.\d+)?$/.test(text)) return clamped(Number(text) * 1_000);
   const duration = parseDurationNs(text);
-  if (duration !== undefined) return now - duration / 1e6;
+  if (duration !== undefined) return clamped(now - duration / 1e6);
   const date = /^\d{4}-\d{2}-\d{2}/.test(text) ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(date)) throw badRequest(`failed to parse value as time or duration: "${text}"`);
   return date;
 }
 
 export const ZERO_TIME = '0001-01-01T00:00:00Z';
+const EARLIEST = Date.parse(ZERO_TIME);
+const LATEST = Date.parse('9999-12-31T23:59:59Z');
+
+/** To the range of RFC 3339 and protobuf timestamps; a time beyond it selects the same. */
+function clamped(time: number): number {
+  return Math.min(Math.max(time, EARLIEST), LATEST);
+}
 
 /** RFC 3339 as Go prints it: no trailing zeros in the fraction. */
 export function rfc3339(time: Date | number | undefined): string {

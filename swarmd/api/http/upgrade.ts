@@ -1,6 +1,10 @@
 import { type IncomingMessage, ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { refuseConnection } from './early-response.ts';
+import { badRequest } from './errors.ts';
 
 /** A request to turn its connection into a stream. Node leaves its body to whoever takes it. */
 interface Upgrade {
@@ -9,7 +13,6 @@ interface Upgrade {
 }
 
 const upgrades = new WeakMap<IncomingMessage, Upgrade>();
-const MAX_BODY_BYTES = 8 * 1024 * 1024;
 const NO_BYTES = Buffer.alloc(0);
 
 type RequestListener = (request: IncomingMessage, response: ServerResponse) => void;
@@ -31,7 +34,7 @@ export function upgradeListener(route: RequestListener) {
         response.on('finish', () => closeSoon(socket));
         route(request, response);
       },
-      () => socket.destroy(),
+      (error) => refuseConnection(socket, error),
     );
   };
 }
@@ -95,11 +98,14 @@ function closeSoon(stream: Duplex): void {
 
 async function readBody(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<Buffer> {
   const length = Number(request.headers['content-length'] ?? 0);
-  if (!Number.isInteger(length) || length < 0 || length > MAX_BODY_BYTES) {
-    throw new Error('a request to upgrade has no usable Content-Length');
+  checkLimit(REQUEST_LIMITS.bodyBytes, 'request body', length);
+  const chunks = [head];
+  for (let size = head.length; size < length; ) {
+    const chunk = await nextChunk(socket);
+    chunks.push(chunk);
+    size += chunk.length;
   }
-  let bytes = head;
-  while (bytes.length < length) bytes = Buffer.concat([bytes, await nextChunk(socket)]);
+  const bytes = Buffer.concat(chunks);
   const rest = bytes.subarray(length);
   if (rest.length > 0) socket.unshift(rest);
   return length === 0 ? NO_BYTES : bytes.subarray(0, length);
@@ -116,9 +122,9 @@ function nextChunk(socket: Duplex): Promise<Buffer> {
     };
     const onEnd = () => {
       settle();
-      reject(new Error('the connection ended before the request did'));
+      reject(badRequest('the connection ended before the request did'));
     };
-    socket.on('data', onData).on('close', onEnd).on('end', onEnd);
+    socket.on('data', onData).on('close', onEnd).on('end', onEnd).resume();
   });
 }
 

@@ -1,11 +1,11 @@
+import { once } from 'node:events';
 import type { RouteGroup } from '../components.ts';
 import { eventToApi, matchesEvent } from '../events/event.ts';
 import type { ApiEvent } from '../events/event-hub.ts';
+import { EventStream } from '../events/event-stream.ts';
 import { Filters } from '../http/filters.ts';
 import { Query } from '../http/query.ts';
-import { clientSignal, streamReply } from '../http/stream-reply.ts';
 import { parseTime } from '../http/time.ts';
-import { queueOf } from '../queue.ts';
 
 export const EVENT_FILTERS = [
   'config',
@@ -24,9 +24,6 @@ export const EVENT_FILTERS = [
   'volume',
 ];
 
-/** Waiting events of one client; a slower one misses the oldest. */
-const MAX_WAITING = 4_096;
-
 export const eventRoutes: RouteGroup = (app, { events, clock }) => {
   app.get('/events', async (request, reply) => {
     const query = new Query(request);
@@ -34,24 +31,17 @@ export const eventRoutes: RouteGroup = (app, { events, clock }) => {
     const now = clock.now();
     const since = parseTime(query.string('since'), now);
     const until = parseTime(query.string('until'), now);
-    const queue = queueOf<ApiEvent>(clientSignal(reply), MAX_WAITING);
-    const stop = events.subscribe((event) => queue.push(event));
-    const timer = until === undefined ? undefined : clock.setTimer(until - now, queue.end);
-    for (const event of since === undefined ? [] : events.past(since, until ?? now)) {
-      queue.push(event);
-    }
-    if (until !== undefined && until <= now) queue.end();
-    try {
-      await streamReply(reply, 'application/json', lines(queue.items, filters));
-    } finally {
-      stop();
-      timer?.cancel();
-    }
+    const stream = new EventStream(reply);
+    const send = (event: ApiEvent) => {
+      if (matchesEvent(filters, event)) stream.send(eventToApi(event));
+    };
+    for (const event of since === undefined ? [] : events.past(since, until ?? now)) send(event);
+    if (until !== undefined && until <= now) stream.end();
+    if (stream.signal.aborted) return;
+    const unsubscribe = events.subscribe(send);
+    const timer = until === undefined ? undefined : clock.setTimer(until - now, () => stream.end());
+    await once(stream.signal, 'abort');
+    unsubscribe();
+    timer?.cancel();
   });
 };
-
-async function* lines(items: AsyncIterable<ApiEvent>, filters: Filters) {
-  for await (const event of items) {
-    if (matchesEvent(filters, event)) yield `${JSON.stringify(eventToApi(event))}\n`;
-  }
-}

@@ -30,7 +30,7 @@ export const networkRoutes: RouteGroup = (app, components) => {
   app.get('/networks', async (request) => {
     const filters = new Filters(request, NETWORK_FILTERS, WORDS);
     const networks = await listNetworks(node);
-    return networks.filter((network) => matches(filters, network)).map(({ json }) => json);
+    return filters.select(networks, (network) => matches(filters, network)).map(({ json }) => json);
   });
 
   app.get<ById>('/networks/:id', async (request) => inspect(node, request));

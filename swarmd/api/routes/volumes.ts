@@ -21,7 +21,9 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
   app.get('/volumes', async (request) => {
     const filters = new Filters(request, VOLUME_FILTERS);
     const isDangling = ({ name }: VolumeInfo) => volumes.users(name).length === 0;
-    const chosen = volumes.list().filter((volume) => matches(filters, volume, isDangling(volume)));
+    const chosen = filters.select(volumes.list(), (volume) =>
+      matches(filters, volume, isDangling(volume)),
+    );
     return { Volumes: chosen.map(volumeToApi), Warnings: null };
   });
 

@@ -12,7 +12,6 @@ import { ArrivalEvents } from '../../../swarmd/api/events/arrival-events.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
 import { EventHub } from '../../../swarmd/api/events/event-hub.ts';
 import { EventSources } from '../../../swarmd/api/events/event-sources.ts';
-import { queueOf } from '../../../swarmd/api/queue.ts';
 import { networkSpec, serviceSpec } from '../../manager/control/fixture.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { apiBench } from './bench.ts';
@@ -168,19 +167,4 @@ test('the sources follow the manager as it comes and goes', async () => {
   await sources.stop();
   await bench.control.control.createNetwork(networkSpec('four'));
   assert.deepEqual(names(), ['one', 'three']);
-});
-
-test('a queue delivers in order, drops the oldest, and ends', async () => {
-  const aborting = new AbortController();
-  const queue = queueOf<number>(aborting.signal, 3);
-  for (const item of [1, 2, 3, 4]) queue.push(item);
-  queue.end();
-  queue.push(5);
-  const got: number[] = [];
-  for await (const item of queue.items) got.push(item);
-  assert.deepEqual(got, [2, 3, 4]);
-  const endless = queueOf<number>(aborting.signal, 3);
-  const first = endless.items[Symbol.asyncIterator]().next();
-  aborting.abort();
-  assert.equal((await first).done, true);
 });

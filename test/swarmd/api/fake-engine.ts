@@ -358,7 +358,10 @@ export class FakeEngine implements EngineApi {
 
   #emit(action: string, { id, name, config }: Container): void {
     const attributes = { name, image: config.Image };
-    const event: EngineEvent = { type: 'container', action, id, attributes, timeMs: Date.now() };
+    this.publish({ type: 'container', action, id, attributes, timeMs: Date.now() });
+  }
+
+  publish(event: EngineEvent): void {
     for (const listener of this.#listeners) listener(event);
   }
 

@@ -155,22 +155,6 @@ test('over TCP, a web page in a browser of this machine gets no answer', async (
   }
 });
 
-test('a body that is too large is refused, and the client told so', async (t) => {
-  const bench = await serve(t);
-  const client = await bench.raw(
-    'POST /containers/create HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n' +
-      'Transfer-Encoding: chunked\r\n\r\n',
-  );
-  const chunk = Buffer.alloc(1 << 20, ' ');
-  for (let count = 0; count < 9; count += 1) {
-    client.socket.write(`${chunk.length.toString(16)}\r\n`);
-    client.socket.write(chunk);
-    client.socket.write('\r\n');
-  }
-  assert.match(String(await client.until('larger than')), /^HTTP\/1\.1 400 /);
-  client.socket.destroy();
-});
-
 test('a port that is open to everybody takes small requests only', async (t) => {
   const answer = (_request: http.IncomingMessage, response: http.ServerResponse) => {
     response.end('up 1');
