@@ -33,7 +33,8 @@ const GENERATED_KEY = /[0-9a-z]{25}|^\d+\.\d+\.\d+\.\d+/;
 /** Their values depend on the cgroup version, the block devices or a health check in progress. */
 const VARIABLE =
   /\.(blkio_stats\.\w+|memory_stats\.stats|Warnings|OomKillDisable|MemorySwappiness|ExecIDs)$/;
-const CGROUP_V1_ONLY = ['percpu_usage', 'max_usage', 'failcnt'];
+/** Present only with cgroup v1, or in events of the first election that not every run reports. */
+const UNRELIABLE_KEY = /^(percpu_usage|max_usage|failcnt|(leader|reachability)\.(old|new))$/;
 
 /** One entry for each field of a JSON value, such as `PREFIX .Spec.Ports[].Name: string`. */
 export function fieldEntries(prefix: string, value: unknown, path = ''): string[] {
@@ -41,7 +42,7 @@ export function fieldEntries(prefix: string, value: unknown, path = ''): string[
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, child]) => {
     const field = `${path}.${GENERATED_KEY.test(key) ? '*' : key}`;
-    if (CGROUP_V1_ONLY.includes(key)) return [];
+    if (UNRELIABLE_KEY.test(key)) return [];
     if (VARIABLE.test(field)) return [`${prefix} ${field}: null`];
     return [`${prefix} ${field}: ${typeOf(child)}`, ...fieldEntries(prefix, child, field)];
   });

@@ -42,9 +42,13 @@ export function observeOffline(checkout: string): string[] {
 
 function commandTree(program: string, scratch: string): CommandTree {
   const file = join(scratch, 'commands.json');
-  execFileSync(process.execPath, ['--import', './test/compat/api/print-commands.mjs', program], {
-    env: { SWARM_COMMANDS_FILE: file, HOME: scratch },
-  });
+  execFileSync(
+    process.execPath,
+    ['--import', resolve('test/compat/api/print-commands.mjs'), program],
+    {
+      env: { SWARM_COMMANDS_FILE: file, HOME: scratch },
+    },
+  );
   return JSON.parse(readFileSync(file, 'utf8'));
 }
 
