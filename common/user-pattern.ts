@@ -1,6 +1,6 @@
 import { createContext, Script } from 'node:vm';
 import { ENGINE_LIMITS } from './limits/engine.ts';
-import { limitExceeded } from './limits/limit.ts';
+import { checkLimit, limitExceeded } from './limits/limit.ts';
 import { errorCode } from './system-errors.ts';
 
 const LIMIT = ENGINE_LIMITS.patternCpu;
@@ -10,6 +10,7 @@ let runner: { script: Script; context: { work?: () => unknown } } | undefined;
 
 /** The texts that match. Throws SWM_INVALID_ARGUMENT, naming `field`, if that takes too long. */
 export function matchingTexts(pattern: RegExp, texts: readonly string[], field: string): string[] {
+  checkLimit(ENGINE_LIMITS.pattern, field, pattern.source.length);
   return withinPatternLimit(field, () => texts.filter((text) => pattern.test(text)));
 }
 

@@ -42,6 +42,7 @@ export const ENGINE_LIMITS = {
     max: 8 * MIB,
     unit: 'bytes',
   },
+  accountLines: { subject: 'lines of such a file', max: 100_000 },
 
   mounts: { subject: 'mounts of a container, inherited ones included', max: 2_048 },
   devices: { subject: 'devices of a container, and I/O limits of one kind', max: 1_024 },
@@ -59,6 +60,11 @@ export const ENGINE_LIMITS = {
     hint: 'Expose a narrower range in the image or with `--expose`.',
   },
   portBindings: { subject: 'port bindings of a container', max: 32_768, hint: HOST_NETWORK },
+  portDescriptors: {
+    subject: "percentage of the daemon's open-file limit up to which it binds published ports",
+    max: 80,
+    hint: `${HOST_NETWORK} Or raise \`LimitNOFILE\` of swarmd.`,
+  },
   networks: { subject: 'networks of a container', max: 256 },
   aliases: { subject: 'aliases of a container on a local network', max: 1_024 },
   overlayAliases: { subject: 'aliases of a container on an overlay network', max: 63 },
@@ -79,6 +85,7 @@ export const ENGINE_LIMITS = {
 
   logFiles: { subject: 'log option `max-file`', max: 1_000, hint: 'Raise `max-size` instead.' },
   logTag: { subject: 'log option `tag`, expanded', max: 64 * KIB, unit: 'characters' },
+  pattern: { subject: 'one user-supplied regular expression or `.dockerignore` pattern', max: 4_096, unit: 'characters' },
   patternCpu: {
     subject: 'CPU time for matching user-supplied regular expressions or `.dockerignore` patterns',
     max: 0.25,

@@ -1,3 +1,4 @@
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isIP } from 'node:net';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { withPort } from '../../common/ip-port.ts';
@@ -51,11 +52,13 @@ export class PortPublisher {
   ): Promise<readonly PortBinding[]> {
     const reservations: Owner['reservations'] = new Map();
     const search: Search = { slices: new Slices(this.#pacing, 'reserve ports'), next: new Map() };
+    // A running container keeps its ports even when there are no descriptors to hold them.
+    const onError = (error: unknown) => (isAdopted && isOutOfDescriptors(error) ? [] : Promise.reject(error));
     try {
       for (const binding of wanted) {
         // An earlier life may have left the port to others by IPv6.
         const held = isAdopted ? withoutIpv6(binding) : binding;
-        const found = held ? await this.#reserveFirst(held, search) : [];
+        const found = held ? await this.#reserveFirst(held, search).catch(onError) : [];
         const { hostPortEnd: _, ...rest } = binding;
         reservations.set({ ...rest, hostPort: found[0]?.port ?? binding.hostPort }, found);
       }
@@ -130,10 +133,20 @@ export class PortPublisher {
     for (const [binding, held] of owner.reservations) {
       if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
       for (const reservation of held) reservation.release();
-      const both = owner.isOfIpv4 ? undefined : this.#tryReserve(binding);
+      const both = owner.isOfIpv4 ? undefined : this.#tryHold(binding);
       const narrow = withoutIpv6(binding);
-      owner.reservations.set(binding, both ?? (narrow && this.#tryReserve(narrow)) ?? []);
+      owner.reservations.set(binding, both ?? (narrow && this.#tryHold(narrow)) ?? []);
       if (slices.isUsedUp) await slices.next();
+    }
+  }
+
+  /** The rules of a port that is bound already work without its socket. */
+  #tryHold(binding: PortBinding): PortReservation[] | undefined {
+    try {
+      return this.#tryReserve(binding);
+    } catch (error) {
+      if (isOutOfDescriptors(error)) return undefined;
+      throw error;
     }
   }
 
@@ -208,6 +221,11 @@ export class PortPublisher {
         const message = `Bind for ${where} failed: port is already allocated`;
         throw new SwarmError('SWM_CONFLICT', message, { cause: error });
       }
+      if (isKernelError(error, 'EMFILE')) {
+        const { max, hint } = ENGINE_LIMITS.portDescriptors;
+        const message = `Bind for ${where} failed: ${error.message}, the limit for published ports (${max}% of the daemon's open-file limit)`;
+        throw new SwarmError('SWM_FAILED_PRECONDITION', message, { cause: error, hint });
+      }
       if (isKernelError(error, 'EADDRNOTAVAIL')) {
         if (binding.ifPresent) return { port: hostPort, release: () => {} };
         throw new SwarmError(
@@ -226,6 +244,10 @@ export class PortPublisher {
     }
     return this.#kernel.portOwner(HOST, protocol, hostPort);
   }
+}
+
+function isOutOfDescriptors(error: unknown): boolean {
+  return isSwarmError(error) && isKernelError(error.cause, 'EMFILE');
 }
 
 function isAnywhere(hostIp: string): boolean {

@@ -1,7 +1,8 @@
+import { lastPortDescriptor } from './descriptor-limit.ts';
 import { closeSync } from 'node:fs';
 import { ipBytes, u16be } from './netlink/message.ts';
 import { syscall } from './syscalls.ts';
-import { isKernelError, type L4Protocol, type PortReservation } from './types.ts';
+import { isKernelError, KernelError, type L4Protocol, type PortReservation } from './types.ts';
 
 const AF_INET = 2;
 const AF_INET6 = 10;
@@ -75,6 +76,8 @@ export function openConnector(): number {
   return fd;
 }
 
+let lastDescriptor: number | undefined;
+
 /**
  * Listens without ever hearing anything. The rules of the namespace lead packets for the port elsewhere
  * before they could reach the socket; while rules are missing, a client that got no answer will ask
@@ -88,6 +91,10 @@ export function reservePort(protocol: L4Protocol, address: string, port: number)
       ? openSocket({ ...init, address, isIpv6Only: address === '::' })
       : openAnywhere(init);
     try {
+      lastDescriptor ??= lastPortDescriptor();
+      if (socket.fd > lastDescriptor) {
+        throw new KernelError('EMFILE', `more than ${lastDescriptor} files are open`);
+      }
       dropAll(socket.fd);
       if (protocol !== 'udp') syscall('listen', socket.fd, 1);
     } catch (error) {

@@ -1,3 +1,5 @@
+import { KernelError } from '../../../netdriver/kernel/types.ts';
+import { lastPortDescriptor } from '../../../netdriver/kernel/descriptor-limit.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HostFirewall } from '../../../netdriver/bridge/host-firewall.ts';
@@ -64,4 +66,22 @@ test('a release between two slices of a publish leaves no socket and no rule', a
     setPorts.mock.calls.map((call) => call.arguments),
     [['c', []]],
   );
+});
+
+test('without descriptors to spare a new container is refused, and a running one is adopted', async (t) => {
+  const limits = 'Max processes  9  9  processes\nMax open files  20000  30000  files\n';
+  assert.equal(lastPortDescriptor(limits), 16_000);
+  const { kernel, ports } = publisher();
+  const reservePort = kernel.reservePort.bind(kernel);
+  t.mock.method(kernel, 'reservePort', (...args: Parameters<typeof reservePort>) => {
+    if (kernel.reserved.size >= 10) throw new KernelError('EMFILE', 'more than 10 files are open');
+    return reservePort(...args);
+  });
+  const wanted = bindings(20, (i) => ({ hostPort: 1000 + i }));
+  await assert.rejects(ports.reserve('c', 'container c', wanted), {
+    code: 'SWM_FAILED_PRECONDITION',
+    message: /0.0.0.0:1010 failed: more than 10 files are open, the limit/,
+  });
+  assert.equal(kernel.reserved.size, 0);
+  assert.deepEqual(await ports.reserve('c', 'container c', wanted, { isAdopted: true }), wanted);
 });

@@ -1,3 +1,4 @@
+import { resolveUser } from '../../../worker/runtime/oci/user.ts';
 import assert from 'node:assert/strict';
 import { once as emitted } from 'node:events';
 import { after, before, describe, it } from 'node:test';
@@ -199,11 +200,17 @@ it('variables of a Dockerfile cannot double without end', () => {
   assert.equal(baseImages(slow, init)[0]?.reference, 'busybox');
 });
 
+it('an image cannot bring millions of users', () => {
+  const files = { passwd: ':\n'.repeat(200_000), group: '' };
+  assert.throws(() => resolveUser('0', [], files), over('/etc/passwd', 100_000));
+});
+
 it('log options that would keep the daemon busy are refused', () => {
   const config = { Image: 'x', Labels: { [`${'a'.repeat(34)}!`]: '' } };
   const details = (Config: Record<string, string>) => () =>
     logDetails({ config, hostConfig: { LogConfig: { Config } }, id: '', imageId: '', name: '' });
   assert.throws(details({ 'labels-regex': '^(a+)+$' }), over('log option labels-regex', 0.25));
+  assert.throws(details({ 'env-regex': 'a'.repeat(5_000) }), over('log option env-regex', 4_096));
   assert.throws(
     details({ tag: '{{printf "%20000d" 1}}' }),
     /tag: printf: 20000 characters is over/,

@@ -1,3 +1,5 @@
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
@@ -265,6 +267,10 @@ async function unpack(
  */
 async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<void> {
   const patterns = await root.readText('.dockerignore', BUILD_LIMITS.dockerfile.max);
+  // Compiling a regular expression cannot be interrupted.
+  for (const [line] of patterns.matchAll(/.+/g)) {
+    checkLimit(ENGINE_LIMITS.pattern, '.dockerignore', line.length);
+  }
   const inside = paths.map((one) => posix.join('/', one).slice(1));
   const ignored = withinPatternLimit('.dockerignore', () =>
     inside.filter((path) => dockerignore.default().add(patterns).ignores(path)),

@@ -15,7 +15,7 @@ export function parseChallenge(header: string): Challenge | undefined {
   const lower = scheme.toLowerCase();
   if (lower !== 'basic' && lower !== 'bearer') return undefined;
   const parameters: Record<string, string> = {};
-  for (const [, key = '', quoted, plain] of rest.matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g)) {
+  for (const [, key = '', quoted, plain] of rest.matchAll(/\b(\w+)=(?:"([^"]*)"|([^\s,]+))/g)) {
     parameters[key.toLowerCase()] = quoted ?? plain ?? '';
   }
   return { scheme: lower, parameters };

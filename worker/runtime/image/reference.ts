@@ -105,14 +105,14 @@ function splitDomain(name: string): { domain: string; path: string } {
 }
 
 function checkName(domain: string, path: string): void {
+  if (domain.length + path.length + 1 > IMAGE_LIMITS.name.max) {
+    throw invalid(`repository name must not be more than ${IMAGE_LIMITS.name.max} characters`);
+  }
   if (path.toLowerCase() !== path) {
     throw invalid(`invalid reference format: repository name (${path}) must be lowercase`);
   }
   const wellFormed = DOMAIN.test(domain) && path.split('/').every((part) => COMPONENT.test(part));
   if (!wellFormed) throw invalid('invalid reference format');
-  if (domain.length + path.length + 1 > IMAGE_LIMITS.name.max) {
-    throw invalid(`repository name must not be more than ${IMAGE_LIMITS.name.max} characters`);
-  }
 }
 
 function invalid(message: string): SwarmError {

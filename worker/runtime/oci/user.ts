@@ -1,3 +1,5 @@
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { OciUser } from './types.ts';
 
@@ -17,13 +19,15 @@ export function resolveUser(
   files: AccountFiles,
 ): OciUser {
   const groups = parseGroups(files.group);
+  // The first line of a name wins.
+  const gids = new Map(groups.toReversed().map(({ name, gid }) => [name, gid]));
   const [userPart = '', groupPart] = (user || '0').split(':');
   const entry = findUser(userPart || '0', parseUsers(files.passwd));
-  const gid = groupPart ? findGroup(groupPart, groups) : entry.gid;
-  const member = groups.filter(({ members }) => entry.name && members.includes(entry.name));
+  const gid = groupPart ? findGroup(groupPart, gids) : entry.gid;
+  const member = groups.filter(({ members }) => entry.name && `,${members},`.includes(`,${entry.name},`));
   // A group given with the user replaces the user's own groups.
   const own = groupPart ? [] : member.map((group) => group.gid);
-  const more = extraGroups.map((name) => findGroup(name, groups));
+  const more = extraGroups.map((name) => findGroup(name, gids));
   // The user's own group among them: else "deny" permissions for it could be got around.
   return { uid: entry.uid, gid, additionalGids: [...new Set([gid, ...own, ...more])] };
 }
@@ -37,7 +41,8 @@ interface User {
 interface Group {
   readonly name: string;
   readonly gid: number;
-  readonly members: readonly string[];
+  /** Separated by commas. */
+  readonly members: string;
 }
 
 function findUser(wanted: string, users: readonly User[]): User {
@@ -51,8 +56,8 @@ function findUser(wanted: string, users: readonly User[]): User {
   return users.find((one) => one.uid === uid) ?? { name: '', uid, gid: 0 };
 }
 
-function findGroup(wanted: string, groups: readonly Group[]): number {
-  const gid = groups.find(({ name }) => name === wanted)?.gid ?? parseId(wanted);
+function findGroup(wanted: string, gids: ReadonlyMap<string, number>): number {
+  const gid = gids.get(wanted) ?? parseId(wanted);
   if (gid !== undefined) return gid;
   const message = `unable to find group ${wanted}: no matching entries in group file`;
   throw new SwarmError('SWM_INVALID_ARGUMENT', message);
@@ -63,15 +68,21 @@ function parseId(text: string): number | undefined {
 }
 
 function parseUsers(passwd: string): User[] {
-  return lines(passwd).flatMap(([name = '', , uid, gid]) =>
+  return lines('/etc/passwd', passwd).flatMap(([name = '', , uid, gid]) =>
     uid === undefined ? [] : [{ name, uid: Number(uid), gid: Number(gid) }],
   );
 }
 
 function parseGroups(group: string): Group[] {
-  return lines(group).flatMap(([name = '', , gid, members]) =>
-    gid === undefined ? [] : [{ name, gid: Number(gid), members: (members ?? '').split(',') }],
+  return lines('/etc/group', group).flatMap(([name = '', , gid, members]) =>
+    gid === undefined ? [] : [{ name, gid: Number(gid), members: members ?? '' }],
   );
 }
 
-const lines = (text: string): string[][] => text.split('\n').map((line) => line.trim().split(':'));
+/** The first four fields of each line. */
+function lines(path: string, text: string): string[][] {
+  const { accountLines } = ENGINE_LIMITS;
+  const all = text.trimEnd().split('\n', accountLines.max + 1);
+  checkLimit(accountLines, path, all.length);
+  return all.map((line) => line.trim().split(':', 4));
+}
