@@ -1,5 +1,6 @@
 import { createContext, Script } from 'node:vm';
 import { ENGINE_LIMITS } from './limits/engine.ts';
+import { REQUEST_LIMITS } from './limits/http.ts';
 import { checkLimit, limitExceeded } from './limits/limit.ts';
 import { errorCode } from './system-errors.ts';
 
@@ -10,7 +11,8 @@ let runner: { script: Script; context: { work?: () => unknown } } | undefined;
 
 /** The texts that match. Throws SWM_INVALID_ARGUMENT, naming `field`, if that takes too long. */
 export function matchingTexts(pattern: RegExp, texts: readonly string[], field: string): string[] {
-  checkLimit(ENGINE_LIMITS.pattern, field, pattern.source.length);
+  // Compiling cannot be interrupted, and takes seconds for a long, deeply nested pattern.
+  checkLimit(REQUEST_LIMITS.pattern, field, pattern.source.length);
   return withinPatternLimit(field, () => texts.filter((text) => pattern.test(text)));
 }
 

@@ -85,7 +85,6 @@ export const ENGINE_LIMITS = {
 
   logFiles: { subject: 'log option `max-file`', max: 1_000, hint: 'Raise `max-size` instead.' },
   logTag: { subject: 'log option `tag`, expanded', max: 64 * KIB, unit: 'characters' },
-  pattern: { subject: 'one user-supplied regular expression or `.dockerignore` pattern', max: 4_096, unit: 'characters' },
   patternCpu: {
     subject: 'CPU time for matching user-supplied regular expressions or `.dockerignore` patterns',
     max: 0.25,

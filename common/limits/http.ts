@@ -14,7 +14,8 @@ export const REQUEST_LIMITS = {
   queryValue: { subject: 'one query parameter', max: MIB, unit: 'characters' },
   filterValues: { subject: 'filter values of a request', max: 20_000 },
   pattern: {
-    subject: 'a pattern in a filter, or a constraint or affinity of a container',
+    subject:
+      'a pattern in a filter, a log option or `.dockerignore`, or a constraint or affinity of a container',
     max: 1_024,
     unit: 'characters',
   },

@@ -10,8 +10,9 @@ const MIB = 1024 * KIB;
  */
 export const IMAGE_LIMITS = {
   document: { subject: 'manifest, index or config of an image', max: 8 * MIB, unit: 'bytes' },
-  documentValues: { subject: 'JSON values in such a document', max: 200_000 },
-  documentDepth: { subject: 'JSON nesting in such a document', max: 64, unit: 'levels' },
+  jsonKeys: { subject: 'keys of one JSON object in such a document', max: 65_536 },
+  jsonValues: { subject: 'JSON values in such a document', max: 200_000 },
+  jsonDepth: { subject: 'JSON nesting in such a document', max: 64, unit: 'levels' },
   layers: {
     subject: 'layers of an image, as overlayfs allows',
     max: 500,

@@ -1,9 +1,9 @@
 import type { FastifyRequest } from 'fastify';
+import { checkJsonLimits } from '../../../common/json-limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { withinPatternLimit } from '../../../common/user-pattern.ts';
 import { badRequest } from './errors.ts';
-import { checkJsonLimits } from './json-limits.ts';
 import { Query } from './query.ts';
 
 /**

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
+import { checkJsonLimits } from '../../../common/json-limits.ts';
 import { JsonReader } from '../../../common/json-reader.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
 import { nextTurn } from '../../../common/turns.ts';
 import { badRequest } from './errors.ts';
-import { checkJsonLimits } from './json-limits.ts';
 import { findJsonFault } from './json-syntax.ts';
 import { upgradeBody } from './upgrade.ts';
 

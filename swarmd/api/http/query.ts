@@ -1,8 +1,8 @@
 import type { FastifyRequest } from 'fastify';
+import { checkJsonLimits } from '../../../common/json-limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { badRequest } from './errors.ts';
-import { checkJsonLimits } from './json-limits.ts';
 
 /** The query string of a request, value by value. A key given twice counts once, the first. */
 export class Query {

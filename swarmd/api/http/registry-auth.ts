@@ -1,9 +1,9 @@
 import type { FastifyRequest } from 'fastify';
+import { checkJsonLimits } from '../../../common/json-limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { type RegistryAuth, registryDomain } from '../../../worker/index.ts';
 import { badRequest } from './errors.ts';
-import { checkJsonLimits } from './json-limits.ts';
 
 const FIELDS = ['username', 'password', 'identitytoken', 'registrytoken', 'serveraddress'] as const;
 

@@ -1,4 +1,3 @@
-import { resolveUser } from '../../../worker/runtime/oci/user.ts';
 import assert from 'node:assert/strict';
 import { once as emitted } from 'node:events';
 import { after, before, describe, it } from 'node:test';
@@ -8,6 +7,7 @@ import { baseImages } from '../../../worker/engine/build/base-images.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
 import { logDetails } from '../../../worker/engine/log-details.ts';
 import type { BuildOptions, ContainerCreateBody } from '../../../worker/engine/types.ts';
+import { resolveUser } from '../../../worker/runtime/oci/user.ts';
 import { Lab, logText, skipReason } from './harness.ts';
 import { once } from './rootfs.ts';
 
@@ -151,11 +151,11 @@ describe('limits of the engine', { skip: skipReason }, () => {
   const config = (more: object) => JSON.stringify({ rootfs: { diff_ids: [] }, ...more });
   const images: [field: string, limit: number, config: () => string, layers?: number][] = [
     [
-      'image config',
+      'image config, a',
       64,
       () => config({}).replace('{', `{"a":${'['.repeat(1e5)}${']'.repeat(1e5)},`),
     ],
-    ['image config', 200_000, () => config({ a: list(300_000, () => 0) })],
+    ['image config, a', 200_000, () => config({ a: list(300_000, () => 0) })],
     ['history', 10_000, () => config({ history: list(10_001, () => ({})) })],
     ['Volumes', 2_048, () => config({ config: { Volumes: map(3_000, (i) => `/v${i}`, {}) } })],
     ['layers', 500, () => config({}), 501],
@@ -210,7 +210,7 @@ it('log options that would keep the daemon busy are refused', () => {
   const details = (Config: Record<string, string>) => () =>
     logDetails({ config, hostConfig: { LogConfig: { Config } }, id: '', imageId: '', name: '' });
   assert.throws(details({ 'labels-regex': '^(a+)+$' }), over('log option labels-regex', 0.25));
-  assert.throws(details({ 'env-regex': 'a'.repeat(5_000) }), over('log option env-regex', 4_096));
+  assert.throws(details({ 'env-regex': 'a'.repeat(5_000) }), over('log option env-regex', 1_024));
   assert.throws(
     details({ tag: '{{printf "%20000d" 1}}' }),
     /tag: printf: 20000 characters is over/,

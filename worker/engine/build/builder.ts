@@ -1,5 +1,3 @@
-import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
@@ -7,7 +5,9 @@ import { pipeline } from 'node:stream/promises';
 import dockerignore from '@balena/dockerignore';
 import type { Clock } from '../../../common/clock.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { withinPatternLimit } from '../../../common/user-pattern.ts';
 import { parsePlatform } from '../../runtime/image/platform.ts';
 import { familiarReference, parseReference } from '../../runtime/image/reference.ts';
@@ -268,8 +268,8 @@ async function unpack(
 async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<void> {
   const patterns = await root.readText('.dockerignore', BUILD_LIMITS.dockerfile.max);
   // Compiling a regular expression cannot be interrupted.
-  for (const [line] of patterns.matchAll(/.+/g)) {
-    checkLimit(ENGINE_LIMITS.pattern, '.dockerignore', line.length);
+  for (const [line] of patterns.matchAll(/^[^#\r\n].*/gm)) {
+    checkLimit(REQUEST_LIMITS.pattern, '.dockerignore', line.length);
   }
   const inside = paths.map((one) => posix.join('/', one).slice(1));
   const ignored = withinPatternLimit('.dockerignore', () =>

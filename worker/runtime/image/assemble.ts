@@ -1,7 +1,7 @@
 import type { ContentStore } from './content.ts';
 import { parseImageConfig, parseManifest } from './documents.ts';
 import { labelImage } from './gc-labels.ts';
-import { checkConfigLimits, checkJsonLimits, checkManifestLimits } from './image-limits.ts';
+import { checkConfigLimits, checkDocumentLimits, checkManifestLimits } from './image-limits.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import { type Descriptor, type Manifest, MediaType } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
@@ -43,11 +43,11 @@ export class Assembler {
   async admit(target: Descriptor): Promise<StoredImage> {
     const { content, images } = this.#parts;
     const data = await content.read(target.digest);
-    checkJsonLimits(data, 'manifest');
+    checkDocumentLimits(data, 'manifest');
     const manifest = parseManifest(data);
     checkManifestLimits(manifest);
     const config = await content.read(manifest.config.digest);
-    checkJsonLimits(config, 'image config');
+    checkDocumentLimits(config, 'image config');
     checkConfigLimits(parseImageConfig(config, manifest));
     return images.load(target);
   }

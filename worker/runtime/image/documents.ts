@@ -4,7 +4,7 @@ import { JsonReader } from '../../../common/json-reader.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
 import { readAtMost } from '../../../common/read-at-most.ts';
-import { checkJsonLimits } from './image-limits.ts';
+import { checkDocumentLimits } from './image-limits.ts';
 import type { Descriptor, ImageConfig, Index, Manifest } from './types.ts';
 
 /** A document of an image, which is kept in memory. Throws SWM_INVALID_ARGUMENT when it is too large. */
@@ -15,7 +15,7 @@ export function readDocument(source: AsyncIterable<Uint8Array>, name: string): P
 
 /** A document as it arrives. Throws SWM_INVALID_ARGUMENT when it is no JSON, or is over a limit. */
 export function parseDocument(data: Buffer, name: string): unknown {
-  checkJsonLimits(data, name);
+  checkDocumentLimits(data, name);
   try {
     return JSON.parse(data.toString('utf8'));
   } catch {

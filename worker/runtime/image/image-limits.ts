@@ -1,4 +1,5 @@
 import { checkConfigSize, type EntryLimits } from '../../../common/config-size.ts';
+import { checkJsonLimits } from '../../../common/json-limits.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -27,26 +28,7 @@ export function checkConfigLimits({ config, history }: ImageConfig): void {
   checkConfigSize('image config', config ?? {}, CONFIG_ENTRY_LIMITS);
 }
 
-const [QUOTE, BACKSLASH, COMMA, OPEN_LIST, OPEN_MAP, CLOSE_LIST, CLOSE_MAP] =
-  Buffer.from('"\\,[{]}');
-
-/** Before JSON.parse, which blocks for seconds on millions of small values. Syntax is left to it. */
-export function checkJsonLimits(data: Uint8Array, name: string): void {
-  let values = 1;
-  let depth = 0;
-  let deepest = 0;
-  let inString = false;
-  for (let at = 0; at < data.length; at++) {
-    const byte = data[at];
-    if (byte === QUOTE) inString = !inString;
-    else if (inString) at += byte === BACKSLASH ? 1 : 0;
-    else if (byte === COMMA) values++;
-    else if (byte === CLOSE_LIST || byte === CLOSE_MAP) depth--;
-    else if (byte === OPEN_LIST || byte === OPEN_MAP) {
-      values++;
-      deepest = Math.max(deepest, ++depth);
-    }
-  }
-  checkLimit(IMAGE_LIMITS.documentDepth, name, deepest);
-  checkLimit(IMAGE_LIMITS.documentValues, name, values);
+/** Before JSON.parse, which blocks for seconds on millions of small values. */
+export function checkDocumentLimits(data: Buffer, name: string): void {
+  checkJsonLimits(data.toString('utf8'), name, IMAGE_LIMITS);
 }

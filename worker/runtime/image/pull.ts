@@ -12,7 +12,7 @@ import { BlobFetcher } from './blob-fetcher.ts';
 import { type ContentStore, sha256 } from './content.ts';
 import { parseIndex, parseManifest } from './documents.ts';
 import { CONTENT_REFERENCE } from './gc-labels.ts';
-import { checkJsonLimits, checkManifestLimits } from './image-limits.ts';
+import { checkDocumentLimits, checkManifestLimits } from './image-limits.ts';
 import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { noRoomFor } from './no-room.ts';
@@ -212,7 +212,7 @@ export class Puller {
     const { assembler, clock, content, exchange, unpacker } = this.#parts;
     const { labels, lease, progress, signal, source } = context;
     const { origin, repository } = source;
-    checkJsonLimits(fetched.data, 'manifest');
+    checkDocumentLimits(fetched.data, 'manifest');
     const manifest = parseManifest(fetched.data);
     checkManifestLimits(manifest);
     const arrivals = new Arrivals(manifest.layers, context.onArrival);

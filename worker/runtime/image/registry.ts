@@ -2,7 +2,7 @@ import type { Response } from 'undici';
 import { SwarmError } from '../../../common/errors.ts';
 import { sha256 } from './content.ts';
 import { bytesOf, parseDocument, readDocument } from './documents.ts';
-import { checkJsonLimits } from './image-limits.ts';
+import { checkDocumentLimits } from './image-limits.ts';
 import { familiarName, type Reference } from './reference.ts';
 import { readErrors } from './registry-errors.ts';
 import { RegistrySession, type SessionInit } from './registry-session.ts';
@@ -36,7 +36,7 @@ export class Repository {
     const response = await this.#session.request(`manifests/${tagOrDigest}`, { headers });
     if (!response.ok) throw await this.#failure(response, tagOrDigest);
     const data = await readDocument(bytesOf(response), `manifest ${tagOrDigest}`);
-    checkJsonLimits(data, `manifest ${tagOrDigest}`);
+    checkDocumentLimits(data, `manifest ${tagOrDigest}`);
     const digest = sha256(data);
     const wanted = tagOrDigest.startsWith('sha256:') ? tagOrDigest : digest;
     if (digest !== wanted) {

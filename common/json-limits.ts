@@ -1,8 +1,9 @@
-import { abbreviate } from '../../../common/abbreviate.ts';
-import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
+import { abbreviate } from './abbreviate.ts';
+import { REQUEST_LIMITS } from './limits/http.ts';
+import { checkLimit, type Limit } from './limits/limit.ts';
 
-const { jsonDepth, jsonKeys, jsonValues } = REQUEST_LIMITS;
+type JsonLimits = Readonly<Record<'jsonDepth' | 'jsonKeys' | 'jsonValues', Limit>>;
+
 const FIELD_LENGTH_MAX = 120;
 
 const QUOTE = 0x22;
@@ -25,7 +26,12 @@ interface Level {
  * Throws SWM_INVALID_ARGUMENT for JSON that is too deep or too big to parse and convert without
  * blocking the event loop. One pass; syntax errors are left to the parser.
  */
-export function checkJsonLimits(text: string, source: string): void {
+export function checkJsonLimits(
+  text: string,
+  source: string,
+  limits: JsonLimits = REQUEST_LIMITS,
+): void {
+  const { jsonDepth, jsonKeys, jsonValues } = limits;
   const open: Level[] = [];
   let depth = 0;
   let values = 0;
