@@ -1,6 +1,5 @@
 import { isIPv6 } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
-import { requireManagerLevel } from '../../common/feature-level.ts';
 import { toServiceError } from '../../common/grpc-errors.ts';
 import { hostOf } from '../../common/ip-port.ts';
 import type { RaftJoinRequest, RaftMembershipServiceServer } from '../../proto/gen/swarm/raft.ts';
@@ -12,13 +11,13 @@ import { noLeader } from './refusals.ts';
 /** Joining and leaving. The leader serves it; others say where the leader is. */
 export function createRaftMembershipService(
   components: RaftServiceComponents & {
-    /** The feature level that a new member must have. */
-    readonly requiredLevel?: () => number;
+    /** Throws when the release of a node is too old for a member. */
+    readonly checkLevel?: (nodeId: string, featureLevel: number | undefined) => void;
   },
 ): RaftMembershipServiceServer {
   return {
     join: atLeader(components, async (consensus, nodeId, request: RaftJoinRequest, call) => {
-      requireManagerLevel(`node ${nodeId}`, request.featureLevel, components.requiredLevel?.());
+      components.checkLevel?.(nodeId, request.featureLevel);
       const addr = reachableAddr(request.addr, call.getPeer());
       const { raftId } = await consensus.addMember({ nodeId, addr, raftId: request.raftId });
       return { raftId, membership: consensus.membership() };

@@ -5,6 +5,7 @@ import {
   type NodeRelease,
   releaseOf,
   requireManagerLevel,
+  runningReleaseOf,
 } from '../../common/feature-level.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
@@ -65,6 +66,13 @@ export function checkPromotion(tx: ReadTx, node: Node, spec: NodeSpec): void {
   // An incompatible node could not fetch its manager certificate.
   const required = Math.max(MIN_COMPATIBLE_LEVEL, requiredLevel(tx));
   requireManagerLevel(`node ${describeNodes([release])}`, release.level, required);
+}
+
+/** The same for a node that asks to join Raft. Both builds of 0.1.0 ask without a `level`. */
+export function checkRaftJoin(tx: ReadTx, nodeId: string, level: number | undefined): void {
+  const node = tx.get('node', nodeId);
+  const known = level ?? (node && runningReleaseOf(node)?.level);
+  requireManagerLevel(`node ${nodeId}`, known, requiredLevel(tx));
 }
 
 /** A manager that is down still counts, since it can lead when it returns. A worker that is down does not. */

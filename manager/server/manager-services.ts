@@ -20,8 +20,8 @@ import {
 } from '../consensus/index.ts';
 import {
   type ControlContext,
+  checkRaftJoin,
   controlService,
-  requiredLevel,
   resourceAllocatorService,
 } from '../control/index.ts';
 import { dispatcherService } from '../dispatcher/service.ts';
@@ -67,7 +67,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
     createRaftMembershipService({
       consensus,
       callerOf: (call) => currentRole(store, callerOf(call)),
-      requiredLevel: () => store.view(requiredLevel),
+      checkLevel: (nodeId, level) => store.view((tx) => checkRaftJoin(tx, nodeId, level)),
     }),
   );
   const tellCommit = () => consensus()?.tellCommit();

@@ -82,6 +82,18 @@ test('a new node that joins is told of the old worker, until that is upgraded', 
   await says('manager', ['info'], levels);
 });
 
+test('a manager below the required level is out of Raft until it is upgraded', {
+  skip,
+}, async () => {
+  await lab.swarmctl('manager', 'node', 'promote', 'worker-1', 'worker-2');
+  await lab.reach(...lab.hosts);
+  await installOn(lab, 'worker-2', checkout);
+  await says('worker-2', ['info'], 'it has feature level 0, and this swarm requires level 1');
+  await says('manager', ['info'], 'Managers: 2');
+  await installOn(lab, 'worker-2');
+  await lab.reach(...lab.hosts);
+});
+
 async function assertJoinFails(reason: string): Promise<void> {
   for (const role of ['worker', 'manager']) {
     const join = await joinArgs(lab, 'worker-2', role, 'manager');

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../common/version.ts';
 import {
+  checkRaftJoin,
   clusterLevel,
   recordStoredFeatures,
   requiredLevel,
@@ -150,4 +151,15 @@ test('a downgraded manager is evicted, but not on a description that may be stal
   assert.deepEqual(nextRoleChanges(nodes, members, 2), [
     { type: 'evict', nodeId: 'manager-2', raftId: 2 },
   ]);
+});
+
+test('an evicted manager joins Raft again only once it is upgraded', async () => {
+  const bench = await benchWith();
+  await bench.control.createNetwork(ENCRYPTED);
+  await add(bench, nodeOfRelease('manager-2', '582bb62b'), nodeOfRelease('manager-3', '333c462d'));
+  const join = (id: string, level?: number) =>
+    bench.store.view((tx) => checkRaftJoin(tx, id, level));
+  assert.throws(() => join('manager-2'), /level 0, and this swarm requires level 1/);
+  join('manager-2', FEATURE_LEVEL);
+  join('manager-3');
 });
