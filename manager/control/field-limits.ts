@@ -60,8 +60,13 @@ export function fieldsOver(spec: object, limits: FieldLimits = {}): Violations {
     if (typeof value === 'number') {
       // A negative value often means "unlimited", and has the general limit alone.
       check(valueOver, value < 0 ? '' : name, Math.abs(value), CLUSTER_LIMITS.integer);
-    } else if (typeof value === 'string') check(valueOver, name, value.length);
-    else if (!isComposite(value)) return;
+    } else if (typeof value === 'string') {
+      check(
+        valueOver,
+        name,
+        limits[name]?.unit === 'bytes' ? Buffer.byteLength(value) : value.length,
+      );
+    } else if (!isComposite(value)) return;
     else if (Array.isArray(value)) {
       check(amountOver, name, value.length, CLUSTER_LIMITS.listEntries);
       for (const entry of value) visit(`${name}[]`, entry);

@@ -1,4 +1,5 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isIngressPort, toGossipPort } from '../../common/published-ports.ts';
 import { ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -28,6 +29,9 @@ const FIELDS: FieldLimits = {
   'constraints[]': LIMITS.expression,
   spreadDescriptor: LIMITS.expression,
   hostname: LIMITS.expression,
+  'env[]': ENGINE_LIMITS.argument,
+  'args[]': ENGINE_LIMITS.argument,
+  'command[]': ENGINE_LIMITS.argument,
 };
 
 /** The limits that can be checked on the spec alone. */

@@ -36,12 +36,19 @@ const CHECKS: {
 
 /** By spec; '' for one within the limits. */
 const reports = new WeakMap<object, string>();
+/** Clients poll a service while it converges. */
+const warningsBySpec = new WeakMap<ServiceSpec, Set<string>>();
 
 /** What a user must know of a stored service: settings without effect, and rules that it breaks. */
 export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  const warnings = new Set<string>();
-  for (const warning of spec ? allWarnings(tx, spec) : []) {
-    if (warnings.add(shortened(warning)).size === WARNINGS_MAX) break;
+  if (!spec) return [];
+  let warnings = warningsBySpec.get(spec);
+  if (!warnings) {
+    warnings = new Set();
+    for (const warning of allWarnings(tx, spec)) {
+      if (warnings.add(shortened(warning)).size === WARNINGS_MAX) break;
+    }
+    warningsBySpec.set(spec, warnings);
   }
   return [...warnings];
 }

@@ -73,6 +73,10 @@ test('a service over a limit is refused with field, value and limit', async () =
       'TaskTemplate.Placement.Constraints: 257 is over the limit of 256',
     ],
     [container({ Env: many(8_193, () => 'A=') }), 'ContainerSpec.Env: 8193 is over the limit'],
+    [
+      container({ Args: ['ä'.repeat(7e4)] }),
+      'Args: 140000 bytes is over the limit of 131071 bytes',
+    ],
     [container({ Hostname: '{{'.repeat(5e4) }), 'Hostname: 100000 characters is over the limit'],
     [container({ Healthcheck: { Retries: 2 ** 32 } }), 'Retries: 4294967296 is over the limit'],
     [{ ...replicas(1_000), ...labels(200_000) }, /1000 tasks of 200\d+ bytes.*limit of 134217728/],
