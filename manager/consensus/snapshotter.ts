@@ -47,8 +47,10 @@ export interface Capture {
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
-/** Entries above this are worth a snapshot, however few they are. */
+/** Entries above this are worth a snapshot, once there are more than the policy keeps. */
 const LOG_BYTES_MAX = 64 * 1024 * 1024;
+/** The log is in memory: above this a snapshot is due, however few the entries are. */
+const LOG_BYTES_HARD_MAX = 96 * 1024 * 1024;
 /** What may be kept for followers beyond the policy. */
 const KEEP_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -73,9 +75,8 @@ export class Snapshotter {
     const { tail } = this.#components;
     const since = index - (tail.manifest?.index ?? 0);
     if (this.#running || since <= 0) return false;
-    return (
-      since >= this.#policy.interval || (tail.bytes > LOG_BYTES_MAX && since > this.#policy.keep)
-    );
+    if (since >= this.#policy.interval || tail.bytes > LOG_BYTES_HARD_MAX) return true;
+    return tail.bytes > LOG_BYTES_MAX && since > this.#policy.keep;
   }
 
   /** To be called between two applies: the state machine's pieces are those of this moment. */
