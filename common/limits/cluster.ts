@@ -148,12 +148,12 @@ export const CLUSTER_LIMITS = {
   },
   totalTasks: {
     subject: 'tasks that all services of a swarm ask for',
-    max: 150_000,
+    max: 120_000,
     hint: 'Scale down or remove other services.',
   },
   totalTaskBytes: {
     subject: 'size of the tasks that all services of a swarm ask for',
-    max: 512 * MIB,
+    max: 256 * MIB,
     unit: 'bytes',
     hint: 'Scale down or remove other services.',
   },
@@ -166,7 +166,7 @@ export const CLUSTER_LIMITS = {
   totalPorts: { subject: 'published ports of all services in a swarm', max: 200_000 },
   storedTasks: {
     subject: 'tasks in the store; beyond it task history is dropped and no service grows',
-    max: 200_000,
+    max: 160_000,
   },
   objectBytes: {
     subject: 'size of one stored object',
