@@ -8,6 +8,7 @@ import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swa
 import { findNetwork } from '../allocator/networks.ts';
 import { allocateService } from '../allocator/service.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
+import { removedReferences } from '../store/references.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
@@ -53,7 +54,7 @@ export async function createService(context: ControlContext, sent: ServiceSpec):
 /**
  * Replaces the spec of a service, or swaps it for the one before. `version` is that of the object as
  * the client read it. Throws SWM_OUT_OF_SEQUENCE, SWM_NOT_IMPLEMENTED for a change of name or mode,
- * SWM_FAILED_PRECONDITION for a rollback without a previous spec.
+ * SWM_FAILED_PRECONDITION for a rollback without a usable previous spec.
  */
 export async function updateService(
   context: ControlContext,
@@ -129,6 +130,16 @@ function rolledBack(context: ControlContext, tx: ReadTx, service: Service): Serv
     );
   }
   const { id, spec, previousSpec } = service;
+  const removed = removedReferences(tx, previousSpec);
+  if (removed.length > 0) {
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `service ${id} cannot be rolled back: its previous spec uses the removed ${removed.join(', ')}`,
+      {
+        hint: 'Use "service update" with objects that exist. A new one of the same name has another id.',
+      },
+    );
+  }
   refuseNew(rollbackViolations(tx, id, previousSpec), spec && rollbackViolations(tx, id, spec));
   const tasks = tx.find('task', { serviceId: id });
   const updateStatus: UpdateStatus = {

@@ -5,6 +5,7 @@ import type { Random } from '../../common/random.ts';
 import { type Pacing, Slices } from '../../common/slices.ts';
 import type { Startable } from '../../common/startable.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
+import { removedReferences } from '../store/references.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
 import { applyAction } from './apply.ts';
 import { isGlobal } from './facts.ts';
@@ -215,6 +216,7 @@ export class Orchestrator implements Startable {
       service,
       tasks,
       cluster,
+      removedReferences: (spec) => store.view((now) => removedReferences(now, spec)),
       claimSlots: (wanted) => this.#quota.claim(service.id, wanted),
       node: (id) => store.view((now) => now.get('node', id)),
       nodes: () => store.view((now) => [...now.all('node')]),

@@ -2,6 +2,7 @@ import { newId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';
 import type { Cluster, Endpoint, Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
 import { byAge, isRunnable, slotKey, stateSince } from './facts.ts';
@@ -22,6 +23,8 @@ export interface ServiceView {
   readonly random: Random;
   /** How many of `wanted` slots may be added now, within the limits of the store. */
   readonly claimSlots: (wanted: number) => number;
+  /** The secrets, configs and networks of a spec that are gone. */
+  readonly removedReferences: (spec: ServiceSpec) => readonly string[];
 }
 
 /** Work over all slots of a service. It yields after each, where its caller may give the event loop a turn. */

@@ -169,16 +169,26 @@ function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMem
 
   const cause = `due to failure or early termination of task ${[...memory.failed].at(-1)}`;
   memory.clear();
-  const { previousSpec, updateStatus } = plan.service;
+  const { updateStatus } = plan.service;
+  const obstacle = failureAction === FailureAction.ROLLBACK ? rollbackObstacle(plan) : undefined;
   if (updateStatus?.state === UpdateState.ROLLBACK_STARTED) {
     setStatus(plan, UpdateState.ROLLBACK_PAUSED, `rollback paused ${cause}`);
-  } else if (failureAction === FailureAction.ROLLBACK && previousSpec) {
+  } else if (failureAction === FailureAction.ROLLBACK && !obstacle) {
     rollBack(plan, `update rolled back ${cause}`);
   } else {
-    const lacks = failureAction === FailureAction.ROLLBACK ? '; there is no previous spec' : '';
+    const lacks = obstacle ? `; ${obstacle}` : '';
     setStatus(plan, UpdateState.PAUSED, `update paused ${cause}${lacks}`);
   }
   return true;
+}
+
+/** Why no task of the previous spec could run. */
+function rollbackObstacle({ service: { previousSpec }, view }: Plan): string | undefined {
+  if (!previousSpec) return 'there is no previous spec';
+  const removed = view.removedReferences(previousSpec);
+  return removed.length > 0
+    ? `the previous spec uses the removed ${removed.join(', ')}`
+    : undefined;
 }
 
 function rollBack(plan: Plan, message: string): void {

@@ -45,6 +45,7 @@ function kept(
     wallTime: 0,
     ledSince: 0,
     random: seededRandom(1),
+    removedReferences: () => [],
     claimSlots: (wanted) => wanted,
   });
   finish(plan.load());

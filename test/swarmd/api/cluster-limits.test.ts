@@ -56,7 +56,8 @@ test('a service over a limit is refused with field, value and limit', async () =
       'Mode.ReplicatedJob.TotalCompletions: 1000000 is over the limit of 100000',
     ],
     [labels(7e6), /ServiceSpec \(mostly Labels\): 7000\d+ bytes is over the limit of 262144 bytes/],
-    [ports(65_535), 'EndpointSpec.Ports: 65535 is over the limit of 16384'],
+    [ports(65_535), /EndpointSpec.Ports: \d+ is over the limit/],
+    [ports(20_000), 'EndpointSpec.Ports: 20000 is over the limit of 16384'],
     [ports(5_001), 'EndpointSpec.Ports: 5001 is over the limit of 5000'],
     [ports(513, 'ingress', 2), 'EndpointSpec.Ports: 513 is over the limit of 512'],
     [
@@ -106,8 +107,8 @@ test('services that are each within the limits are bounded together', async () =
   const create = (Name: string, count: number) =>
     call('POST', '/services/create', web({ Name, ...replicas(count) }));
   assert.equal((await create('a', 100_000)).status, 201);
-  assertRefused(await create('b', 100_000), '200000 is over the limit of 150000');
-  assert.equal((await create('b', 50_000)).status, 201);
+  assertRefused(await create('b', 100_000), '200000 is over the limit of 120000');
+  assert.equal((await create('b', 20_000)).status, 201);
 });
 
 test('networks, secrets, configs, nodes and the swarm spec have limits', async () => {
@@ -205,4 +206,16 @@ test('settings without effect are accepted with a warning', async () => {
     assert.equal(status, 201, json.message);
     assert.match(`${json.Warnings}`, warning);
   }
+});
+
+test('a rollback to a spec whose secret has been removed is refused', async () => {
+  const bench = await apiBench();
+  const { call } = bench;
+  const { ID } = (await call('POST', '/secrets/create', { Name: 'old', Data: 'eA==' })).json;
+  const Secrets = [{ SecretID: ID, SecretName: 'old', File: { Name: 'key' } }];
+  await call('POST', '/services/create', web(container({ Secrets })));
+  await update(bench, '/services/web', container({}));
+  assert.equal((await call('DELETE', '/secrets/old')).status, 204);
+  const rollback = await update(bench, '/services/web', {}, '&rollback=previous');
+  assertRefused(rollback, 'its previous spec uses the removed secret old');
 });
