@@ -13,7 +13,7 @@ import type { TracerApi } from './diagnosis/types.ts';
 import { checkWays } from './diagnosis/ways.ts';
 import { HOST, type Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
-import { endpointsOf, overlayEndpoint } from './sandbox/endpoint-records.ts';
+import { endpointsOf, networksIn, overlayEndpoint } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {
   EndpointConfig,
@@ -344,7 +344,8 @@ export class NetDriver implements NetDriverApi {
       sandbox.ports = await this.#parts.ports.reserve(containerId, owner, state.info.ports, {
         isAdopted: true,
       });
-      const endpoints = endpointsOf(state);
+      const hasLink = (ifname: string) => this.#components.kernel.hasLink(sandbox.netns, ifname);
+      const endpoints = endpointsOf(state, hasLink);
       // Who configures its network keeps what it was given by an earlier version.
       const follow = (endpoint: SandboxEndpoint) =>
         sandbox.config.configuresNetwork
@@ -393,8 +394,4 @@ export class NetDriver implements NetDriverApi {
     this.#lbIndexes.set(key, known);
     return known;
   }
-}
-
-function networksIn(running: readonly SandboxState[]): Set<string> {
-  return new Set(running.flatMap(({ endpoints }) => endpoints.map(({ network }) => network.id)));
 }

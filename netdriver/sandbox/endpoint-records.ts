@@ -29,13 +29,23 @@ export function overlayEndpoint(
   return { id, address, mac, grant, netns, ifname, containerName, speaksForOthers };
 }
 
-/** The endpoints of an earlier life, as it wired them. */
-export function endpointsOf(state: SandboxState): SandboxEndpoint[] {
+/** The endpoints of a previous run, as it wired them. */
+export function endpointsOf(
+  state: SandboxState,
+  hasLink: (ifname: string) => boolean,
+): SandboxEndpoint[] {
   return state.endpoints.flatMap((config) => {
     const info = state.info.endpoints.find((entry) => entry.endpointId === config.endpointId);
     if (!info) return [];
     const { ifname, macAddress: mac, gateway } = info;
+    // `leaveSwarm` removes the overlay devices of standalone containers; their stored state still has them.
+    const isStandalone = config.network.driver === 'overlay' && !config.service;
+    if (isStandalone && !state.config.configuresNetwork && !hasLink(ifname)) return [];
     const address = numberOf(config.network, info.addresses) ?? '';
     return [{ config, ifname, mac, gateway, address }];
   });
+}
+
+export function networksIn(running: readonly SandboxState[]): Set<string> {
+  return new Set(running.flatMap(({ endpoints }) => endpoints.map(({ network }) => network.id)));
 }

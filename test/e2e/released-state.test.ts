@@ -5,7 +5,6 @@ import { changedFields } from '../compat/state/changed-fields.ts';
 import { FIXTURES, type Fixture, fetchResponses, type Responses } from '../compat/state/fixture.ts';
 import {
   assertAcceptsChanges,
-  assertServicesRun,
   assertWorkloadRuns,
   recoverManager,
   unlock,
@@ -58,7 +57,7 @@ for (const fixture of FIXTURES) {
     if (backup) {
       test('is restored from its backup', async () => {
         await recoverManager(lab, backup);
-        await assertServicesRun(lab);
+        await assertWorkloadRuns(lab);
         await converges(async () =>
           // The backup was taken before the manager was locked.
           assert.deepEqual(await changesSince(lab, fixture.report().responses), [

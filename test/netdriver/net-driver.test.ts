@@ -128,6 +128,20 @@ describe('the driver of a node', () => {
     assert.equal(snapshot(node.kernel), before);
   });
 
+  test('a restart after leaving the swarm does not adopt the endpoints that were removed', async () => {
+    const node = await newNode();
+    const { containerId } = sandboxConfig('tool');
+    await node.driver.createSandbox(sandboxConfig('tool'));
+    await node.driver.connect(containerId, endpointConfig('t', back, '10.0.1.7/24'));
+    const stored = node.driver.sandbox(containerId);
+    assert.ok(stored);
+    await node.driver.leaveSwarm();
+    await node.driver.stop();
+    await node.renew().start([stored]);
+    assert.deepEqual(node.driver.sandbox(containerId)?.endpoints, []);
+    assert.deepEqual(node.driver.swarmNetworks(), []);
+  });
+
   test('a network that is attached before its balancer has an address gets it later', async () => {
     const node = await newNode();
     await runTask(node);

@@ -175,11 +175,14 @@ export class Attacher implements SwarmAttacher {
     const known = new Set(tasks().map(({ id }) => id));
     for (const lost of engine.attachments()) {
       if (this.#isStopped) return;
-      if (known.has(lost.id) || this.#attaching.has(lost.containerId)) continue;
-      logger.warn(
-        lost,
-        'the managers do not know the attachment of a container, asking for another',
-      );
+      if (known.has(lost.id) && !lost.isUnplugged) continue;
+      if (this.#attaching.has(lost.containerId)) continue;
+      if (!lost.isUnplugged) {
+        logger.warn(
+          lost,
+          'the managers do not know the attachment of a container, asking for another',
+        );
+      }
       await engine.reattach(lost).catch((error: unknown) => {
         logger.warn({ ...lost, err: errorMessage(error) }, 'container not attached again');
         this.#lookAfter(LOOK_AGAIN_MS);

@@ -107,7 +107,7 @@ export class Engine implements EngineApi {
   }
 
   attachments(): readonly ContainerAttachment[] {
-    return this.#parts.attachments.list();
+    return this.#parts.networking.attachments();
   }
 
   reattach(attachment: ContainerAttachment): Promise<void> {

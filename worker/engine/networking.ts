@@ -98,14 +98,26 @@ export class Networking {
     });
   }
 
+  attachments(): ContainerAttachment[] {
+    return this.#parts.table.all().flatMap((entry) =>
+      entry.record.attachments.map(({ id, networkId }) => ({
+        id,
+        containerId: entry.id,
+        ...(this.#isUnplugged(entry, networkId) ? { isUnplugged: true as const } : {}),
+      })),
+    );
+  }
+
   /** See `EngineApi`. */
-  async reattach({ id, containerId }: ContainerAttachment): Promise<void> {
+  async reattach({ id, containerId, isUnplugged }: ContainerAttachment): Promise<void> {
     const { logger, sandboxes, table } = this.#parts;
     const entry = table.byId(containerId);
     await entry?.lock.run(async () => {
       const { attachments } = entry.record;
       const lost = attachments.find((one) => one.id === id);
       if (!lost) return;
+      // A `network connect` that held the lock has finished meanwhile.
+      if (isUnplugged && !this.#isUnplugged(entry, lost.networkId)) return;
       try {
         // One that does not run asks with its next start.
         if (entry.active) await sandboxes.reconnect(entry, lost);
@@ -117,6 +129,11 @@ export class Networking {
       }
       await table.update(entry, this.#sandbox(entry));
     });
+  }
+
+  #isUnplugged(entry: ContainerEntry, networkId: string): boolean {
+    const sandbox = entry.active ? this.#parts.netdriver.sandbox(entry.id) : undefined;
+    return sandbox?.endpoints.every(({ network }) => network.id !== networkId) ?? false;
   }
 
   /** By name, id or id prefix of the network. */

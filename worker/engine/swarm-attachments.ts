@@ -3,7 +3,7 @@ import type { EndpointConfig } from '../../netdriver/index.ts';
 import type { ContainerEntry } from './container.ts';
 import type { SwarmAttachment } from './record.ts';
 import type { ContainerTable } from './table.ts';
-import type { ContainerAttachment, SwarmAttacher } from './types.ts';
+import type { SwarmAttacher } from './types.ts';
 
 /** How a container wants to be known on a network. */
 interface Wanted {
@@ -23,14 +23,6 @@ export class SwarmAttachments {
 
   constructor(components: { readonly table: ContainerTable }) {
     this.#table = components.table;
-  }
-
-  list(): ContainerAttachment[] {
-    return this.#table
-      .all()
-      .flatMap(({ id, record }) =>
-        record.attachments.map((one) => ({ id: one.id, containerId: id })),
-      );
   }
 
   /** Takes an address: the one that the record names, while the managers count it. */

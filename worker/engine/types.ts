@@ -208,6 +208,8 @@ export interface VolumesApi {
 export interface ContainerAttachment {
   readonly id: string;
   readonly containerId: string;
+  /** The container runs without its endpoint, as after the node left its swarm. */
+  readonly isUnplugged?: true;
 }
 
 /**

@@ -11,7 +11,6 @@ import { checkoutOf } from '../checkout.ts';
 import { LAST_RELEASE, RELEASES } from '../releases.ts';
 import {
   assertAcceptsChanges,
-  assertServicesRun,
   assertWorkloadRuns,
   deployWorkload,
   recoverManager,
@@ -50,7 +49,7 @@ describe(`an upgrade of all nodes together from ${commit}`, { skip }, () => {
 
   test('restores the old backup', async () => {
     await recoverManager(lab, backup());
-    await assertServicesRun(lab);
+    await assertWorkloadRuns(lab);
     const services = await lab.swarmctl(lab.manager, 'service', 'ls', '--format', '{{.Name}}');
     assert.deepEqual(services.split('\n').sort(), ['api', 'idle', 'job', 'web']);
     await assertAcceptsChanges(lab, 8083);
@@ -58,7 +57,7 @@ describe(`an upgrade of all nodes together from ${commit}`, { skip }, () => {
 
   test(`leaves state that ${LAST_RELEASE.commit} can still read`, async () => {
     for (const host of lab.hosts) await installOn(lab, host, checkoutOf(LAST_RELEASE.commit));
-    await assertServicesRun(lab);
+    await assertWorkloadRuns(lab);
     await assertAcceptsChanges(lab, 8084);
   });
 });

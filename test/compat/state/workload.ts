@@ -88,7 +88,7 @@ export async function assertWorkloadRuns(lab: Lab): Promise<void> {
   await answers(fetch('api'), 'the config');
 }
 
-export async function assertServicesRun(lab: Lab): Promise<void> {
+async function assertServicesRun(lab: Lab): Promise<void> {
   for (const host of lab.hosts) await answers(() => lab.http(host, 8080), 'the secret');
   await answers(() => lab.http('worker-1', 8090), 'the config');
 }
