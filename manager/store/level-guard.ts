@@ -3,16 +3,21 @@ import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import type { StateMachine } from '../consensus/types.ts';
 import type { Store } from './types.ts';
 
+export interface GuardedStore extends StateMachine {
+  readonly store: Store;
+}
+
 /**
  * Makes Raft fail as soon as the store requires a higher feature level than this release has, as after
  * a downgrade. The manager then neither leads nor writes a snapshot without the fields unknown to it.
  */
-export function guardedByLevel(store: Store & StateMachine, clusterId: string): StateMachine {
+export function guardedByLevel(store: Store & StateMachine, clusterId: string): GuardedStore {
   const check = () => {
     const required = store.view((tx) => tx.get('cluster', clusterId)?.requiredFeatureLevel);
     requireManagerLevel(`this node (${VERSION})`, FEATURE_LEVEL, required);
   };
   return {
+    store,
     apply(index, data) {
       store.apply(index, data);
       check();

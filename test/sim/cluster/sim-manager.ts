@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import type { Metadata } from '@grpc/grpc-js';
 import { sleep } from '../../../common/clock.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
@@ -13,7 +14,8 @@ import {
 import { Manager, type ManagerMode } from '../../../manager/index.ts';
 import type { ManagerEdge } from '../../../manager/manager-init.ts';
 import { keyPath, logDir } from '../../../manager/startup/raft-state.ts';
-import type { MemoryStore } from '../../../manager/store/memory-store.ts';
+import type { GuardedStore } from '../../../manager/store/level-guard.ts';
+import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import type { SimGrpc } from '../world/grpc.ts';
 import { SimDisk } from '../world/sim-disk.ts';
@@ -214,16 +216,15 @@ export class SimManager {
     const { observer } = this.#components;
     const { process } = life;
     return async (components, init) => {
-      const log: OpenedLog = {
-        store: components.stateMachine as MemoryStore,
-        keys: components.keys,
-      };
+      const { store } = components.stateMachine as GuardedStore;
+      assert.ok(store instanceof MemoryStore, 'the state machine does not expose its store');
+      const log: OpenedLog = { store, keys: components.keys };
       if (life.log?.store !== log.store) {
         life.log = log;
         observer.opens(life);
       }
       const openLogDb = () => this.disk.openFor(process);
-      const stateMachine = this.#watched(life, log.store);
+      const stateMachine = this.#watched(life, components.stateMachine);
       const consensus = await Consensus.open(
         { ...components, stateMachine, openLogDb },
         { ...init, ...this.#init.raft },
@@ -236,7 +237,7 @@ export class SimManager {
     };
   }
 
-  #watched(life: ManagerLife, store: MemoryStore): StateMachine {
+  #watched(life: ManagerLife, store: StateMachine): StateMachine {
     const { observer } = this.#components;
     return {
       apply: (index, data) => {
