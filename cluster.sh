@@ -137,8 +137,8 @@ command_of() { # command_of PROGRAM [CHECKOUT]
     echo "$(realpath "$library/node") $(realpath "$library/$1.mjs")"
     return
   fi
-  # The first release has no bundle.
-  for file in "$checkout/dist/programs/$1.mjs" "$checkout/dist/$1/main.js"; do
+  # dist/npm is all that an npm installation has; the first release has no bundle.
+  for file in "$checkout"/dist/{programs,npm}/"$1.mjs" "$checkout/dist/$1/main.js"; do
     [ ! -f "$file" ] || { echo "node $(realpath "$file")"; return; }
   done
   die "$checkout has no built $1; run there: npm install && npm run build"

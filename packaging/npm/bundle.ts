@@ -1,0 +1,19 @@
+// Writes the programs of the npm package to dist/npm. Libraries stay dependencies.
+import { rmSync } from 'node:fs';
+import { build } from 'esbuild';
+
+const OUTPUT = 'dist/npm';
+
+rmSync(OUTPUT, { recursive: true, force: true });
+await build({
+  entryPoints: { swarmd: 'swarmd/main.ts', swarmctl: 'swarmctl/main.ts' },
+  outdir: OUTPUT,
+  outExtension: { '.js': '.mjs' },
+  bundle: true,
+  splitting: true,
+  format: 'esm',
+  platform: 'node',
+  target: 'node20',
+  packages: 'external',
+  logLevel: 'warning',
+});
