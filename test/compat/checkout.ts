@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -7,14 +7,21 @@ const CACHE = '/var/tmp/swarm-ts-releases';
 /** `$1` is the commit, `$2` the directory. The marker comes last, so an interrupted build is redone. */
 const BUILD = `
   [ ! -f "$2/.built" ] || exit 0
-  git cat-file -e "$1^{commit}" || { echo "run: git fetch --unshallow" >&2; exit 1; }
   rm -rf "$2" && mkdir "$2" && git archive "$1" | tar -x -C "$2" && cd "$2"
   npm install --no-save --no-audit --no-fund && npm run --silent build
   [ ! -f test/lab/write-programs.ts ] || node dist/test/lab/write-programs.js dist/programs
   touch .built`;
 
+/** Why tests cannot get `commit`, as in a shallow clone or a source tarball; undefined if they can. */
+export function noHistory(commit: string): string | undefined {
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`]).status === 0) return undefined;
+  return `release ${commit} is not in the git history; run git fetch --unshallow`;
+}
+
 /** The directory of a built checkout of `commit`. It is built once per machine, under a lock. */
 export function checkoutOf(commit: string): string {
+  const missing = noHistory(commit);
+  if (missing) throw new Error(missing);
   const directory = join(CACHE, commit);
   mkdirSync(CACHE, { recursive: true });
   execFileSync('flock', [`${directory}.lock`, 'sh', '-ec', BUILD, 'sh', commit, directory], {

@@ -4,6 +4,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '../support/cleanup.ts';
+import { noHistory } from './checkout.ts';
 import { LAST_RELEASE } from './releases.ts';
 
 /** The violations of the `breaking` rules in buf.yaml, each as `RULE path:line message`. */
@@ -16,7 +17,9 @@ function violations(directory: string, against: string): string[] {
     .map((found) => `${found.type} ${found.path}:${found.start_line} ${found.message}`);
 }
 
-test('the protos are wire-compatible with the last release', async (t) => {
+const skip = noHistory(LAST_RELEASE.commit);
+
+test('the protos are wire-compatible with the last release', { skip }, async (t) => {
   const release = await tempDir(t);
   const archive = execFileSync('git', ['archive', LAST_RELEASE.commit, 'buf.yaml', '*.proto']);
   execFileSync('tar', ['-x', '-C', release], { input: archive });

@@ -32,8 +32,8 @@ if (process.getuid?.() === 0) {
   for (const { commit } of RELEASES) {
     try {
       checkoutOf(commit);
-    } catch {
-      console.error(`release ${commit} did not build; the tests that need it will fail`);
+    } catch (error) {
+      console.error(`release ${commit} did not build: ${error}`);
     }
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { VERSION } from '../../common/version.ts';
-import { checkoutOf } from '../compat/checkout.ts';
+import { checkoutOf, noHistory } from '../compat/checkout.ts';
 import { LAST_RELEASE } from '../compat/releases.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
 import { Traffic } from './traffic.ts';
@@ -20,7 +20,7 @@ import {
 } from './upgrade-steps.ts';
 
 /** One swarm, from the last release to this one. Each test continues where the one before ended. */
-const skip = noLab;
+const skip = noLab ?? noHistory(LAST_RELEASE.commit);
 /** Runs no task, so that it can leave and join with either release while the others are under traffic. */
 const SPARE = 'worker-2';
 const HOSTS = ['manager-1', 'manager-2', 'manager-3', 'worker-1'];
