@@ -1,3 +1,5 @@
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { IPAMConfig } from '../../../proto/gen/swarm/types.ts';
 import { type Cidr, contains, networkOf, parseAddress, parseCidr } from '../cidr.ts';
 import { badRequest } from '../http/errors.ts';
@@ -10,6 +12,10 @@ interface Families {
 
 /** Throws SWM_INVALID_ARGUMENT with everything that is wrong with a network's addresses. */
 export function checkIpam(configs: readonly IPAMConfig[], families: Families): void {
+  // Before any address is parsed: tens of thousands of them block the event loop for seconds.
+  checkLimit(CLUSTER_LIMITS.subnets, 'IPAM.Config', configs.length);
+  const reserved = configs.reduce((sum, config) => sum + Object.keys(config.reserved).length, 0);
+  checkLimit(CLUSTER_LIMITS.auxAddresses, 'IPAM.Config.AuxiliaryAddresses', reserved);
   const faults = configs.flatMap((config) => faultsOf(config, families));
   if (faults.length > 0) throw badRequest(`invalid network config:\n${faults.join('\n')}`);
 }

@@ -91,3 +91,10 @@ test('a subnet that a node has a route to is given, with a warning', async () =>
   assert.equal(Warnings.length, 6);
   assert.equal(Warnings[5], 'WARNING: 3 more subnets overlap routes of nodes');
 });
+
+test('the number of subnets is checked before their addresses are parsed', async () => {
+  const { call } = await apiBench();
+  const IPAM = { Config: Array.from({ length: 100 }, () => ({ Subnet: 'nonsense' })) };
+  const { json } = await call('POST', '/networks/create', { Name: 'x', IPAM });
+  assert.match(json.message, /^IPAM.Config: 100 is over the limit of 64/);
+});
