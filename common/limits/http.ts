@@ -19,6 +19,7 @@ export const REQUEST_LIMITS = {
     max: 1_024,
     unit: 'characters',
   },
+  rules: { subject: 'constraints, or affinities, of a request to the cluster API', max: 256 },
   time: { subject: 'a timestamp or duration in a query', max: 128, unit: 'characters' },
   registryAuth: { subject: 'X-Registry-Auth header', max: 64 * KIB, unit: 'bytes' },
   registryConfig: { subject: 'X-Registry-Config header', max: MIB, unit: 'bytes' },

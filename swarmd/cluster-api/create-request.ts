@@ -1,5 +1,6 @@
 import { JsonReader } from '../../common/json-reader.ts';
 import type { HostConfig } from '../../worker/index.ts';
+import { checkRequestLimits } from '../../worker/index.ts';
 import { containerCreateFromApi } from '../api/convert/container-create.ts';
 import { type ContainerFacts, cpusOf, hostPorts, replacedBy } from './facts.ts';
 import type { Found } from './names.ts';
@@ -7,6 +8,7 @@ import type { Wish } from './placement.ts';
 import {
   labelsOfRules,
   parseRule,
+  parseRules,
   type Rule,
   refuseRescheduling,
   rulesOfLabels,
@@ -36,7 +38,10 @@ export async function readCreateRequest(
   node: string,
   surroundings: Surroundings,
 ): Promise<CreateRequest> {
-  const { Env, HostConfig: host = {}, Image, Labels } = containerCreateFromApi(json);
+  const request = containerCreateFromApi(json);
+  // The node checks again, but each link and volume costs this manager a lookup first.
+  checkRequestLimits(request);
+  const { Env, HostConfig: host = {}, Image, Labels } = request;
   refuseRescheduling(Env ?? [], Labels ?? {});
   const { env, rules } = splitRules(Env ?? []);
   const labelled = rulesOfLabels(Labels ?? {});
@@ -52,8 +57,8 @@ export async function readCreateRequest(
   return {
     wish: {
       image: Image,
-      constraints: [...all.constraints.map(parseRule), ...names.rules],
-      affinities: all.affinities.map(parseRule),
+      constraints: [...parseRules('constraints', all.constraints), ...names.rules],
+      affinities: parseRules('affinities', all.affinities),
       cpus: cpusOf(host),
       memory: host.Memory ?? 0,
       ports: hostPorts(host),

@@ -17,7 +17,7 @@ import { splitPath, withQuery } from './paths.ts';
 import { type Candidate, meetsConstraint } from './placement.ts';
 import { pruneImages } from './prune-images.ts';
 import { removeImage } from './remove-image.ts';
-import { parseRule, type Rule } from './rules.ts';
+import { parseRules, type Rule } from './rules.ts';
 import { serviceImages } from './service-images.ts';
 
 interface ByWildcard {
@@ -101,7 +101,7 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
 }
 
 async function chosenNodes(call: ClusterCall, request: FastifyRequest) {
-  const rules = new Query(request).strings('constraint').map(parseRule);
+  const rules = parseRules('constraint', new Query(request).strings('constraint'));
   const candidates = await candidatesOf(call);
   return withinPatternLimit('constraint', () => nodesMeeting(rules, candidates));
 }

@@ -24,6 +24,11 @@ export interface Rules {
 const LABEL = 'com.docker.swarm.';
 const KINDS = { constraint: 'constraints', affinity: 'affinities' } as const;
 
+export function parseRules(field: string, texts: readonly string[]): Rule[] {
+  checkLimit(REQUEST_LIMITS.rules, field, texts.length);
+  return texts.map(parseRule);
+}
+
 /** `KEY==VALUE` or `KEY!=VALUE`. A value may have `*`, or be a regular expression between slashes. */
 export function parseRule(text: string): Rule {
   checkLimit(REQUEST_LIMITS.pattern, 'constraint or affinity', text.length);

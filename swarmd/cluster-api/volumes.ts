@@ -14,7 +14,7 @@ import type { ClusterNode } from './nodes.ts';
 import { passOn } from './pass-on.ts';
 import { withFilters, withQuery } from './paths.ts';
 import { type Candidate, placeVolume } from './placement.ts';
-import { parseRule, rulesOfLabels } from './rules.ts';
+import { parseRules, rulesOfLabels } from './rules.ts';
 
 interface ByWildcard {
   Params: { '*': string };
@@ -50,7 +50,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const { name, nodes } = readReference(json?.string('Name') ?? '', call.nodes);
     const labels = json?.stringMap('Labels') ?? {};
     const candidates = (await candidatesOf(call)).filter(({ node }) => nodes.includes(node));
-    const constraints = rulesOfLabels(labels).constraints.map(parseRule);
+    const constraints = parseRules('constraints', rulesOfLabels(labels).constraints);
     const wish = { name, project: labels[PROJECT] ?? '', constraints };
     const node = withinPatternLimit('placement rules', () => placeVolume(wish, candidates));
     const body = changed(json, { Name: name });

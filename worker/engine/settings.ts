@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { checkIsolation } from '../runtime/oci/isolation.ts';
 import { resources } from '../runtime/oci/resources.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -89,16 +89,24 @@ export class Settings {
       if (entry.active) {
         const { devices: _, ...limits } = resources(hostConfig, [], runtime.features);
         const { BlkioWeight: weight } = given as HostConfig;
-        await runtime.tasks.update(entry.id, {
-          ...limits,
-          ...(weight ? { blockIO: { weight } } : {}),
-        });
+        const blockIO = weight ? { blockIO: { weight } } : {};
+        await runtime.tasks.update(entry.id, { ...limits, ...blockIO }).catch(explainRefusal);
       }
       await table.update(entry, { hostConfig });
       events.container('update', entry.record);
     });
     return warnings;
   }
+}
+
+/** runc exits with an error when the kernel refuses a value for the container's cgroup. */
+function explainRefusal(error: unknown): never {
+  const [, reason] =
+    /runc did not terminate successfully: [^:]*: (.*)/.exec(errorMessage(error)) ?? [];
+  if (!reason) throw error;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `cannot update the container: ${reason}`, {
+    cause: error,
+  });
 }
 
 /** The CLI sends zeros and empty words for what was not given. */

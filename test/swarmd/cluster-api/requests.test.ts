@@ -138,3 +138,12 @@ test('nobody is left to believe that a container would follow to another node', 
   }
   await read({ Env: ['reschedule:off'] });
 });
+
+test('rules and links are counted before they are compiled or looked up', async () => {
+  const read = (body: object) =>
+    readCreateRequest(new JsonReader({ Image: 'alpine', ...body }), '', surroundings);
+  const Env = Array(300).fill('constraint:node!=a*');
+  await assert.rejects(read({ Env }), /constraints: 300 is over the limit of 256/);
+  const HostConfig = { Links: Array(2_000).fill('db:db') };
+  await assert.rejects(read({ HostConfig }), /Links: 2000 is over the limit/);
+});
