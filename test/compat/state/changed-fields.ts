@@ -10,14 +10,13 @@ const VOLATILE = [
 
 /** Where 582bb62b answered differently from Docker for the same stored value: path, and its answer. */
 const CORRECTED: readonly [RegExp, (recorded: unknown) => unknown][] = [
-  [/\.(Dns|DnsOptions|DnsSearch|Env)$/, (list) => (lengthOf(list) === 0 ? null : list)],
   [/\.NetworkMode$/, (mode) => (mode === 'default' ? 'bridge' : mode)],
   [/\/json\.Mounts$/, (all) => (all as { Type: string }[]).filter(({ Type }) => Type !== 'tmpfs')],
 ];
 
 /** One line for each field of `original` that `current` lacks or has another value in. New fields are fine. */
 export function changedFields(original: unknown, current: unknown, path = ''): string[] {
-  if (isDeepStrictEqual(original, current)) return [];
+  if (isDeepStrictEqual(original, current) || [original, current].every(isEmptyList)) return [];
   const correct = CORRECTED.find(([pattern]) => pattern.test(path))?.[1];
   const recorded = correct ? correct(original) : original;
   if (recorded === current || VOLATILE.some((pattern) => pattern.test(path))) return [];
@@ -27,6 +26,11 @@ export function changedFields(original: unknown, current: unknown, path = ''): s
   return Object.entries(recorded).flatMap(([key, value]) =>
     changedFields(value, current[key], path ? `${path}.${key}` : key),
   );
+}
+
+/** Releases differ in whether an empty list is `[]` or `null`; the stored value is the same. */
+function isEmptyList(value: unknown): boolean {
+  return value === null || lengthOf(value) === 0;
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {
