@@ -15,10 +15,10 @@ const MAY_USE = {
 // Folders that decide. The world is passed in to them: they open no file, no socket and no process.
 const DECIDES = [
   'manager/(allocator|orchestrator|raft|scheduler|store)/',
-  'netdriver/gossip/(allowance|attendance|failure-detector|first-syncs|gossip|horizons|intake|peers-to-dial|tables)\\.ts$',
+  'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|token-bucket|tombstone-gc)\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
   'netdriver/resolver/(answer|name-table|messages)\\.ts$',
-  'swarmd/cluster-api/trace/(causes|drops|hearing|losses|path|services|verdict)\\.ts$',
+  'swarmd/diagnostics/trace/(causes|delivery|drops|losses|path|services|verdict)\\.ts$',
 ];
 
 // A file that needs one function of such a module that reads nothing of the world.

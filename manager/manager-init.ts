@@ -1,9 +1,9 @@
 import type { ClientOptions } from '@grpc/grpc-js';
-import type { Clock } from '../common/clock.ts';
-import type { Files } from '../common/files.ts';
+import type { Clock } from '../common/async/clock.ts';
+import type { Pacing } from '../common/async/time-slices.ts';
 import type { Logger } from '../common/logger.ts';
 import type { Random } from '../common/random.ts';
-import type { Pacing } from '../common/slices.ts';
+import type { Files } from '../common/storage/files.ts';
 import type { ClusterSpec, NodeSpec_Availability } from '../proto/gen/swarm/specs.ts';
 import type { KeyFile, RootCa, SecurityConfig } from './ca/index.ts';
 import type { Consensus } from './consensus/index.ts';

@@ -1,4 +1,4 @@
-import { deadline, endsWithin } from '../common/deadline.ts';
+import { deadline, endsWithin } from '../common/async/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
 import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../common/clock.ts';
+import type { Clock } from '../common/async/clock.ts';
 import { SwarmError } from '../common/errors.ts';
 import type { Logger } from '../common/logger.ts';
 import type { Random } from '../common/random.ts';
@@ -10,8 +10,11 @@ import { HostFirewall } from './bridge/host-firewall.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
 import { EncryptionWatch } from './diagnosis/encryption-watch.ts';
+import { checkPaths, tryEncryption } from './diagnosis/path-checks.ts';
 import { Tracer } from './diagnosis/tracer.ts';
-import { checkWays, tryEncryption } from './diagnosis/ways.ts';
+import { deviceWatch } from './drift/device-watch.ts';
+import { FirewallWatch } from './drift/firewall-watch.ts';
+import { RouteReport } from './drift/route-report.ts';
 import type { GossipApi } from './gossip/types.ts';
 import { IngressGate } from './ingress/ingress-gate.ts';
 import { hostHasIpv6 } from './kernel/ipv6.ts';
@@ -20,24 +23,21 @@ import { AttachmentsFile } from './overlay/attachments-file.ts';
 import { Esp, espFile } from './overlay/esp.ts';
 import { Overlays } from './overlay/overlays.ts';
 import { Wireguard } from './overlay/wireguard.ts';
+import type { NamespaceWatch } from './reconcile/namespace-watch.ts';
+import type { Repair } from './reconcile/reconciler.ts';
+import { RepairLog } from './reconcile/repair-log.ts';
 import { Records } from './records/records.ts';
 import { Forwarder } from './resolver/forwarder.ts';
 import { HostResolvConf } from './resolver/host-resolv-conf.ts';
 import { Announcer } from './sandbox/announcer.ts';
+import { GossipFollower } from './sandbox/gossip-follower.ts';
 import { NameDirectory } from './sandbox/name-directory.ts';
 import { Resolvers } from './sandbox/resolvers.ts';
-import { RowFollower } from './sandbox/row-follower.ts';
 import type { Sandbox } from './sandbox/sandbox.ts';
 import { Wiring } from './sandbox/wiring.ts';
 import { PathRoutes, pathRoutesFile } from './underlay/path-routes.ts';
 import { PathWatch } from './underlay/path-watch.ts';
 import { sharedOverlays } from './underlay/shared-overlays.ts';
-import { deviceWatch } from './upkeep/device-watch.ts';
-import { FirewallWatch } from './upkeep/firewall-watch.ts';
-import { RouteReport } from './upkeep/route-report.ts';
-import type { NamespaceWatch } from './watch/namespace-watch.ts';
-import type { Repair } from './watch/reconciler.ts';
-import { RepairLog } from './watch/repair-log.ts';
 
 export interface NetDriverComponents {
   readonly kernel: Kernel;
@@ -79,7 +79,7 @@ export interface Parts {
   readonly names: NameDirectory;
   readonly wiring: Wiring;
   readonly announcer: Announcer;
-  readonly follower: RowFollower;
+  readonly follower: GossipFollower;
   readonly firewallWatch: FirewallWatch;
   readonly deviceWatch: NamespaceWatch;
   readonly routeReport: RouteReport;
@@ -155,7 +155,7 @@ export function compose(
     names,
     wiring,
     announcer: new Announcer(wired),
-    follower: new RowFollower(watched),
+    follower: new GossipFollower(watched),
     firewallWatch: new FirewallWatch({ ...watched, esp, firewall }),
     deviceWatch: deviceWatch({ ...watched, firewall, gate, routeReport, pathRoutes }),
     routeReport,
@@ -164,7 +164,7 @@ export function compose(
       ...components,
       routes: pathRoutes,
       shared: () => (init.measuresPaths === false ? [] : sharedOverlays(wired)),
-      check: (networkId, only) => checkWays({ ...wired, wireguard }, networkId, only),
+      check: (networkId, only) => checkPaths({ ...wired, wireguard }, networkId, only),
     }),
     encryptionWatch: new EncryptionWatch({ ...components, tryAll: () => tryEncryption(wired) }),
     tracer: new Tracer({ ...watched, forwarder, hostResolvConf, repairs }),

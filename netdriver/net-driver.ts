@@ -1,16 +1,17 @@
 import { errorMessage, SwarmError } from '../common/errors.ts';
-import { isLoopback } from '../common/loopback.ts';
-import { carriesIpv6 } from '../common/overlay-mtu.ts';
+import { isLoopback } from '../common/net/loopback.ts';
+import { carriesIpv6 } from '../common/net/overlay-mtu.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
+import { meshNetwork, numberOf } from './base/dual-stack.ts';
 import { newerGrant } from './base/newer-grant.ts';
-import { meshNetwork, numberOf } from './base/twins.ts';
 import { compose, type NetDriverComponents, type NetDriverInit, type Parts } from './compose.ts';
 import { localView, overlayView } from './description/inspect.ts';
 import { ipv4Only, networkConfigOf } from './description/network-config.ts';
-import { isHostFull, shortagesIn, shortageWarning } from './diagnosis/shortages.ts';
+import { exhaustionsIn, exhaustionWarning, isHostConntrackFull } from './diagnosis/exhaustion.ts';
+import { checkPaths } from './diagnosis/path-checks.ts';
 import type { TracerApi } from './diagnosis/types.ts';
-import { checkWays } from './diagnosis/ways.ts';
+import { removeLeftovers } from './drift/leftovers.ts';
 import { HOST, type Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
 import { endpointsOf, networksIn, overlayEndpoint } from './sandbox/endpoint-records.ts';
@@ -21,14 +22,13 @@ import type {
   LocalNetwork,
   NetDriverApi,
   NetworkConfig,
+  NetworkPaths,
   NetworkView,
-  NetworkWays,
   SandboxConfig,
   SandboxInfo,
   SandboxState,
   SwarmIdentity,
 } from './types.ts';
-import { removeLeftovers } from './upkeep/leftovers.ts';
 
 const FIRST_LB_INDEX = 256;
 
@@ -309,16 +309,16 @@ export class NetDriver implements NetDriverApi {
     const balancers = overlays.list().flatMap(({ balancer }) => balancer?.sandbox.netns ?? []);
     const own = [...this.#sandboxes.values()].map(({ netns }) => netns);
     const namespaces = new Set([HOST, ...balancers, ...own]);
-    const full = shortagesIn(this.#components.kernel, [...namespaces]);
-    return [...firewallWatch.warnings, ...pathWatch.warnings(), ...full.map(shortageWarning)];
+    const full = exhaustionsIn(this.#components.kernel, [...namespaces]);
+    return [...firewallWatch.warnings, ...pathWatch.warnings(), ...full.map(exhaustionWarning)];
   }
 
   isConntrackFull(): boolean {
-    return isHostFull(this.#components.kernel);
+    return isHostConntrackFull(this.#components.kernel);
   }
 
-  checkWays(networkId?: string): Promise<NetworkWays | undefined> {
-    return checkWays({ ...this.#components, ...this.#parts }, networkId);
+  checkWays(networkId?: string): Promise<NetworkPaths | undefined> {
+    return checkPaths({ ...this.#components, ...this.#parts }, networkId);
   }
 
   get tracer(): TracerApi {

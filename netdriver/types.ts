@@ -1,4 +1,4 @@
-import type { DeviceWishes } from '../common/endpoint-options.ts';
+import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
@@ -84,7 +84,7 @@ export interface EndpointService {
   readonly ingressPorts: readonly GossipPort[];
 }
 
-export interface EndpointConfig extends DeviceWishes {
+export interface EndpointConfig extends DeviceSettings {
   /** 64 hexadecimal digits, chosen by the caller. */
   readonly endpointId: string;
   readonly network: NetworkConfig;
@@ -199,7 +199,7 @@ export interface ServiceView {
 }
 
 /** Two nodes, by their addresses for the data path. */
-export interface Wire {
+export interface NodePair {
   readonly source: string;
   readonly destination: string;
 }
@@ -222,18 +222,18 @@ export interface TracedNetwork {
 }
 
 /** How packets of an overlay get from this node to the others that have it. */
-export interface NetworkWays extends TracedNetwork {
+export interface NetworkPaths extends TracedNetwork {
   /** The namespace that they are sent from. */
   readonly balancer: string;
-  readonly ways: readonly Way[];
+  readonly ways: readonly PathCheck[];
 }
 
-export interface Way {
+export interface PathCheck {
   readonly nodeId: string;
   /** Of its balancer, on the network. */
   readonly address: string;
   /** The addresses between which packets to it go in clear, where they do. */
-  readonly wire?: Wire;
+  readonly wire?: NodePair;
   /** Gossip hears the node. */
   readonly isAlive: boolean;
   /** Milliseconds there and back; undefined when no packet came back. */
@@ -357,7 +357,7 @@ export interface NetDriverApi {
   /** Whether the host's own connection tracker has no room for new connections. */
   isConntrackFull(): boolean;
   /** Undefined where the network, or without an id the ingress network, is not on this node. */
-  checkWays(networkId?: string): Promise<NetworkWays | undefined>;
+  checkWays(networkId?: string): Promise<NetworkPaths | undefined>;
   /** Follows packets. */
   readonly tracer: TracerApi;
   /** Nodes as gossip sees them. */

@@ -3,7 +3,7 @@ import { stringify } from 'node:querystring';
 import type { Duplex, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
-import type { TlsFlags } from '../common/tls-files.ts';
+import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { type Connection, connectionTo } from './connection.ts';
 

@@ -15,32 +15,32 @@ interface Group {
 type Table = Readonly<Record<string, Load | Group>>;
 
 const MEMBERSHIP: Table = {
-  'init join join-token leave': () => import('./commands/swarm.ts'),
-  ca: () => import('./commands/swarm-ca.ts'),
+  'init join join-token leave': () => import('./commands/swarm/swarm.ts'),
+  ca: () => import('./commands/swarm/ca.ts'),
 };
 
 const CONTAINERS: Table = {
-  'run create': () => import('./commands/container-run.ts'),
-  exec: () => import('./commands/container-exec.ts'),
-  'attach start': () => import('./commands/container-attach.ts'),
-  logs: () => import('./commands/container-logs.ts'),
+  'run create': () => import('./commands/container/run.ts'),
+  exec: () => import('./commands/container/exec.ts'),
+  'attach start': () => import('./commands/container/attach.ts'),
+  logs: () => import('./commands/container/logs.ts'),
   'stop restart kill pause unpause rm remove rename wait': () =>
-    import('./commands/container-state.ts'),
-  port: () => import('./commands/container-port.ts'),
-  top: () => import('./commands/container-top.ts'),
-  stats: () => import('./commands/container-stats.ts'),
-  cp: () => import('./commands/container-copy.ts'),
+    import('./commands/container/state.ts'),
+  port: () => import('./commands/container/port.ts'),
+  top: () => import('./commands/container/top.ts'),
+  stats: () => import('./commands/container/stats.ts'),
+  cp: () => import('./commands/container/copy.ts'),
 };
 
 const IMAGES: Table = {
-  build: () => import('./commands/image-build.ts'),
-  history: () => import('./commands/image-history.ts'),
-  'load save import': () => import('./commands/image-transfer.ts'),
+  build: () => import('./commands/image/build.ts'),
+  history: () => import('./commands/image/history.ts'),
+  'load save import': () => import('./commands/image/transfer.ts'),
 };
 
 const SYSTEM: Table = {
-  info: () => import('./commands/info.ts'),
-  events: () => import('./commands/events.ts'),
+  info: () => import('./commands/system/info.ts'),
+  events: () => import('./commands/system/events.ts'),
 };
 
 const PROGRAM: Table = {
@@ -48,49 +48,49 @@ const PROGRAM: Table = {
     description: 'Manage the swarm',
     commands: {
       ...MEMBERSHIP,
-      update: () => import('./commands/swarm-update.ts'),
-      'unlock unlock-key': () => import('./commands/swarm-lock.ts'),
-      backup: () => import('./commands/swarm-backup.ts'),
-      recover: () => import('./commands/swarm-recover.ts'),
+      update: () => import('./commands/swarm/update.ts'),
+      'unlock unlock-key': () => import('./commands/swarm/lock.ts'),
+      backup: () => import('./commands/swarm/backup.ts'),
+      recover: () => import('./commands/swarm/recover.ts'),
     },
   },
   ...MEMBERSHIP,
   node: () => import('./commands/node.ts'),
-  network: () => import('./commands/network.ts'),
+  network: () => import('./commands/network/network.ts'),
   service: {
     description: 'Manage services',
     commands: {
-      create: () => import('./commands/service-create.ts'),
-      'update rollback': () => import('./commands/service-update.ts'),
-      'ls list ps inspect rm remove scale': () => import('./commands/service.ts'),
-      logs: () => import('./commands/service-logs.ts'),
-      stats: () => import('./commands/service-stats.ts'),
+      create: () => import('./commands/service/create.ts'),
+      'update rollback': () => import('./commands/service/update.ts'),
+      'ls list ps inspect rm remove scale': () => import('./commands/service/service.ts'),
+      logs: () => import('./commands/service/logs.ts'),
+      stats: () => import('./commands/service/stats.ts'),
     },
   },
   container: {
     description: 'Manage containers of this node',
     commands: {
       ...CONTAINERS,
-      'ls list ps': () => import('./commands/container-list.ts'),
-      inspect: () => import('./commands/container-inspect.ts'),
-      prune: () => import('./commands/container-prune.ts'),
+      'ls list ps': () => import('./commands/container/list.ts'),
+      inspect: () => import('./commands/container/inspect.ts'),
+      prune: () => import('./commands/container/prune.ts'),
     },
   },
   ...CONTAINERS,
-  top: () => import('./commands/top.ts'),
-  ps: () => import('./commands/container-list.ts'),
+  top: () => import('./commands/system/top.ts'),
+  ps: () => import('./commands/container/list.ts'),
   image: {
     description: 'Manage images of this node',
     commands: {
-      'pull push rm remove tag': () => import('./commands/image.ts'),
-      'ls list': () => import('./commands/image-list.ts'),
+      'pull push rm remove tag': () => import('./commands/image/image.ts'),
+      'ls list': () => import('./commands/image/list.ts'),
       ...IMAGES,
-      inspect: () => import('./commands/image-inspect.ts'),
-      prune: () => import('./commands/image-prune.ts'),
+      inspect: () => import('./commands/image/inspect.ts'),
+      prune: () => import('./commands/image/prune.ts'),
     },
   },
-  'pull push rmi tag': () => import('./commands/image.ts'),
-  images: () => import('./commands/image-list.ts'),
+  'pull push rmi tag': () => import('./commands/image/image.ts'),
+  images: () => import('./commands/image/list.ts'),
   ...IMAGES,
   volume: () => import('./commands/volume.ts'),
   'secret config': () => import('./commands/secret.ts'),
@@ -98,13 +98,13 @@ const PROGRAM: Table = {
     description: 'Look at the node and its daemon',
     commands: {
       ...SYSTEM,
-      df: () => import('./commands/disk-usage.ts'),
-      'dial-stdio': () => import('./commands/dial-stdio.ts'),
+      df: () => import('./commands/system/disk-usage.ts'),
+      'dial-stdio': () => import('./commands/system/dial-stdio.ts'),
     },
   },
   ...SYSTEM,
-  version: () => import('./commands/version.ts'),
-  inspect: () => import('./commands/inspect.ts'),
+  version: () => import('./commands/system/version.ts'),
+  inspect: () => import('./commands/system/inspect.ts'),
 };
 
 /**

@@ -1,5 +1,5 @@
 import { Agent, type RequestOptions, request } from 'node:http';
-import type { TlsFlags } from '../common/tls-files.ts';
+import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 
 const PLAIN_PORT = 2375;
@@ -32,9 +32,9 @@ export async function connectionTo(host: string, tls: TlsFlags): Promise<Connect
   if (scheme === 'https' || (scheme === 'tcp' && hasFiles)) {
     return secure({ host: name, port: Number(port ?? TLS_PORT) }, host, tls);
   }
-  const { isLoopback } = await import('../common/loopback.ts');
+  const { isLoopback } = await import('../common/net/loopback.ts');
   if (scheme === 'tcp' && !isLoopback(name)) {
-    const { withTls } = await import('../common/tls-files.ts');
+    const { withTls } = await import('../common/net/tls-files.ts');
     throw new CliError(
       `${host} is another machine, which has to know who you are: ${withTls(`swarmctl -H ${host}`)} (http:// instead of tcp:// sends everything as it is)`,
     );
@@ -51,7 +51,7 @@ async function secure(target: RequestOptions, host: string, tls: TlsFlags): Prom
   // Loaded for those who need them: most commands go to the socket of this machine.
   const [https, { readTlsFiles }] = await Promise.all([
     import('node:https'),
-    import('../common/tls-files.ts'),
+    import('../common/net/tls-files.ts'),
   ]);
   try {
     const identity = readTlsFiles(tls, `swarmctl -H ${host}`);

@@ -1,11 +1,11 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { CONFIG_FILE_LIMITS } from '../common/limits/config-file.ts';
-import { readLimitedFile } from '../common/read-limited-file.ts';
+import { readLimitedFile } from '../common/storage/read-limited-file.ts';
 import { CliError } from './cli-error.ts';
 
 /** Where the `docker` command keeps its logins, contexts and certificates. */
-export function dockerFolder(env: NodeJS.ProcessEnv): string {
+export function dockerConfigDirectory(env: NodeJS.ProcessEnv): string {
   return env['DOCKER_CONFIG'] || join(homedir(), '.docker');
 }
 

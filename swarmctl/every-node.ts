@@ -5,7 +5,7 @@ import { type ApiClient, ApiError } from './client.ts';
  * The answer to a question that only managers answer, for all nodes: from the API that the user chose, if
  * it is one of all nodes, else from the one beside it.
  */
-export async function askEveryNode<T>(
+export async function queryEveryNode<T>(
   api: ApiClient,
   ask: (api: ApiClient) => Promise<T>,
 ): Promise<{ readonly api: ApiClient; readonly answer: T }> {

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TlsFlags } from '../common/tls-files.ts';
+import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
-import { dockerFolder, readJsonFile } from './docker-config.ts';
+import { dockerConfigDirectory, readJsonFile } from './docker-config.ts';
 
 /** The API that commands go to. */
 export interface Target extends TlsFlags {
@@ -56,7 +56,9 @@ export async function findTarget(
 function filesOf(env: NodeJS.ProcessEnv): TlsFlags {
   if (env['SWARM_CERT_PATH']) return filesIn(env['SWARM_CERT_PATH']);
   // As for `docker`, any text is a yes.
-  return env['DOCKER_TLS_VERIFY'] ? filesIn(env['DOCKER_CERT_PATH'] || dockerFolder(env)) : {};
+  return env['DOCKER_TLS_VERIFY']
+    ? filesIn(env['DOCKER_CERT_PATH'] || dockerConfigDirectory(env))
+    : {};
 }
 
 /** The names that Docker gives them. */
@@ -73,7 +75,7 @@ interface ContextFile {
 
 /** What `docker context use` chose, or $DOCKER_CONTEXT. */
 async function contextOf(env: NodeJS.ProcessEnv): Promise<Place> {
-  const folder = dockerFolder(env);
+  const folder = dockerConfigDirectory(env);
   const config = () => readJsonFile<{ currentContext?: string }>(join(folder, 'config.json'));
   const name = env['DOCKER_CONTEXT'] || config()?.currentContext || 'default';
   if (name === 'default') return { ...filesOf(env), host: DEFAULT_HOST };

@@ -1,10 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { systemClock } from '../common/clock.ts';
+import { systemClock } from '../common/async/clock.ts';
+import type { Startable } from '../common/async/startable.ts';
 import type { Logger } from '../common/logger.ts';
 import { systemRandom } from '../common/random.ts';
-import type { Startable } from '../common/startable.ts';
-import { TurnQueue } from '../common/turn-queue.ts';
 import {
   createGossip,
   LinuxKernel,
@@ -23,10 +22,10 @@ import {
 } from './api/index.ts';
 import { type ClusterApi, createClusterApi, type WantedImage } from './cluster-api/index.ts';
 import { ImageCopies } from './image-copies/image-copies.ts';
-import { hasRoomFor } from './machine/disk-room.ts';
+import { hasDiskSpaceFor } from './machine/disk-space.ts';
 import { imageMembers } from './machine/image-members.ts';
 import { claimState } from './machine/state-format.ts';
-import { isKnown, readSystemInfo } from './machine/system-info.ts';
+import { hasStartedBefore, readSystemInfo } from './machine/system-info.ts';
 import {
   EventLoopWatch,
   Metrics,
@@ -43,7 +42,8 @@ import {
   metricsAddress,
 } from './options/api-addresses.ts';
 import type { DaemonOptions } from './options/options.ts';
-import { takeOver } from './options/read-options.ts';
+import { planReload } from './options/read-options.ts';
+import { TurnQueue } from './turn-queue.ts';
 
 export interface DaemonComponents {
   /** The root of all loggers. */
@@ -118,7 +118,7 @@ export class Daemon implements Startable {
         onRepair: (kind) => this.#metrics.repaired(kind),
         relay: new RelayProcess({ ...base, logger: log('relay') }, { runDir }),
       },
-      { stateDir: join(stateDir, 'network'), saved: isKnown(stateDir), balancer },
+      { stateDir: join(stateDir, 'network'), saved: hasStartedBefore(stateDir), balancer },
     );
     const members = this.#options.imageExchange === 'true' && imageMembers(gossip, links);
     const engine = new Engine(
@@ -158,7 +158,7 @@ export class Daemon implements Startable {
     await api.start();
     this.#api = api;
     const keepImage = async ({ bytes, reference }: WantedImage, signal?: AbortSignal) => {
-      if (!(await hasRoomFor(stateDir, bytes))) throw new Error('the disk is too full');
+      if (!(await hasDiskSpaceFor(stateDir, bytes))) throw new Error('the disk is too full');
       await engine.images.pull(reference, signal ? { signal } : {});
     };
     if (this.#options.clusterApi === 'true') {
@@ -185,7 +185,7 @@ export class Daemon implements Startable {
 
   /** Takes over what a running daemon can, and says what has to wait for a restart. */
   async reload(options: DaemonOptions): Promise<void> {
-    const { running, taken, waiting } = takeOver(this.#options, options);
+    const { running, taken, waiting } = planReload(this.#options, options);
     this.#options = running;
     this.#logger.level = running.logLevel;
     this.#engine?.setInsecureRegistries(running.insecureRegistry);

@@ -20,8 +20,8 @@ if (process.argv[2] === 'relay') {
 const { limitArenas, returnFreedMemory } = await import('./machine/malloc.ts');
 limitArenas();
 
-const { systemClock } = await import('../common/clock.ts');
-const { raisePriority } = await import('../common/priority.ts');
+const { systemClock } = await import('../common/async/clock.ts');
+const { raisePriority } = await import('../common/process/priority.ts');
 raisePriority();
 
 // Modules are loaded into memory that stays: for that the young generation would grow to its 48 MiB, and a

@@ -1,5 +1,5 @@
-import { unlessAborted } from '../common/abort.ts';
-import { durationMs } from '../common/duration.ts';
+import { unlessAborted } from '../common/async/abort.ts';
+import { durationMs } from '../common/docker/duration.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
 import {
   type ManagerApi,
@@ -30,8 +30,13 @@ import {
   swarmDir,
   writeNodeRecord,
 } from './membership/node-files.ts';
-import { keepsFamily, managerAddr, nodeRecord, relocated } from './membership/node-record.ts';
-import { NodeStanding } from './membership/node-standing.ts';
+import {
+  managerAddr,
+  nodeRecord,
+  relocated,
+  requireSameAddressFamily,
+} from './membership/node-record.ts';
+import { NodeState } from './membership/node-state.ts';
 import { recoverMembership } from './membership/recovery.ts';
 import { StartAttempts } from './membership/start-attempts.ts';
 
@@ -52,7 +57,7 @@ export class SwarmNode implements SwarmNodeApi {
   readonly #init: SwarmNodeInit;
   readonly #factory: MembershipFactory;
   readonly #changes: Changes;
-  readonly #standing = new NodeStanding();
+  readonly #standing = new NodeState();
   readonly #starts: StartAttempts;
 
   constructor(components: MembershipComponents, init: SwarmNodeInit) {
@@ -352,7 +357,7 @@ export class SwarmNode implements SwarmNodeApi {
       dataPathAddr: request.dataPathAddr || (request.advertiseAddr ? '' : dataPathAddr),
     };
     const record = nodeRecord(kept, request.dataPathPort || dataPathPort, []);
-    keepsFamily(old.record, record);
+    requireSameAddressFamily(old.record, record);
     await old.stop();
     standing.set('pending');
     let membership: Membership | undefined;

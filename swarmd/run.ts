@@ -1,12 +1,12 @@
 import { fstatSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { systemClock } from '../common/clock.ts';
-import { setGrpcLogger } from '../common/grpc-log.ts';
+import { systemClock } from '../common/async/clock.ts';
 import type { LogReader } from '../common/log-line.ts';
 import { createLogger, type Logger } from '../common/logger.ts';
 import { sendDatagram } from '../netdriver/index.ts';
 import { Daemon } from './daemon.ts';
 import { explain } from './explain.ts';
+import { setGrpcLogger } from './grpc-log.ts';
 import { readOptions } from './options/read-options.ts';
 import { statusLine } from './supervision/status-line.ts';
 import { takeSupervision } from './supervision/supervision.ts';

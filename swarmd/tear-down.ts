@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { systemClock } from '../common/clock.ts';
+import { systemClock } from '../common/async/clock.ts';
 import { SwarmError } from '../common/errors.ts';
 import { createLogger, type Logger } from '../common/logger.ts';
+import { isSocketListening } from '../common/net/socket-probe.ts';
 import { systemRandom } from '../common/random.ts';
-import { socketAnswers } from '../common/socket-answers.ts';
 import { clearKernel, LinuxKernel, RelayProcess } from '../netdriver/index.ts';
 import { endContainers } from '../worker/index.ts';
 import { explain } from './explain.ts';
@@ -29,7 +29,7 @@ export async function runTearDown(argv: readonly string[]): Promise<number> {
  */
 async function tearDown(logger: Logger, options: DaemonOptions): Promise<void> {
   const { stateDir, runDir, cgroupParent, containerd } = options;
-  if (await socketAnswers(join(runDir, 'swarmd.sock'))) {
+  if (await isSocketListening(join(runDir, 'swarmd.sock'))) {
     throw new SwarmError('SWM_FAILED_PRECONDITION', 'a swarmd is running on this node', {
       hint: 'Stop it before: systemctl stop swarmd',
     });

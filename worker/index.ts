@@ -4,5 +4,5 @@ export { sweepContainers } from './agent/container/sweep.ts';
 export { grpcDial } from './agent/grpc-connection.ts';
 export { LevelTaskDb, type TaskDb } from './agent/task-db.ts';
 export type * from './agent/types.ts';
-export { checkRequestLimits } from './engine/check-limits.ts';
+export { checkRequestLimits } from './engine/container/check-limits.ts';
 export * from './engine/index.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ipv4TwinOf, ipv6TwinOf, ordinalsOf } from '../../common/twin-address.ts';
+import { ordinalsOf, pairedIpv4Of, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
 import { describeTask } from '../store/task-name.ts';
@@ -122,7 +122,7 @@ export function holderOf(tx: ReadTx, networkId: string, ip: string): string | un
 function withTwin({ config, ipv6, subnet }: Pool, ip: string): string[] {
   const own = `${ip}/${subnet.prefix}`;
   if (!ipv6) return [own];
-  const twin = ipv6TwinOf(ip, { ipv4: config.subnet, ipv6 });
+  const twin = pairedIpv6Of(ip, { ipv4: config.subnet, ipv6 });
   return [own, `${twin}/${ipv6.split('/')[1]}`];
 }
 
@@ -194,7 +194,7 @@ function refuseBeyondTwins(pools: readonly Pool[], asked: Ip): void {
   for (const { config, ipv6 = '', subnet } of pools) {
     const twin = parseSubnet(ipv6);
     if (!twin || !contains(twin, asked)) continue;
-    const most = ipv6TwinOf(formatIp({ family: 4, value: hosts(subnet).last }), {
+    const most = pairedIpv6Of(formatIp({ family: 4, value: hosts(subnet).last }), {
       ipv4: config.subnet,
       ipv6,
     });
@@ -215,7 +215,7 @@ function heldIp(pools: readonly Pool[], asked: Ip): Ip | undefined {
 
 function ipv4Of(pools: readonly Pool[], twin: string): Ip | undefined {
   for (const { config, ipv6 } of pools) {
-    const ipv4 = ipv6 && ipv4TwinOf(twin, { ipv4: config.subnet, ipv6 });
+    const ipv4 = ipv6 && pairedIpv4Of(twin, { ipv4: config.subnet, ipv6 });
     if (ipv4) return parseIp(ipv4);
   }
   return undefined;
@@ -231,7 +231,7 @@ function poolOf(config: IPAMConfig, ipv6?: IPAMConfig): Pool | undefined {
   const pair = { ipv4: config.subnet, ipv6: ipv6?.subnet ?? '' };
   const withheld = [
     ...withheldOf(config),
-    ...twins.flatMap((address) => ipv4TwinOf(address, pair) ?? []),
+    ...twins.flatMap((address) => pairedIpv4Of(address, pair) ?? []),
   ].flatMap((address) => parseIp(address)?.value ?? []);
   return {
     config,

@@ -1,7 +1,7 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { StoreLoop } from '../store/store-loop.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Store, StoreChange } from '../store/types.ts';
 import { routeConflicts } from './conflicts.ts';

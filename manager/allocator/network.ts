@@ -1,4 +1,4 @@
-import { hasRoom, isOrdinal } from '../../common/twin-address.ts';
+import { canPairAll, isOrdinal } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -100,7 +100,7 @@ function checkPairs(configs: readonly IPAMConfig[]): void {
   }
   for (const [index, subnet] of ipv6.entries()) {
     const other = ipv4[index] ?? '';
-    if (hasRoom({ ipv4: other, ipv6: subnet })) continue;
+    if (canPairAll({ ipv4: other, ipv6: subnet })) continue;
     throw invalidRequest(`invalid subnet ${subnet}: it has fewer addresses than ${other}`);
   }
 }

@@ -1,4 +1,4 @@
-import { type Encryption, encryptionOf } from '../../common/network-options.ts';
+import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../store/types.ts';
 

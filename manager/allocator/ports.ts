@@ -1,6 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
-import { isIngressPort, mayMeet, placesOf } from '../../common/published-ports.ts';
+import { bindTargetsOf, isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -61,7 +61,7 @@ function refuseTaken(tx: ReadTx, service: Service, port: PortConfig): void {
     if (!isIngressPort(port) && !ingress) continue;
     const name = other.spec?.annotations?.name;
     const how = ingress ? 'an ingress port' : 'a host-published port';
-    const places = placesOf(ingress ?? port);
+    const places = bindTargetsOf(ingress ?? port);
     const where = places ? ` on ${places.join(' and ')}` : '';
     throw invalidRequest(
       `port '${port.publishedPort}' is already in use by service '${name}' (${other.id}) as ${how}${where}`,
@@ -79,7 +79,7 @@ function usersOf(tx: ReadTx, except: string, wanted: PortConfig) {
       const ports =
         portsByKey(service)
           .get(portKey(wanted))
-          ?.filter((port) => mayMeet(port, wanted)) ?? [];
+          ?.filter((port) => mayConflict(port, wanted)) ?? [];
       return ports.length > 0 ? [{ service, ports }] : [];
     });
 }

@@ -1,5 +1,5 @@
+import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
 import type { Network, Service, VirtualIP } from '../../proto/gen/swarm/objects.ts';
 import {
   type NetworkAttachmentConfig,
@@ -51,7 +51,7 @@ function serviceNetworks(tx: ReadTx, { spec }: Service): [Network, NetworkAttach
 function chosenAddresses(tx: ReadTx, service: Service): ReadonlyMap<string, string> {
   return new Map(
     serviceNetworks(tx, service).flatMap(([network, { driverAttachmentOpts }]) => {
-      const address = driverAttachmentOpts[VIRTUAL_IP_OPTION];
+      const address = driverAttachmentOpts[VIP_OPTION];
       return address === undefined ? [] : [[network.id, address]];
     }),
   );

@@ -1,5 +1,5 @@
-import * as is from '../../common/shape.ts';
-import { StoredFormat } from '../../common/stored-format.ts';
+import * as is from '../../common/storage/shape.ts';
+import { StoredFormat } from '../../common/storage/stored-format.ts';
 import type { RaftMembership } from '../../proto/gen/swarm/raft.ts';
 import type { Kind } from '../store/types.ts';
 

@@ -5,10 +5,11 @@ import {
   type ServerInterceptor,
 } from '@grpc/grpc-js';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
-import { toServiceError } from '../../common/grpc-errors.ts';
-import { removedFromSwarm } from '../../common/removed-node.ts';
+import { toServiceError } from '../../common/grpc/errors.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { removedFromSwarm } from '../rpc/removed-node.ts';
 import type { CertificateIdentity } from '../types.ts';
+import type { AnonymousRateLimit } from './anonymous-rate-limit.ts';
 import {
   callerOf,
   claimsForwarding,
@@ -21,18 +22,17 @@ import {
 import { roleToOu } from './identity.ts';
 import { limitMessages } from './message-limit.ts';
 import { METHOD_RULES, type MethodRule } from './method-rules.ts';
+import { isNewerThanStore, type NodeAccessSource } from './node-access.ts';
 import type { OpenCalls } from './open-calls.ts';
-import { tellWhen } from './retry-later.ts';
-import { isNews, type Standings } from './standing.ts';
-import type { Strangers } from './strangers.ts';
+import { setRetryAfter } from './retry-later.ts';
 
 export interface AuthorizationComponents {
   /** This node; read anew for each call, since its role may change. */
   readonly identity: () => CertificateIdentity;
-  readonly standings: Standings;
+  readonly standings: NodeAccessSource;
   /** Every call that is let in, until it is over. */
   readonly openCalls: OpenCalls;
-  readonly strangers: Strangers;
+  readonly strangers: AnonymousRateLimit;
 }
 
 /**
@@ -118,7 +118,7 @@ class Admission {
     if (this.#method.rule?.who !== 'member' || !peer) return false;
     if (standings.of(peer.nodeId) !== 'worker') return false;
     const { valid_from: validFrom = '' } = this.#call.getAuthContext().sslPeerCertificate ?? {};
-    return !isNews(validFrom, standings, peer.nodeId);
+    return !isNewerThanStore(validFrom, standings, peer.nodeId);
   }
 
   /** The store may not have yet what the certificate says: a role that is new, or a node. */
@@ -153,7 +153,7 @@ class Admission {
   #refuse(error: unknown): void {
     this.over();
     const failure = toServiceError(error);
-    tellWhen(failure.metadata, error);
+    setRetryAfter(failure.metadata, error);
     this.#call.sendStatus(failure as Parameters<ServerInterceptingCallInterface['sendStatus']>[0]);
   }
 }

@@ -1,6 +1,6 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
-import type { Clock } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { CertificateIdentity } from '../types.ts';
 import { identityOfCertificate, roleToOu } from './identity.ts';

@@ -1,5 +1,5 @@
 import { request } from 'node:https';
-import { readAtMost } from '../../common/read-at-most.ts';
+import { readAtMost } from '../../common/async/read-at-most.ts';
 import type { PostJson } from './external-ca.ts';
 import type { NodeFiles } from './state-files.ts';
 

@@ -1,6 +1,6 @@
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { INCOMPATIBLE_RELEASE, releaseName } from '../../common/feature-level.ts';
-import { unaryHandler } from '../../common/grpc-stream.ts';
+import { unaryHandler } from '../../common/grpc/stream.ts';
 import { VERSION } from '../../common/version.ts';
 import type { NodeCAServer } from '../../proto/gen/swarm/ca.ts';
 import type { JoinReaperComponents } from './join-reaper.ts';

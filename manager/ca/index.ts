@@ -1,3 +1,4 @@
+export { AnonymousRateLimit } from './anonymous-rate-limit.ts';
 export { authorizationInterceptor } from './authorization.ts';
 export { CertificateAuthority, caService, nodeCaService } from './ca-service.ts';
 export { type Caller, callerOf, findCaller, forwardedBy, forwardingMetadata } from './caller.ts';
@@ -11,6 +12,7 @@ export { generateJoinToken, parseJoinToken } from './join-token.ts';
 export { damagedKeyFile, KeyFile } from './key-file.ts';
 export { METHOD_RULES } from './method-rules.ts';
 export { nextRootCa } from './next-root.ts';
+export { type NodeAccessSource, nodeAccessIn, onAccessRevoked } from './node-access.ts';
 export { NodeSigner } from './node-signer.ts';
 export { OpenCalls } from './open-calls.ts';
 export { decryptKey, encryptKey } from './private-key.ts';
@@ -28,9 +30,7 @@ export {
   type SecurityConfigComponents,
   type SecurityConfigInit,
 } from './security-config.ts';
-export { onLostRights, type Standings, standingIn } from './standing.ts';
 export { type NodeFiles, writeNodeFiles } from './state-files.ts';
-export { Strangers } from './strangers.ts';
 export { isUnreachable } from './try-each.ts';
 export {
   formatUnlockKey,

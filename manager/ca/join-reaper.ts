@@ -1,7 +1,7 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import { StoreLoop } from '../store/store-loop.ts';
@@ -30,7 +30,7 @@ export interface JoinReaperComponents {
  * Whether a node got a certificate and nothing more: it never introduced itself, is no manager among
  * `members`, and no user has made it his own by a name, a label, or another role or availability.
  */
-export function neverArrived(node: Node, members: ReadonlySet<string>): boolean {
+export function isAbandonedJoin(node: Node, members: ReadonlySet<string>): boolean {
   const { description, certificate, spec } = node;
   if (description || members.has(node.id) || !certificate || !spec) return false;
   const { name = '', labels = {} } = spec.annotations ?? {};
@@ -87,7 +87,7 @@ export class JoinReaper implements Startable {
     const { store } = this.#components;
     const members = new Set(this.#components.members().map(({ nodeId }) => nodeId));
     const missing = store.view((tx) =>
-      [...tx.all('node')].filter((node) => neverArrived(node, members)),
+      [...tx.all('node')].filter((node) => isAbandonedJoin(node, members)),
     );
     const ids = new Set(missing.map(({ id }) => id));
     for (const nodeId of [...this.#seen.keys()]) if (!ids.has(nodeId)) this.#seen.delete(nodeId);

@@ -1,11 +1,11 @@
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
-import { decodeChecked, encodeChecked } from '../../common/checksum.ts';
-import { damagedFile } from '../../common/damage.ts';
 import type { SwarmError } from '../../common/errors.ts';
-import { type Files, machineFiles } from '../../common/files.ts';
 import type { Random } from '../../common/random.ts';
-import * as is from '../../common/shape.ts';
-import { StoredFormat } from '../../common/stored-format.ts';
+import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
+import { damagedFile } from '../../common/storage/damage.ts';
+import { type Files, machineFiles } from '../../common/storage/files.ts';
+import * as is from '../../common/storage/shape.ts';
+import { StoredFormat } from '../../common/storage/stored-format.ts';
 import { unlockKeyNeeded, wrongUnlockKey } from './unlock-key.ts';
 
 const KEY_SIZE = 32;

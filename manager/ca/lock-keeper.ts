@@ -1,8 +1,8 @@
-import { unlessAborted } from '../../common/abort.ts';
-import type { Clock } from '../../common/clock.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { Consensus } from '../consensus/index.ts';
 import type { ManagerSecurity } from '../manager-init.ts';
 import { StoreLoop } from '../store/store-loop.ts';

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Cluster, RootCA, RootRotation } from '../../proto/gen/swarm/objects.ts';
 import type { CAConfig, ClusterSpec } from '../../proto/gen/swarm/specs.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/clock.ts';
-import { durationMs } from '../../common/duration.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
 import type { CertificateIdentity } from '../types.ts';

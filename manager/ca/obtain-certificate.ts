@@ -1,6 +1,6 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { Client } from '@grpc/grpc-js';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { INCOMPATIBLE_RELEASE, releaseName } from '../../common/feature-level.ts';
 import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';

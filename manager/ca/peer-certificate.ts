@@ -1,5 +1,5 @@
 import { connect } from 'node:tls';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 
 const TIMEOUT_MS = 5_000;

@@ -15,12 +15,12 @@ export class RetryLater extends SwarmError {
   }
 }
 
-export function tellWhen(metadata: Metadata | undefined, error: unknown): void {
+export function setRetryAfter(metadata: Metadata | undefined, error: unknown): void {
   if (error instanceof RetryLater) metadata?.set(RETRY_KEY, String(Math.ceil(error.retryMs)));
 }
 
 /** What a manager told with an error of `fromServiceError`, in milliseconds; undefined if nothing. */
-export function toldToRetryAfter(error: unknown): number | undefined {
+export function retryAfterOf(error: unknown): number | undefined {
   const failure = (error as Error | undefined)?.cause as Partial<ServiceError> | undefined;
   const ms = Number(failure?.metadata?.get?.(RETRY_KEY)[0]);
   return Number.isFinite(ms) && ms >= 0 ? ms : undefined;

@@ -52,7 +52,7 @@ export function nextRotationStep(
 }
 
 /** The node's record once it is told; its certificate stays good until it has the next one. */
-export function toldToRotate(node: Node): Node {
+export function markedForRotation(node: Node): Node {
   const known = node.certificate ?? Certificate.fromPartial({ role: node.role, cn: node.id });
   const status = { state: IssuanceState.ROTATE, err: '' };
   return { ...node, certificate: { ...known, status } };

@@ -1,16 +1,16 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { ReadTx, Store } from '../store/types.ts';
 import { signingRootOf } from './cluster-root.ts';
 import {
   finishedRotation,
+  markedForRotation,
   nextRotationStep,
   type RotationStep,
-  toldToRotate,
 } from './root-rotation.ts';
 
 /** So many nodes are told per period that they must renew: each asks the leader for a signature. */
@@ -98,7 +98,7 @@ export class RootRotator implements Startable {
     this.#nextBatchAt = now + PERIOD_MS;
     await store.batch(tell, (tx, id) => {
       const node = tx.get('node', id);
-      if (node) tx.update('node', toldToRotate(node));
+      if (node) tx.update('node', markedForRotation(node));
     });
     for (const id of tell) this.#told.set(id, now);
     const counts = { told: tell.length, waiting: waiting.length };

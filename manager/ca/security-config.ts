@@ -1,10 +1,10 @@
 import { type ChannelCredentials, Client, type ServerCredentials } from '@grpc/grpc-js';
-import type { Timer } from '../../common/clock.ts';
+import type { Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
+import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import { newId } from '../../common/ids.ts';
 import { shuffled } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity, SecurityConfigApi } from '../types.ts';
 import { type Validity, validityOf } from './clock-skew.ts';
@@ -13,7 +13,7 @@ import {
   createClientCredentials,
   createServerCredentials,
 } from './credentials.ts';
-import { type EnrolmentRequest, enrol } from './enrolment.ts';
+import { type EnrollmentRequest, enroll } from './enrollment.ts';
 import { identityOfCertificate } from './identity.ts';
 import { type Issuer, issuerOfChain } from './issuer.ts';
 import { obtainCertificate } from './obtain-certificate.ts';
@@ -46,7 +46,7 @@ interface Content {
   readonly passphrase: string | undefined;
 }
 
-export interface JoinInit extends SecurityConfigInit, EnrolmentRequest {}
+export interface JoinInit extends SecurityConfigInit, EnrollmentRequest {}
 
 /**
  * The identity of this node: made by `bootstrap` (the first manager of a new cluster), by `join`, or
@@ -123,7 +123,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
 
   /** Joins an existing cluster; see `enrol` for its errors. */
   static async join(components: SecurityConfigComponents, init: JoinInit): Promise<SecurityConfig> {
-    const files = await enrol(components, init);
+    const files = await enroll(components, init);
     try {
       await writeNodeFiles(init.stateDir, files);
     } catch (error) {

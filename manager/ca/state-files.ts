@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomic } from '../../common/atomic-file.ts';
-import { decodeCheckedText, encodeCheckedText } from '../../common/checksum.ts';
-import { damagedFile } from '../../common/damage.ts';
 import { errorMessage, type SwarmError } from '../../common/errors.ts';
+import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
+import { decodeCheckedText, encodeCheckedText } from '../../common/storage/checksum.ts';
+import { damagedFile } from '../../common/storage/damage.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 export interface NodeFiles {

@@ -1,13 +1,13 @@
 import { Client } from '@grpc/grpc-js';
-import type { Clock } from '../../common/clock.ts';
-import { deadline } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { deadline } from '../../common/async/deadline.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
+import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Random, shuffled } from '../../common/random.ts';
-import { saysRemovedFromSwarm } from '../../common/removed-node.ts';
 import { NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { isRemovedFromSwarm } from '../rpc/removed-node.ts';
 import { callUnary } from '../rpc/unary.ts';
 import { CredentialSource, createClientCredentials } from './credentials.ts';
 import { identityOfCertificate } from './identity.ts';
@@ -64,6 +64,6 @@ export async function withdraw(
 
 /** Its removal ends all calls of a node, that by which it asked for it too. */
 function unlessRemoved(error: unknown): void {
-  if (error instanceof SwarmError && saysRemovedFromSwarm(error.message)) return;
+  if (error instanceof SwarmError && isRemovedFromSwarm(error.message)) return;
   throw error;
 }

@@ -1,28 +1,28 @@
 import { describeStatus, type SoftState, StateType } from 'raft-ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { SwarmError } from '../../common/errors.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { RaftMember, RaftMembership } from '../../proto/gen/swarm/raft.ts';
-import { AddressAnnouncer } from './address-announcer.ts';
 import * as defaults from './constants.ts';
+import { leaderLost, noLeader, notLeader, raftFailed } from './errors.ts';
 import type { ConsensusComponents, ConsensusInit } from './init.ts';
-import { knowsMembers } from './knows-members.ts';
-import { announceAddress, checkHealth, leave } from './leader-client.ts';
-import { LeaderWatch } from './leader-watch.ts';
-import { Leadership } from './leadership.ts';
-import { bootLog } from './log-boot.ts';
-import { LogDisk } from './log-disk.ts';
-import type { StoredLog } from './log-records.ts';
-import { type AddRequest, MemberChanges } from './member-changes.ts';
+import { LeaderWatch } from './leadership/leader-watch.ts';
+import { Leadership } from './leadership/leadership.ts';
+import { Transfer } from './leadership/transfer.ts';
+import { bootLog } from './log/boot.ts';
+import { LogDisk } from './log/disk.ts';
+import type { StoredLog } from './log/records.ts';
+import { Vault } from './log/vault.ts';
+import { Proposals } from './loop/proposals.ts';
+import { Reads } from './loop/reads.ts';
+import { Ticker } from './loop/ticker.ts';
+import { AddressAnnouncer } from './membership/address-announcer.ts';
+import { announceAddress, checkHealth, leave } from './membership/leader-client.ts';
+import { type AddRequest, MemberChanges } from './membership/member-changes.ts';
+import { areMembersCurrent } from './membership/members-current.ts';
 import type { PeerGate } from './peer-gate.ts';
-import { Proposals } from './proposals.ts';
-import { Reads } from './reads.ts';
-import { leaderLost, noLeader, notLeader, raftFailed } from './refusals.ts';
 import { Replica } from './replica.ts';
-import type { Capture, SnapshotPolicy } from './snapshotter.ts';
-import { Ticker } from './ticker.ts';
-import { Transfer } from './transfer.ts';
+import type { Capture, SnapshotPolicy } from './snapshot/snapshotter.ts';
 import type { ConsensusApi, ConsensusStats, MemberStatus, Proposal } from './types.ts';
-import { Vault } from './vault.ts';
 
 /**
  * One manager's part in the replicated log: drives the Raft core on a durable log and gRPC streams,
@@ -252,7 +252,7 @@ export class Consensus implements ConsensusApi, Startable {
       diskFailed: (error) => this.#onDiskFailed(error),
       failed: (error) => this.#fail(error),
       knowsMembers: () =>
-        knowsMembers(this.#components.clock, {
+        areMembersCurrent(this.#components.clock, {
           read: (signal) => this.readIndex(signal),
           isLeaderless: () => !this.#ended && this.#leaderWatch.isLeaderless,
         }),

@@ -11,16 +11,20 @@
  */
 
 export { Consensus } from './consensus.ts';
-export { type Dialer, type Dialing, MANAGER_CONNECTION } from './dial.ts';
+export { NO_LEADER_MESSAGE, noLeader } from './errors.ts';
 export type { ConsensusComponents, ConsensusInit } from './init.ts';
-export type { LogDb, LogOp, OpenLogDb } from './log-db.ts';
-export { type RestoredLog, restoreLog } from './log-restore.ts';
-export type { AddRequest } from './member-changes.ts';
-export { createRaftMembershipService } from './membership-service.ts';
-export { frame, unframe } from './piece-stream.ts';
-export { LEADER_KEY } from './raft-metadata.ts';
-export { type Caller, createRaftService, type RaftServiceComponents } from './raft-service.ts';
-export { NO_LEADER_MESSAGE, noLeader } from './refusals.ts';
-export type { AppliedState, Capture, SnapshotPolicy } from './snapshotter.ts';
+export type { LogDb, LogOp, OpenLogDb } from './log/db.ts';
+export { type KeyRing, Vault } from './log/vault.ts';
+export type { AddRequest } from './membership/member-changes.ts';
+export { createRaftMembershipService } from './membership/membership-service.ts';
+export { type RestoredLog, restoreLog } from './restore-log.ts';
+export { frame, unframe } from './snapshot/framing.ts';
+export type { AppliedState, Capture, SnapshotPolicy } from './snapshot/snapshotter.ts';
+export { type Dialer, type Dialing, MANAGER_CONNECTION } from './transport/dial.ts';
+export { LEADER_KEY } from './transport/raft-metadata.ts';
+export {
+  type Caller,
+  createRaftService,
+  type RaftServiceComponents,
+} from './transport/raft-service.ts';
 export type * from './types.ts';
-export { type KeyRing, Vault } from './vault.ts';

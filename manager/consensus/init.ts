@@ -1,14 +1,14 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
 import type { SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Pacing } from '../../common/slices.ts';
-import type { Dialer } from './dial.ts';
-import type { BootInit } from './log-boot.ts';
-import type { OpenLogDb } from './log-db.ts';
-import type { SnapshotPolicy } from './snapshotter.ts';
+import type { BootInit } from './log/boot.ts';
+import type { OpenLogDb } from './log/db.ts';
+import type { KeyRing } from './log/vault.ts';
+import type { SnapshotPolicy } from './snapshot/snapshotter.ts';
+import type { Dialer } from './transport/dial.ts';
 import type { StateMachine } from './types.ts';
-import type { KeyRing } from './vault.ts';
 
 export interface ConsensusComponents extends Dialer, Pacing {
   readonly clock: Clock;

@@ -1,14 +1,14 @@
 import { MessageType } from 'raft-ts';
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { RaftMessage, RaftSnapshotChunk } from '../../proto/gen/swarm/raft.ts';
-import type { MembersView } from './members-view.ts';
-import type { Membership } from './membership.ts';
-import type { RaftLoop } from './raft-loop.ts';
-import { MEMBER_REMOVED } from './raft-metadata.ts';
-import type { SnapshotExchange } from './snapshot-exchange.ts';
-import type { Transport } from './transport.ts';
-import { fromWire } from './wire.ts';
+import type { RaftLoop } from './loop/raft-loop.ts';
+import type { MembersView } from './membership/members-view.ts';
+import type { Membership } from './membership/membership.ts';
+import type { SnapshotExchange } from './snapshot/exchange.ts';
+import { MEMBER_REMOVED } from './transport/raft-metadata.ts';
+import type { Transport } from './transport/transport.ts';
+import { fromWire } from './transport/wire.ts';
 
 /** Who opened a stream, and what it says of itself. */
 export interface PeerIdentity {

@@ -1,23 +1,23 @@
 import { type Entry, type Message, MessageType, type ReadState, type SoftState } from 'raft-ts';
-import type { Timer } from '../../common/clock.ts';
+import type { Timer } from '../../common/async/clock.ts';
+import { nextTurn } from '../../common/async/yield-turn.ts';
 import type { SwarmError } from '../../common/errors.ts';
-import { nextTurn } from '../../common/turns.ts';
 import * as defaults from './constants.ts';
-import { coreConfig } from './core-config.ts';
-import { Failover } from './failover.ts';
 import type { ConsensusComponents, ConsensusInit } from './init.ts';
-import { changeOf } from './log-boot.ts';
-import type { LogDisk } from './log-disk.ts';
-import type { SnapshotManifest, StoredLog } from './log-records.ts';
-import { LogTail } from './log-tail.ts';
-import { MembersView } from './members-view.ts';
-import { Membership } from './membership.ts';
+import { Failover } from './leadership/failover.ts';
+import { changeOf } from './log/boot.ts';
+import type { LogDisk } from './log/disk.ts';
+import type { SnapshotManifest, StoredLog } from './log/records.ts';
+import { LogTail } from './log/tail.ts';
+import { coreConfig } from './loop/core-config.ts';
+import { RaftLoop } from './loop/raft-loop.ts';
+import { MembersView } from './membership/members-view.ts';
+import { Membership } from './membership/membership.ts';
 import { PeerGate } from './peer-gate.ts';
-import { RaftLoop } from './raft-loop.ts';
-import { SnapshotExchange } from './snapshot-exchange.ts';
-import { SnapshotStore } from './snapshot-store.ts';
-import { type AppliedState, type Capture, Snapshotter } from './snapshotter.ts';
-import { Transport } from './transport.ts';
+import { SnapshotExchange } from './snapshot/exchange.ts';
+import { type AppliedState, type Capture, Snapshotter } from './snapshot/snapshotter.ts';
+import { SnapshotStore } from './snapshot/store.ts';
+import { Transport } from './transport/transport.ts';
 
 /** How many times the shortest election timeout a removed manager stays at most: two of the longest. */
 const FAREWELL_ELECTIONS = 4;

@@ -1,5 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
-import { unaryHandler } from '../../common/grpc-stream.ts';
+import { unaryHandler } from '../../common/grpc/stream.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';

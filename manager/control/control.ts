@@ -1,6 +1,6 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { isSwarmError, type SwarmError } from '../../common/errors.ts';
-import { neverConnected } from '../../common/grpc-errors.ts';
+import { neverConnected } from '../../common/grpc/errors.ts';
 import type { Random } from '../../common/random.ts';
 import type { RequestId } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';

@@ -1,4 +1,4 @@
-import { encryptionOf, VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
+import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
@@ -22,7 +22,7 @@ export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'service', 'a port with ip= or iface=', anyPort(hasAddresses)),
   feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
   feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),
-  feature(1, 'managers', 'service', `the option ${VIRTUAL_IP_OPTION}`, hasFixedVip),
+  feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -66,5 +66,5 @@ function prefersLocal({ preferLocal }: PortConfig): boolean {
 
 function hasFixedVip({ spec }: Service): boolean {
   const networks = spec ? networksOf(spec) : [];
-  return networks.some(({ driverAttachmentOpts }) => VIRTUAL_IP_OPTION in driverAttachmentOpts);
+  return networks.some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
 }

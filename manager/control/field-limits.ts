@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Limit } from '../../common/limits/limit.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';

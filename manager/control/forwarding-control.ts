@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/clock.ts';
-import { deadline } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { deadline } from '../../common/async/deadline.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ControlService, UpdateServiceRequest_Rollback } from '../../proto/gen/swarm/control.ts';
 import type { RequestId, Store } from '../store/types.ts';

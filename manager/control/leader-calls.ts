@@ -1,7 +1,7 @@
 import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { errorOfCode, fromServiceError, neverConnected } from '../../common/grpc-errors.ts';
+import { errorOfCode, fromServiceError, neverConnected } from '../../common/grpc/errors.ts';
 import {
   type ControlService,
   ControlStreamService,

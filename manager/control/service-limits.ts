@@ -1,6 +1,6 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
-import { isIngressPort, toGossipPort } from '../../common/published-ports.ts';
+import { isIngressPort, toGossipPort } from '../../common/net/published-ports.ts';
 import { ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';

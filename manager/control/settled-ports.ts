@@ -1,4 +1,4 @@
-import { isIngressPort, placesOf, publishedOn } from '../../common/published-ports.ts';
+import { bindTargetsOf, isIngressPort, publishedOn } from '../../common/net/published-ports.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 
@@ -19,7 +19,7 @@ export function withSettledPorts(spec: ServiceSpec, before?: ServiceSpec): Servi
     const kept = isIngressPort(port) ? same : undefined;
     const preferLocal = (port.preferLocal ?? kept?.preferLocal) || undefined;
     const proxyProtocol = (port.proxyProtocol ?? kept?.proxyProtocol) || undefined;
-    const wanted = port.on?.names ?? (same && placesOf(same));
+    const wanted = port.on?.names ?? (same && bindTargetsOf(same));
     const isLifted = port.on?.names.length === 0;
     return { ...publishedOn(port, isLifted ? undefined : wanted), preferLocal, proxyProtocol };
   });

@@ -1,4 +1,4 @@
-import { type Pacing, Slices } from '../../common/slices.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
@@ -58,7 +58,7 @@ export async function objectsOverLimits(
   pacing: Pacing,
   view: <T>(read: (tx: ReadTx) => T) => T,
 ): Promise<string[]> {
-  const slices = new Slices(pacing, 'control: check stored objects');
+  const slices = new TimeSlices(pacing, 'control: check stored objects');
   const lines: string[] = [];
   for (const kind of KINDS) {
     for (const object of view((tx) => [...tx.all(kind)])) {

@@ -1,7 +1,7 @@
-import { checkEndpointOptions, deviceWishes } from '../../common/endpoint-options.ts';
+import { checkEndpointOptions, deviceSettings } from '../../common/docker/endpoint-options.ts';
+import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import type { SwarmError } from '../../common/errors.ts';
-import { VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
-import { isIngressPort, placesOf } from '../../common/published-ports.ts';
+import { bindTargetsOf, isIngressPort } from '../../common/net/published-ports.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import {
   type NetworkAttachmentConfig,
@@ -42,13 +42,13 @@ export function* attachmentViolations(
       yield violation(invalid(message));
     }
     yield* attempt(checkEndpointOptions, options);
-    if (isPredefined(network) && Object.keys(deviceWishes(options)).length > 0) {
+    if (isPredefined(network) && Object.keys(deviceSettings(options)).length > 0) {
       const message = `the name and settings of a task's device can be chosen only in user defined networks, not in ${name}`;
       yield violation(invalid(message), options);
     }
     const hasVip = driverOf(network) === 'overlay' && endpoint?.mode !== ResolutionMode.DNSRR;
-    if (options[VIRTUAL_IP_OPTION] !== undefined && !hasVip) {
-      const message = `${VIRTUAL_IP_OPTION} is given for network ${name}, where the service has no virtual address`;
+    if (options[VIP_OPTION] !== undefined && !hasVip) {
+      const message = `${VIP_OPTION} is given for network ${name}, where the service has no virtual address`;
       const hint = 'Leave it out, or use an overlay and the endpoint mode vip.';
       yield violation(invalid(message, hint));
     }
@@ -96,7 +96,7 @@ function refuseTranslated(port: PortConfig): void {
       'It is open on each node with a task of the service: publish it with mode=host, or not at all.',
     );
   }
-  if (placesOf(port)) {
+  if (bindTargetsOf(port)) {
     throw invalid(
       `port ${targetPort} cannot be published on some addresses by a service on the network host`,
       'Its tasks listen on their node: have the program itself choose the address.',

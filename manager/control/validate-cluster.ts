@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import { HEARTBEAT_PERIOD_MIN_MS } from '../../common/limits/cluster.ts';
 import {
   type ClusterSpec,

@@ -3,10 +3,10 @@ import {
   checkExtraHost,
   checkHostname,
   checkSysctls,
-} from '../../common/container-names.ts';
-import { durationMs } from '../../common/duration.ts';
+} from '../../common/docker/container-names.ts';
+import { durationMs } from '../../common/docker/duration.ts';
+import { parseSeccompProfile } from '../../common/docker/seccomp-parser.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { parseSeccompProfile } from '../../common/seccomp-text.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
 import {
   type ConfigReference,

@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
 
 export function negative(duration: Duration | undefined): boolean {

@@ -1,5 +1,5 @@
+import { checkNetworkOptions } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { checkNetworkOptions } from '../../common/network-options.ts';
 import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import { invalid, validateDnsName } from './validate-names.ts';
 

@@ -1,7 +1,7 @@
+import { checkTemplate } from '../../common/docker/task-template.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { type Limit, limitExceeded } from '../../common/limits/limit.ts';
-import { checkTemplate } from '../../common/task-template.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
 import { fileOverLimits } from './object-limits.ts';
 import { invalid, validateFileName } from './validate-names.ts';

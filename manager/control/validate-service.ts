@@ -1,5 +1,5 @@
-import { checkAlias } from '../../common/container-names.ts';
-import { isIngressPort, isPlace, placesOf } from '../../common/published-ports.ts';
+import { checkAlias } from '../../common/docker/container-names.ts';
+import { bindTargetsOf, isBindTarget, isIngressPort } from '../../common/net/published-ports.ts';
 import {
   type EndpointSpec,
   EndpointSpec_ResolutionMode,
@@ -96,7 +96,7 @@ function validatePort(port: PortConfig): void {
     throw invalid(`port ${targetPort} in host mode leads to tasks of its own node anyway`);
   }
   if (port.proxyProtocol) validateProxied(port);
-  const places = placesOf(port) ?? [];
+  const places = bindTargetsOf(port) ?? [];
   for (const place of places) validatePlace(place, targetPort);
   if (places.length > 0 && publishedPort === 0 && !isIngressPort(port)) {
     const what = `port ${targetPort} cannot be published on some addresses as any port that is free`;
@@ -117,7 +117,7 @@ function validateProxied({ protocol, publishMode, targetPort }: PortConfig) {
 }
 
 function validatePlace(place: string, targetPort: number): void {
-  if (isPlace(place)) return;
+  if (isBindTarget(place)) return;
   const what = `port ${targetPort} cannot be published on "${place}"`;
   throw invalid(
     `${what}: this is no address of a node, and no interface`,

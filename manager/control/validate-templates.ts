@@ -1,5 +1,5 @@
+import { expandTemplate, sampleScope } from '../../common/docker/task-template.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
-import { expandTemplate, sampleScope } from '../../common/task-template.ts';
 import type { ContainerSpec, Mount } from '../../proto/gen/swarm/specs.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
 

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, sleep, type Timer } from '../../common/clock.ts';
-import { msToDuration } from '../../common/duration.ts';
+import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
+import { nextTurn } from '../../common/async/yield-turn.ts';
+import { msToDuration } from '../../common/docker/duration.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
-import { hostOf } from '../../common/ip-port.ts';
 import type { Logger } from '../../common/logger.ts';
+import { hostOf } from '../../common/net/ip-port.ts';
 import type { Random } from '../../common/random.ts';
-import type { Pacing } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
-import { nextTurn } from '../../common/turns.ts';
 import {
   type AssignmentsMessage,
   AssignmentsMessage_Type,
@@ -40,11 +40,11 @@ import { RegistrationLimit } from './rate-limit.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
 import { Session } from './session.ts';
 import {
-  concernsAll,
+  affectsAllSessions,
+  findCluster,
+  isUnchangedForNode,
   type SharedContent,
-  sameToItself,
   sharedContent,
-  theCluster,
 } from './session-message.ts';
 import { type Report, StatusQueue } from './status-queue.ts';
 
@@ -156,7 +156,7 @@ export class Dispatcher implements Startable {
     for (;;) {
       const node = store.view((tx) => tx.get('node', caller.nodeId));
       const shared = this.#shared ?? this.#refresh();
-      if (!told || told.shared !== shared || !sameToItself(told.node, node)) {
+      if (!told || told.shared !== shared || !isUnchangedForNode(told.node, node)) {
         told = { node, shared };
         const granted = node && this.#grants.forNode(node);
         yield { ...shared, node: granted, sessionId: session.id };
@@ -331,7 +331,7 @@ export class Dispatcher implements Startable {
 
   #onChange(change: StoreChange): void {
     if (change.kind === 'task') this.#onTask(change);
-    if (concernsAll(change)) this.#refreshLater();
+    if (affectsAllSessions(change)) this.#refreshLater();
     if (change.kind !== 'node') return;
     this.#sessions.get(change.object.id)?.contentChanged.fire();
     this.#onNode(change);
@@ -376,7 +376,7 @@ export class Dispatcher implements Startable {
   }
 
   #heartbeatPeriod(): number {
-    return heartbeatPeriodOf(this.#components.store.view(theCluster));
+    return heartbeatPeriodOf(this.#components.store.view(findCluster));
   }
 
   #now(): Date {

@@ -1,13 +1,13 @@
 import { isIP } from 'node:net';
+import { isGossipIdentityProven, publicKeyOf } from '../../common/crypto/gossip-identity.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { levelOf } from '../../common/feature-level.ts';
-import { isGossipIdentityProven, publicKeyOf } from '../../common/gossip-identity.ts';
-import { hostOf, parseIpPort } from '../../common/ip-port.ts';
-import { canonicalIpv6 } from '../../common/twin-address.ts';
+import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
+import { hostOf, parseIpPort } from '../../common/net/ip-port.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
-import { theCluster } from './session-message.ts';
+import { findCluster } from './session-message.ts';
 
 const ESP_NONCE_BYTES = 16;
 const WIREGUARD_KEY_BYTES = 32;
@@ -43,7 +43,7 @@ export function checkGossipIdentity(
   }
   const key = publicKeyOf(gossipPeerId);
   if (!key) throw invalid(node, `"${gossipPeerId}" is no gossip identity`);
-  const owner = { clusterId: theCluster(tx)?.id ?? '', nodeId: node.id };
+  const owner = { clusterId: findCluster(tx)?.id ?? '', nodeId: node.id };
   if (!isGossipIdentityProven(key, owner, gossipProof)) {
     throw denied(node, 'a gossip identity which it has not proven to be its own');
   }

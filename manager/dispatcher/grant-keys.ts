@@ -1,11 +1,11 @@
 import { hkdfSync } from 'node:crypto';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { TriggerLoop } from '../../common/async/trigger-loop.ts';
+import { GrantSigner } from '../../common/crypto/grants.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { GrantSigner } from '../../common/grants.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
-import { TriggerLoop } from '../../common/trigger-loop.ts';
 import type { Cluster, GrantKey } from '../../proto/gen/swarm/objects.ts';
 import type { Store } from '../store/types.ts';
 

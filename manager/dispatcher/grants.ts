@@ -1,7 +1,7 @@
-import { GrantSigner } from '../../common/grants.ts';
-import { isIngressPort, placesOf, toGossipPort } from '../../common/published-ports.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import { ordinalOf } from '../../common/twin-address.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { GrantSigner } from '../../common/crypto/grants.ts';
+import { ordinalOf } from '../../common/net/dual-stack.ts';
+import { bindTargetsOf, isIngressPort, toGossipPort } from '../../common/net/published-ports.ts';
 import type { AssignmentChange } from '../../proto/gen/swarm/dispatcher.ts';
 import type { EndpointGrant, ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
 import type {
@@ -15,7 +15,7 @@ import { type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
 import { taskName } from '../store/task-name.ts';
 import type { Store } from '../store/types.ts';
 import { signingSeed } from './grant-keys.ts';
-import { theCluster } from './session-message.ts';
+import { findCluster } from './session-message.ts';
 
 export interface GrantsComponents extends Pacing {
   readonly store: Pick<Store, 'view'>;
@@ -48,7 +48,7 @@ export class Grants {
     const signer = this.#current();
     if (!signer) return [...changes];
     const isHeld = signer.publicKey.toString('base64') === heldKey;
-    const slices = new Slices(this.#components, 'dispatcher: grants');
+    const slices = new TimeSlices(this.#components, 'dispatcher: grants');
     const granted: AssignmentChange[] = [];
     for (const change of changes) {
       const item = change.assignment?.item;
@@ -94,7 +94,7 @@ export class Grants {
   }
 
   #current(): GrantSigner | undefined {
-    const seed = this.#components.store.view((tx) => signingSeed(theCluster(tx)));
+    const seed = this.#components.store.view((tx) => signingSeed(findCluster(tx)));
     if (seed && seed !== this.#seed) {
       this.#signer = new GrantSigner(seed);
       this.#ofNodes = new WeakMap();
@@ -140,8 +140,8 @@ function serviceGrant(
     taskName: taskName(task),
     virtualIp: network && vip === vipOf(service) ? numbered(network, vip) : '',
     aliases,
-    ingressPorts: plain.filter((port) => !placesOf(port)).map(toGossipPort),
-    ingressPortsOn: plain.filter(placesOf).map(toGossipPort),
+    ingressPorts: plain.filter((port) => !bindTargetsOf(port)).map(toGossipPort),
+    ingressPortsOn: plain.filter(bindTargetsOf).map(toGossipPort),
     ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),
   };
 }

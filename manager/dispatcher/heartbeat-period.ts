@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import { CLUSTER_LIMITS, HEARTBEAT_PERIOD_MIN_MS } from '../../common/limits/cluster.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
 import { DEFAULT_HEARTBEAT_PERIOD_MS } from './constants.ts';

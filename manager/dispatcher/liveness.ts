@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Random } from '../../common/random.ts';
 import {
   GOSSIP_DEAD_PERIODS,

@@ -1,4 +1,4 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import type { HeartbeatRequest } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';

@@ -1,5 +1,5 @@
 import type { ServerUnaryCall, ServerWritableStream } from '@grpc/grpc-js';
-import { streamHandler, unaryHandler } from '../../common/grpc-stream.ts';
+import { streamHandler, unaryHandler } from '../../common/grpc/stream.ts';
 import type { DispatcherServer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Caller, Dispatcher } from './dispatcher.ts';
 

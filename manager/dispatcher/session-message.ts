@@ -15,7 +15,7 @@ const MANAGER_WEIGHT = 10;
 export type SharedContent = Omit<SessionMessage, 'sessionId' | 'node'>;
 
 export function sharedContent(tx: ReadTx, members: readonly MemberStatus[]): SharedContent {
-  const cluster = theCluster(tx);
+  const cluster = findCluster(tx);
   const names = [...tx.all('node')].flatMap((node) => nameIfIncompatible(node) ?? []).sort();
   return {
     ...(names.length > 0 ? { incompatibleNodes: { names } } : {}),
@@ -31,7 +31,7 @@ export function sharedContent(tx: ReadTx, members: readonly MemberStatus[]): Sha
 }
 
 /** True when a node learns nothing from its own record: only what it reported itself differs. */
-export function sameToItself(a: Node | undefined, b: Node | undefined): boolean {
+export function isUnchangedForNode(a: Node | undefined, b: Node | undefined): boolean {
   return a === b || isDeepStrictEqual(ordersIn(a), ordersIn(b));
 }
 
@@ -40,7 +40,7 @@ function ordersIn(node: Node | undefined): Node | undefined {
 }
 
 /** True when a change may concern the sessions of all nodes. */
-export function concernsAll(change: StoreChange): boolean {
+export function affectsAllSessions(change: StoreChange): boolean {
   if (change.kind !== 'node') return change.kind === 'cluster';
   const before = change.type === 'create' ? undefined : sharedPart(oldNode(change));
   const after = change.type === 'remove' ? undefined : sharedPart(change.object);
@@ -62,7 +62,7 @@ function oldNode(change: StoreChange & { kind: 'node' }): Node {
   return change.type === 'update' ? change.old : change.object;
 }
 
-export function theCluster(tx: ReadTx): Cluster | undefined {
+export function findCluster(tx: ReadTx): Cluster | undefined {
   for (const cluster of tx.all('cluster')) return cluster;
   return undefined;
 }

@@ -1,5 +1,5 @@
+import { Trigger } from '../../common/async/trigger.ts';
 import type { SwarmError } from '../../common/errors.ts';
-import { Trigger } from '../../common/trigger.ts';
 
 /** One registration of a node: what has changed for it since it was last told. */
 export class Session {

@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/clock.ts';
-import { msToDuration } from '../../common/duration.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { msToDuration } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';

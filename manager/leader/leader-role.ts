@@ -1,7 +1,6 @@
+import type { Startable } from '../../common/async/startable.ts';
+import { nextTurn } from '../../common/async/yield-turn.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { machineAnswers } from '../../common/machine-answers.ts';
-import type { Startable } from '../../common/startable.ts';
-import { nextTurn } from '../../common/turns.ts';
 import { Allocator } from '../allocator/allocator.ts';
 import { ConflictLog } from '../allocator/conflict-log.ts';
 import {
@@ -22,6 +21,7 @@ import { Scheduler } from '../scheduler/scheduler.ts';
 import type { Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import { type ClusterSetup, setUpCluster } from './cluster-setup.ts';
+import { isHostUp } from './host-probe.ts';
 import { LimitLog } from './limit-log.ts';
 import { ManagerStatusKeeper } from './manager-status.ts';
 import { RoleManager } from './role-manager.ts';
@@ -62,7 +62,7 @@ export class LeaderRole implements Startable {
     });
     this.authority = new CertificateAuthority(named('ca'), { clusterId });
     const { consensus: membership, control } = components;
-    const edge = { machineAnswers: components.machineAnswers ?? machineAnswers };
+    const edge = { machineAnswers: components.machineAnswers ?? isHostUp };
     this.dispatcher = new Dispatcher({ ...named('dispatcher'), ...edge, membership }, { nodeId });
     this.logBroker = new LogBroker(named('logs'));
     this.#parts = [

@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/clock.ts';
-import { deadline } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { deadline } from '../../common/async/deadline.ts';
 import { type Consensus, noLeader } from '../consensus/index.ts';
 
 export type LeaderView = Pick<

@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 
 const RETRY_MS = 1_000;
 

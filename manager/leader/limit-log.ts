@@ -1,6 +1,6 @@
+import type { Startable } from '../../common/async/startable.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Pacing } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
 import { objectsOverLimits } from '../control/index.ts';
 import type { Store } from '../store/types.ts';
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import { type ManagerStatus, Reachability } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi, MemberStatus } from '../consensus/types.ts';
 import { StoreLoop } from '../store/store-loop.ts';

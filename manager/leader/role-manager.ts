@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { unlessAborted } from '../../common/abort.ts';
-import type { Clock } from '../../common/clock.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { runningReleaseOf } from '../../common/feature-level.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';

@@ -1,4 +1,4 @@
-import { Trigger } from '../../common/trigger.ts';
+import { Trigger } from '../../common/async/trigger.ts';
 
 /**
  * What many publishers put in and one reader takes out. A publisher waits while the queue is full,

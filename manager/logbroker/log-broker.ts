@@ -1,9 +1,9 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
 import type {
   PublishLogsMessage,
   SubscribeLogsMessage,

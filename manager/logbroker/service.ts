@@ -4,8 +4,8 @@ import type {
   ServerUnaryCall,
   ServerWritableStream,
 } from '@grpc/grpc-js';
-import { toServiceError } from '../../common/grpc-errors.ts';
-import { streamHandler } from '../../common/grpc-stream.ts';
+import { toServiceError } from '../../common/grpc/errors.ts';
+import { streamHandler } from '../../common/grpc/stream.ts';
 import type { LogBrokerServer, LogsServer } from '../../proto/gen/swarm/logs.ts';
 import type { LogBroker } from './log-broker.ts';
 

@@ -1,13 +1,13 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
 import { misplacedTasks } from './misplaced.ts';
-import { concernsNode } from './relevance.ts';
+import { isRelevantNodeChange } from './relevance.ts';
 
 export interface ConstraintEnforcerComponents extends Pacing {
   readonly store: Store;
@@ -43,7 +43,7 @@ export class ConstraintEnforcer implements Startable {
 
   #onCommit({ changes }: Commit): void {
     const nodeIds = changes.flatMap((change) =>
-      change.kind === 'node' && change.type === 'update' && concernsNode(change)
+      change.kind === 'node' && change.type === 'update' && isRelevantNodeChange(change)
         ? [change.object.id]
         : [],
     );
@@ -79,7 +79,7 @@ export class ConstraintEnforcer implements Startable {
   }
 
   async #find(nodeIds: readonly string[]): Promise<Task[]> {
-    const slices = new Slices(this.#components, 'constraint enforcer');
+    const slices = new TimeSlices(this.#components, 'constraint enforcer');
     const found: Task[] = [];
     for (const id of nodeIds) {
       for (const task of this.#components.store.view((tx) => misplacedOn(tx, id))) found.push(task);

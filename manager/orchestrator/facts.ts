@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
@@ -94,7 +94,7 @@ export function isJob(service: Service): boolean {
 }
 
 /** What the tasks of a service are meant for once they may start. */
-export function goalOf(service: Service): TaskState {
+export function targetStateOf(service: Service): TaskState {
   return isJob(service) ? TaskState.COMPLETE : TaskState.RUNNING;
 }
 

@@ -3,7 +3,7 @@ import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/spe
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { satisfies } from './constraints.ts';
 import { isInvalid } from './facts.ts';
-import type { Place, Plan, Steps } from './plan.ts';
+import type { Placement, Plan, Steps } from './plan.ts';
 import { isExhausted } from './restart.ts';
 
 /** One task on every node that takes part, none elsewhere. */
@@ -17,7 +17,7 @@ export function* spreadGlobally(plan: Plan): Steps {
   }
   for (const node of view.nodes()) {
     yield;
-    if (!takesTasks(service, node)) continue;
+    if (!acceptsTasks(service, node)) continue;
     const slot = plan.slots.get(node.id) ?? [];
     if (plan.runnable(node.id).length > 0 || isExhausted(slot)) continue;
     plan.create({ slot: 0, nodeId: node.id }, TaskState.RUNNING);
@@ -25,9 +25,9 @@ export function* spreadGlobally(plan: Plan): Steps {
 }
 
 /** A paused node keeps its task, and does not get another when that ends. */
-export function mayRestartOn(plan: Plan, { nodeId }: Place): boolean {
+export function mayRestartOn(plan: Plan, { nodeId }: Placement): boolean {
   const node = plan.view.node(nodeId);
-  return node !== undefined && takesTasks(plan.service, node);
+  return node !== undefined && acceptsTasks(plan.service, node);
 }
 
 function keepsTasks(service: Service, node: Node): boolean {
@@ -35,7 +35,7 @@ function keepsTasks(service: Service, node: Node): boolean {
   return satisfies(node, service.spec?.task?.placement?.constraints ?? []);
 }
 
-export function takesTasks(service: Service, node: Node): boolean {
+export function acceptsTasks(service: Service, node: Node): boolean {
   const availability = node.spec?.availability ?? Availability.ACTIVE;
   return availability === Availability.ACTIVE && keepsTasks(service, node);
 }

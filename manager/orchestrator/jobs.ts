@@ -1,7 +1,7 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { hasEnded, isRunnable, stateOf } from './facts.ts';
-import { mayRestartOn, takesTasks } from './global.ts';
+import { acceptsTasks, mayRestartOn } from './global.ts';
 import type { Plan, Steps } from './plan.ts';
 import { isExhausted, restartTasks } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
@@ -36,7 +36,7 @@ export function* runGlobalJob(plan: Plan, starts: StartTimes): Steps {
   for (const key of plan.slots.keys()) {
     yield;
     const node = plan.view.node(key);
-    if (node && takesTasks(plan.service, node)) continue;
+    if (node && acceptsTasks(plan.service, node)) continue;
     for (const task of plan.runnable(key)) {
       if (!hasEnded(task)) plan.desire(task, TaskState.SHUTDOWN);
     }
@@ -44,7 +44,7 @@ export function* runGlobalJob(plan: Plan, starts: StartTimes): Steps {
   yield* restartTasks(plan, starts, (place) => mayRestartOn(plan, place));
   for (const node of plan.view.nodes()) {
     yield;
-    if (node.status?.state !== NodeState.READY || !takesTasks(plan.service, node)) continue;
+    if (node.status?.state !== NodeState.READY || !acceptsTasks(plan.service, node)) continue;
     const tasks = plan.slots.get(node.id) ?? [];
     if (isComplete(tasks) || isTaken(tasks)) continue;
     plan.create({ slot: 0, nodeId: node.id }, TaskState.COMPLETE);

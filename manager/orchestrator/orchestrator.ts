@@ -1,9 +1,9 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
 import { removedReferences } from '../store/references.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
@@ -11,7 +11,7 @@ import { applyAction } from './apply.ts';
 import { isGlobal } from './facts.ts';
 import type { Plan, ServiceView, Steps } from './plan.ts';
 import { reconcileService, removeService, ServiceMemory } from './reconcile.ts';
-import { concernsNode, concernsTask } from './relevance.ts';
+import { isRelevantNodeChange, isRelevantTaskChange } from './relevance.ts';
 import { SlotQuota } from './slot-quota.ts';
 
 export interface OrchestratorComponents extends Pacing {
@@ -43,7 +43,7 @@ interface Desk {
  */
 export class Orchestrator implements Startable {
   readonly #components: OrchestratorComponents;
-  readonly #slices: Slices;
+  readonly #slices: TimeSlices;
   readonly #desks = new Map<string, Desk>();
   /** Services to be decided on, first come first served, and nodes whose services are. */
   readonly #due = new Set<string>();
@@ -57,7 +57,7 @@ export class Orchestrator implements Startable {
 
   constructor(components: OrchestratorComponents) {
     this.#components = components;
-    this.#slices = new Slices(components, 'orchestrator');
+    this.#slices = new TimeSlices(components, 'orchestrator');
     this.#quota = new SlotQuota(components);
     this.#ledSince = components.clock.monotonic();
   }
@@ -96,10 +96,10 @@ export class Orchestrator implements Startable {
         this.#mark(change.object.id);
         break;
       case 'task':
-        if (concernsTask(change)) this.#mark(change.object.serviceId);
+        if (isRelevantTaskChange(change)) this.#mark(change.object.serviceId);
         break;
       case 'node':
-        if (concernsNode(change)) this.#dueNodes.add(change.object.id);
+        if (isRelevantNodeChange(change)) this.#dueNodes.add(change.object.id);
         break;
       default:
     }

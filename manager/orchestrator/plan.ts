@@ -43,7 +43,7 @@ const QUOTA_RETRY_MS = 30_000;
 export type Moments = ReadonlyMap<number, number>;
 
 /** Where a new task goes. */
-export interface Place {
+export interface Placement {
   readonly slot: number;
   /** Of a global service; '' lets the scheduler choose. */
   readonly nodeId: string;
@@ -95,7 +95,7 @@ export class Plan {
     return allowed;
   }
 
-  create(place: Place, desiredState: TaskState): Task {
+  create(place: Placement, desiredState: TaskState): Task {
     const { view, service } = this;
     const task = newTask(service, view.cluster, {
       ...place,
@@ -185,7 +185,7 @@ export class Plan {
 function newTask(
   service: Service,
   cluster: Cluster | undefined,
-  init: Place & {
+  init: Placement & {
     id: string;
     desiredState: TaskState;
     now: Date;

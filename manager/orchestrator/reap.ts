@@ -1,7 +1,7 @@
 import type { Cluster, Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { byAge, hasEnded, isGlobal, isRunnable, stateOf } from './facts.ts';
-import { remembered } from './restart.ts';
+import { restartHistory } from './restart.ts';
 
 const DEFAULT_HISTORY_LIMIT = 5;
 
@@ -28,7 +28,7 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
   const limit = isStoreFull ? 0 : wanted;
   if (limit < 0) return removed;
   const kept = tasks.filter((task) => !isOver(task)).sort(byAge);
-  const needed = new Set(remembered(kept));
+  const needed = new Set(restartHistory(kept));
   const historic = kept
     .filter((task) => isHistoric(task, node) && !needed.has(task))
     .sort(byLastWrite);

@@ -5,7 +5,7 @@ import { stateOf } from './facts.ts';
 
 /** Which changes can make a decision come out differently. The rest, most of them, is progress. */
 
-export function concernsTask(change: StoreChange & { kind: 'task' }): boolean {
+export function isRelevantTaskChange(change: StoreChange & { kind: 'task' }): boolean {
   if (change.type === 'remove') return true;
   // The orchestrators alone create tasks; a service's other tasks need not be looked at for it.
   if (change.type === 'create') return false;
@@ -14,7 +14,7 @@ export function concernsTask(change: StoreChange & { kind: 'task' }): boolean {
   return stateOf(object) !== stateOf(old) && stateOf(object) >= TaskState.RUNNING;
 }
 
-export function concernsNode(change: StoreChange & { kind: 'node' }): boolean {
+export function isRelevantNodeChange(change: StoreChange & { kind: 'node' }): boolean {
   if (change.type !== 'update') return true;
   const { object, old } = change;
   return (

@@ -8,7 +8,6 @@ import {
 import { isDirty } from './dirty.ts';
 import {
   endedByItself,
-  goalOf,
   hasEnded,
   isDown,
   isGlobal,
@@ -18,8 +17,9 @@ import {
   restartOf,
   stateOf,
   stateSince,
+  targetStateOf,
 } from './facts.ts';
-import type { Place, Plan, Steps } from './plan.ts';
+import type { Placement, Plan, Steps } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
 
 /**
@@ -29,7 +29,7 @@ import { mustWait, type StartTimes, startTime } from './start-times.ts';
 export function* restartTasks(
   plan: Plan,
   starts: StartTimes,
-  mayPlace: (place: Place) => boolean = () => true,
+  mayPlace: (place: Placement) => boolean = () => true,
 ): Steps {
   for (const key of [...plan.slots.keys()]) {
     for (const task of plan.runnable(key)) restartTask(plan, starts, key, task, mayPlace);
@@ -42,7 +42,7 @@ function restartTask(
   starts: StartTimes,
   key: string,
   task: Task,
-  mayPlace: (place: Place) => boolean,
+  mayPlace: (place: Placement) => boolean,
 ): void {
   const { now } = plan.view;
   const lost = task.nodeId !== '' && isInvalid(plan.nodeOf(task));
@@ -64,12 +64,12 @@ function restartTask(
 
   const history = plan.slots.get(key) ?? [];
   plan.desire(task, TaskState.SHUTDOWN);
-  const place = placeOf(plan, task);
+  const place = placementOf(plan, task);
   if (!mayRestart(task, history) || !mayPlace(place)) return;
   if (siblings.length > 0 && !replaceBeside(plan, task, siblings)) return;
   const delayMs = hasEnded(task) ? restartOf(task.spec?.restart).delayMs : 0;
   const waits = delayMs > 0 || mustWait(plan, task);
-  const replacement = plan.create(place, waits ? TaskState.READY : goalOf(plan.service));
+  const replacement = plan.create(place, waits ? TaskState.READY : targetStateOf(plan.service));
   starts.set(replacement.id, now + delayMs);
   if (waits) plan.wake(now + delayMs);
 }
@@ -85,15 +85,15 @@ function move(
   starts: StartTimes,
   task: Task,
   siblings: readonly Task[],
-  mayPlace: (place: Place) => boolean,
+  mayPlace: (place: Placement) => boolean,
 ): void {
   const elsewhere = siblings.filter((sibling) => sibling.nodeId !== task.nodeId);
   if (elsewhere.some((sibling) => stateOf(sibling) === TaskState.RUNNING)) {
     plan.desire(task, TaskState.SHUTDOWN);
-  } else if (siblings.length === 0 && mayPlace(placeOf(plan, task))) {
-    const replacement = plan.create(placeOf(plan, task), TaskState.RUNNING);
+  } else if (siblings.length === 0 && mayPlace(placementOf(plan, task))) {
+    const replacement = plan.create(placementOf(plan, task), TaskState.RUNNING);
     starts.set(replacement.id, plan.view.now);
-  } else if (!mayPlace(placeOf(plan, task))) plan.desire(task, TaskState.SHUTDOWN);
+  } else if (!mayPlace(placementOf(plan, task))) plan.desire(task, TaskState.SHUTDOWN);
 }
 
 /**
@@ -103,11 +103,13 @@ function move(
 function replaceBeside(plan: Plan, task: Task, siblings: readonly Task[]): boolean {
   const state = plan.service.updateStatus?.state;
   if (state === UpdateState.PAUSED || state === UpdateState.ROLLBACK_PAUSED) return false;
-  return !isOnItsWayOut(plan, task) && siblings.every((sibling) => isOnItsWayOut(plan, sibling));
+  return (
+    !isBeingReplaced(plan, task) && siblings.every((sibling) => isBeingReplaced(plan, sibling))
+  );
 }
 
 /** It is to be replaced: its spec is not the service's any more, or it must leave its node. */
-export function isOnItsWayOut(plan: Plan, task: Task): boolean {
+export function isBeingReplaced(plan: Plan, task: Task): boolean {
   const node = plan.nodeOf(task);
   return isDirty(plan.service, task, node) || (task.nodeId !== '' && isInvalid(node));
 }
@@ -141,7 +143,7 @@ function attempts(task: Task, history: readonly Task[]): Task[] {
  * The tasks of a slot, given oldest first, by which the restart policy knows that it has to stop:
  * without them the slot would begin anew.
  */
-export function remembered(slot: readonly Task[]): Task[] {
+export function restartHistory(slot: readonly Task[]): Task[] {
   const last = slot.at(-1);
   if (!last) return [];
   const { maxAttempts } = restartOf(last.spec?.restart);
@@ -160,6 +162,6 @@ export function isExhausted(slot: readonly Task[]): boolean {
 }
 
 /** Where a successor goes: anywhere with the same number, or for a global service the same node. */
-export function placeOf(plan: Plan, task: Task): Place {
+export function placementOf(plan: Plan, task: Task): Placement {
   return { slot: task.slot, nodeId: isGlobal(plan.service) ? task.nodeId : '' };
 }

@@ -1,14 +1,14 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import {
   endedByItself,
-  goalOf,
   isDown,
   isRunnable,
   mayBeRunning,
   restartOf,
   slotKey,
+  targetStateOf,
 } from './facts.ts';
 import type { Plan, Steps } from './plan.ts';
 
@@ -32,7 +32,7 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
       const due = startTime(plan, starts, task);
       if (due > now) plan.wake(due);
       else if (predecessorsStopped(plan, task)) {
-        plan.desire(task, goalOf(plan.service));
+        plan.desire(task, targetStateOf(plan.service));
         starts.delete(task.id);
       }
     }

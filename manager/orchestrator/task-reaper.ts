@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Logger } from '../../common/logger.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
@@ -106,7 +106,7 @@ export class TaskReaper implements Startable {
   }
 
   async #select(serviceIds: readonly string[]): Promise<Task[]> {
-    const slices = new Slices(this.#components, 'task reaper');
+    const slices = new TimeSlices(this.#components, 'task reaper');
     const doomed: Task[] = [];
     for (const id of serviceIds) {
       for (const tasks of reapService(this.#components.store, id)) {

@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/duration.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   UpdateConfig_FailureAction as FailureAction,
@@ -12,7 +12,7 @@ import { taskTime, updateTime } from '../store/logical-time.ts';
 import { isDirty } from './dirty.ts';
 import { endedByItself, hasEnded, isRunnable, stateOf } from './facts.ts';
 import type { Plan, Steps } from './plan.ts';
-import { isExhausted, isOnItsWayOut, placeOf } from './restart.ts';
+import { isBeingReplaced, isExhausted, placementOf } from './restart.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 
 /** What an update remembers between two looks at its service; lost with the leader, and derived again. */
@@ -92,7 +92,7 @@ function* retireReplaced(plan: Plan): Steps {
     yield;
     const runnable = plan.runnable(key);
     if (runnable.length < 2) continue;
-    const fit = runnable.filter((task) => !isOnItsWayOut(plan, task));
+    const fit = runnable.filter((task) => !isBeingReplaced(plan, task));
     const running = fit.find((task) => stateOf(task) === TaskState.RUNNING);
     for (const task of runnable) {
       const superfluous = fit.includes(task) ? task !== (running ?? fit[0]) : running !== undefined;
@@ -121,7 +121,7 @@ function* progressOf(plan: Plan): Steps<Progress[]> {
 function successorIn(plan: Plan, slot: readonly Task[], dirty: readonly Task[]): Task | undefined {
   const made = slot.find((task) => isOfThisUpdate(plan.service, task) && !wasCalledOff(task));
   if (made || dirty.length === 0) return made;
-  return slot.find((task) => isRunnable(task) && !isOnItsWayOut(plan, task));
+  return slot.find((task) => isRunnable(task) && !isBeingReplaced(plan, task));
 }
 
 /** By version, not by content: an earlier update may have wanted the same. */
@@ -235,7 +235,10 @@ function replace(plan: Plan, starts: StartTimes, { dirty }: Progress): void {
     if (!startFirst || stateOf(task) !== TaskState.RUNNING) plan.desire(task, TaskState.SHUTDOWN);
   }
   const waits = !startFirst && dirty.some((task) => mustWait(plan, task));
-  const created = plan.create(placeOf(plan, first), waits ? TaskState.READY : TaskState.RUNNING);
+  const created = plan.create(
+    placementOf(plan, first),
+    waits ? TaskState.READY : TaskState.RUNNING,
+  );
   starts.set(created.id, plan.view.now);
 }
 

@@ -6,12 +6,12 @@ import {
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
-import { cannotListen } from '../../common/listen-error.ts';
+import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
+import { listenError } from '../../common/net/listen-error.ts';
 import type { SecurityConfigApi } from '../types.ts';
-import { StrangerConnections } from './stranger-connections.ts';
+import { AnonymousConnections } from './anonymous-connections.ts';
 
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 const SHUTDOWN_GRACE_MS = 300;
@@ -65,8 +65,8 @@ export class RpcServer implements RpcListener {
   listen(addr: string): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.bindAsync(addr, this.#components.security.serverCredentials(), (error) => {
-        if (error) return reject(cannotListen(addr, error, FAILURE));
-        const strangers = new StrangerConnections(this.#components.clock);
+        if (error) return reject(listenError(addr, error, FAILURE));
+        const strangers = new AnonymousConnections(this.#components.clock);
         try {
           for (const listener of listenersOf(this.#server)) {
             listener.on('connection', (socket: Socket) => this.#track(socket));

@@ -1,4 +1,4 @@
-import { isIngressPort, mayMeet } from '../../common/published-ports.ts';
+import { isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { type GenericResource, type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
 import { taskBytes } from '../store/sizes.ts';
@@ -66,7 +66,7 @@ export class NodeInfo {
 
   /** The task that has a host port, perhaps on one of the same addresses. */
   portHolder(port: PortConfig): Task | undefined {
-    return this.#ports.get(portKey(port))?.find((held) => mayMeet(held.port, port))?.task;
+    return this.#ports.get(portKey(port))?.find((held) => mayConflict(held.port, port))?.task;
   }
 
   /** Takes a task, or its next state, into account; true when that freed something. */

@@ -1,9 +1,9 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
@@ -11,7 +11,7 @@ import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, Store, WriteTx } from '../store/types.ts';
 import { ClusterState, type Group } from './cluster-state.ts';
 import { filterContext } from './context.ts';
-import { takesTask } from './filters/ready.ts';
+import { acceptsTask } from './filters/ready.ts';
 import { type Assignment, assignedTo, confirm, type Explanation, schedule } from './schedule.ts';
 
 const ASSIGNED = 'scheduler assigned task to node';
@@ -93,7 +93,7 @@ export class Scheduler implements Startable {
 
   async #load(): Promise<void> {
     this.#mustLoad = false;
-    const slices = new Slices(this.#pacing, 'scheduler: load');
+    const slices = new TimeSlices(this.#pacing, 'scheduler: load');
     for (const _ of this.#state.load((read) => this.#store.view(read))) {
       if (slices.isUsedUp) await slices.next();
     }
@@ -163,7 +163,7 @@ export class Scheduler implements Startable {
     const current = tx.get('task', task.id);
     if (!current || !isWaiting(current)) return { current, tryAtOnce: true };
     const node = tx.get('node', info.node.id);
-    if (!node || !takesTask(node, current)) return { current, tryAtOnce: true };
+    if (!node || !acceptsTask(node, current)) return { current, tryAtOnce: true };
     try {
       if (!isAttachedFor(node, current)) attachNode(tx, node.id, [current]);
     } catch (error) {
@@ -208,10 +208,10 @@ interface Refusal {
 class Round {
   readonly assignments: Assignment[] = [];
   readonly explanations: [taskId: string, Explanation][] = [];
-  readonly #slices: Slices;
+  readonly #slices: TimeSlices;
 
   constructor(pacing: Pacing) {
-    this.#slices = new Slices(pacing, 'scheduler: decide');
+    this.#slices = new TimeSlices(pacing, 'scheduler: decide');
   }
 
   get isFull(): boolean {

@@ -1,5 +1,5 @@
-import { type Clock, sleep } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { SwarmError } from '../../common/errors.ts';
 
 /** A leader answers within a heartbeat; without one there is no point in waiting longer. */

@@ -12,7 +12,7 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { SwarmError } from '../../common/errors.ts';
-import { isFromHandler, toServiceError } from '../../common/grpc-errors.ts';
+import { isFromHandler, toServiceError } from '../../common/grpc/errors.ts';
 import { findCaller, forwardedBy, forwardingMetadata } from '../ca/index.ts';
 import type { CertificateIdentity } from '../types.ts';
 

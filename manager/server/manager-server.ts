@@ -1,10 +1,10 @@
 import {
+  AnonymousRateLimit,
   authorizationInterceptor,
+  type NodeAccessSource,
+  nodeAccessIn,
   OpenCalls,
-  onLostRights,
-  type Standings,
-  Strangers,
-  standingIn,
+  onAccessRevoked,
 } from '../ca/index.ts';
 import { type RpcListener, RpcServer } from '../rpc/rpc-server.ts';
 import { CatchUp } from './catch-up.ts';
@@ -19,15 +19,15 @@ export function createManagerServer(
 ): RpcListener {
   const { clock, store, securityConfig: security, identity, createServer } = components;
   const catchUp = new CatchUp(components);
-  const standings: Standings = {
-    of: (nodeId) => store.view((tx) => standingIn(tx, identity().clusterId, nodeId)),
+  const standings: NodeAccessSource = {
+    of: (nodeId) => store.view((tx) => nodeAccessIn(tx, identity().clusterId, nodeId)),
     certificateOf: (nodeId) =>
       store.view((tx) => tx.get('node', nodeId)?.certificate?.certificate.toString() ?? ''),
     catchUp: () => catchUp.run(),
   };
   const openCalls = new OpenCalls();
-  onLostRights(store, () => openCalls.review());
-  const strangers = new Strangers(clock);
+  onAccessRevoked(store, () => openCalls.review());
+  const strangers = new AnonymousRateLimit(clock);
   const interceptors = [authorizationInterceptor({ identity, standings, openCalls, strangers })];
   const init = { clock, security, interceptors };
   const server = createServer?.(init) ?? new RpcServer(init);

@@ -34,7 +34,7 @@ import type { RequestId, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import type { CatchUp } from './catch-up.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
-import { patientService } from './patient-service.ts';
+import { retryingService } from './retrying-service.ts';
 
 export interface ManagerServicesComponents extends ManagerComponents, LeaderProxyComponents {
   readonly server: RpcListener;
@@ -108,7 +108,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
     const running = consensus();
     if (running) await waitForNextLeader({ clock, consensus: running }, NEVER);
   };
-  server.add(ResourceAllocatorService, patientService({ clock, ready }, attaching));
+  server.add(ResourceAllocatorService, retryingService({ clock, ready }, attaching));
 }
 
 /** It may have become a Raft member before it found that it could not join. */

@@ -1,7 +1,7 @@
 import { Client, type ClientOptions, type ServiceError } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
+import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Random, shuffled } from '../../common/random.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
-import { type Files, machineFiles } from '../../common/files.ts';
+import { type Files, machineFiles } from '../../common/storage/files.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { damagedKeyFile, KeyFile, SecurityConfig } from '../ca/index.ts';
 import { Consensus, type ConsensusComponents, type ConsensusInit } from '../consensus/index.ts';

@@ -1,8 +1,8 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
+import { nextTurn, type YieldTurn } from '../../common/async/yield-turn.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
-import type { Pacing } from '../../common/slices.ts';
-import { nextTurn, type YieldTurn } from '../../common/turns.ts';
 import type { StoreRequest } from '../../proto/gen/swarm/store.ts';
 import type { Proposer, StateMachine } from '../consensus/types.ts';
 import { AppliedIndex } from './applied-index.ts';

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs/minimal.js';
-import { type Pacing, Slices } from '../../common/slices.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { decodeObjects, decodeRequests, encodeObjects, encodeRequests } from './codec.ts';
 import { type AnyObject, kinds } from './kinds.ts';
 import { Requests } from './requests.ts';
@@ -36,7 +36,7 @@ export async function readSnapshot(
 ): Promise<StoreState> {
   const tables = newTables();
   const requests = new Requests();
-  const slices = new Slices(pacing, 'store: decode a snapshot');
+  const slices = new TimeSlices(pacing, 'store: decode a snapshot');
   for await (const chunk of delimited(pieces)) {
     for (const [kind, object] of decodeObjects(chunk, shared)) {
       tableOf(tables, kind).set(object as ObjectTypes[typeof kind]);
@@ -52,7 +52,7 @@ async function* encodeChunks(
   captured: readonly (readonly [Kind, readonly AnyObject[]])[],
   pacing: Pacing,
 ): AsyncGenerator<Uint8Array> {
-  const slices = new Slices(pacing, 'store: encode a snapshot');
+  const slices = new TimeSlices(pacing, 'store: encode a snapshot');
   if (requests.length > 0) yield framed(requests);
   for (const [kind, objects] of captured) {
     for (const chunk of encodeObjects(kind, objects, CHUNK)) {

@@ -2,7 +2,7 @@ import {
   TriggerLoop,
   type TriggerLoopComponents,
   type TriggerLoopInit,
-} from '../../common/trigger-loop.ts';
+} from '../../common/async/trigger-loop.ts';
 import type { Commit, Store } from './types.ts';
 
 export interface StoreLoopComponents extends TriggerLoopComponents {

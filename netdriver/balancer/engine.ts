@@ -1,5 +1,5 @@
 import { Coalescer } from '../base/coalescer.ts';
-import { TableWriter } from '../kernel/table-writer.ts';
+import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import type { IpvsService, Kernel, Netns } from '../kernel/types.ts';
 import { ipvsChanges, ipvsServices } from './ipvs.ts';
 import { balancerRuleset } from './nftables.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { ipOf } from '../base/ipv4.ts';
-import type { FlowFilter } from '../kernel/conntrack.ts';
+import type { FlowFilter } from '../kernel/conntrack/arguments.ts';
 import {
   type Kernel,
   type LinkAddress,
@@ -8,8 +8,8 @@ import {
   LOCAL_TABLE,
   type Netns,
 } from '../kernel/types.ts';
-import type { Repair } from '../watch/reconciler.ts';
-import { restore } from '../watch/restore.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
+import { restore } from '../reconcile/restore.ts';
 import type { BalancerEngine, BalancerEngineFactory } from './engine.ts';
 import { type Backend, type BalancerPlan, isRelayed, type PortRelay } from './types.ts';
 
@@ -27,7 +27,7 @@ const SYSCTLS = {
 } as const;
 
 /** For so long an answer of a backend that drains is waited for. Its container stays for longer (`drained`). */
-export const ANSWER_MS = 150;
+export const DRAIN_REPLY_TIMEOUT_MS = 150;
 
 /** The namespace in which this node balances the traffic of one network. */
 export class LoadBalancer {
@@ -157,7 +157,8 @@ export class LoadBalancer {
   async #forgetFlows(old: BalancerPlan | undefined, next: BalancerPlan): Promise<void> {
     if (!old) return this.#forget([], await this.#missed(next));
     const { gone, drained } = backendChanges(old, next);
-    if (drained.length > 0) this.#clock.setTimer(ANSWER_MS, () => this.#moveOn(drained));
+    if (drained.length > 0)
+      this.#clock.setTimer(DRAIN_REPLY_TIMEOUT_MS, () => this.#moveOn(drained));
     await this.#forget(gone, []);
   }
 

@@ -10,8 +10,8 @@ import {
   type RuleText,
   rule,
   word,
-} from '../kernel/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/ruleset.ts';
+} from '../kernel/nftables/rule-text.ts';
+import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import { clientSlots } from './client-slots.ts';
 import { choosesByIpvs, markOfPort, markOfService } from './ipvs.ts';
 import type { Backend, BalancerPlan, BalancerScheduler, PublishedPort } from './types.ts';

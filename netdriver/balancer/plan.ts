@@ -1,8 +1,8 @@
-import { runsOf } from '../../common/runs.ts';
-import { hostSideOf, hostSideTwinOf } from '../base/host-side.ts';
+import { consecutiveRanges } from '../../common/ranges.ts';
+import { hostSideIpv6Of, hostSideOf } from '../base/host-side.ts';
 import { parseIp } from '../base/ipv4.ts';
 import { protocolName } from '../kernel/protocol.ts';
-import type { EndpointRow } from '../records/endpoint.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
 import { withoutStarting } from '../records/new-connections.ts';
 import { type Claim, claimsByRange } from './port-claims.ts';
 import type {
@@ -25,7 +25,7 @@ export interface BalancerPlanInit {
 }
 
 /** The plan that follows from the rows of a network, independent of their order. */
-export function planBalancer(rows: readonly EndpointRow[], init: BalancerPlanInit): BalancerPlan {
+export function planBalancer(rows: readonly EndpointEntry[], init: BalancerPlanInit): BalancerPlan {
   const current = withoutStarting(rows.filter((row) => row.record.serviceId)).sort(
     (a, b) => parseIp(a.record.endpointIp) - parseIp(b.record.endpointIp),
   );
@@ -41,7 +41,7 @@ export function planBalancer(rows: readonly EndpointRow[], init: BalancerPlanIni
 /** The plan for the other family. To published ports only some tasks may answer by it. */
 export function ipv6PlanOf(
   plan: BalancerPlan,
-  rows: readonly EndpointRow[],
+  rows: readonly EndpointEntry[],
   twinOf: (ipv4: string) => string | undefined,
 ): BalancerPlan['ipv6'] {
   const address = twinOf(plan.address);
@@ -55,20 +55,20 @@ export function ipv6PlanOf(
   const able = new Set(rows.filter((row) => row.record.ipv6).map((row) => row.record.endpointIp));
   const ports = plan.ports.map(({ on, ...port }) => ({
     ...port,
-    ...(on ? { on: { ...on, address: hostSideTwinOf(on.address) } } : {}),
+    ...(on ? { on: { ...on, address: hostSideIpv6Of(on.address) } } : {}),
     backends: awakened(twinsOf(port.backends.filter(({ ip }) => able.has(ip)))),
   }));
   return { ...plan, address, services, ports };
 }
 
-function servicesOf(rows: readonly EndpointRow[]): VirtualService[] {
+function servicesOf(rows: readonly EndpointEntry[]): VirtualService[] {
   const byVip = groupBy(rows, (row) => (row.record.virtualIp ? [row.record.virtualIp] : []));
   return [...byVip]
     .map(([vip, members]) => ({ vip, backends: members.map(backendOf) }))
     .sort((a, b) => parseIp(a.vip) - parseIp(b.vip));
 }
 
-function portsOf(rows: readonly EndpointRow[], init: BalancerPlanInit): PublishedPort[] {
+function portsOf(rows: readonly EndpointEntry[], init: BalancerPlanInit): PublishedPort[] {
   const ports = claimsByRange(rows).flatMap((claimants) => {
     const taken = new Set<string>();
     return latestFirst(claimants).flatMap((members) => {
@@ -85,7 +85,7 @@ function inRanges(ports: readonly PublishedPort[]): PublishedPort[] {
   const alike = groupBy(ports, ({ port, last, ...rest }) => [JSON.stringify(rest)]);
   return [...alike.values()].flatMap((some) => {
     const sorted = some.sort((a, b) => a.port - b.port);
-    return runsOf(sorted, (a, b) => b.port === (a.last ?? a.port) + 1).map((run) => {
+    return consecutiveRanges(sorted, (a, b) => b.port === (a.last ?? a.port) + 1).map((run) => {
       const [first, last] = [run[0], run.at(-1)] as [PublishedPort, PublishedPort];
       return first === last ? first : { ...first, last: last.last ?? last.port };
     });
@@ -149,7 +149,7 @@ function memberOf({ port: { proxyProtocol }, row }: Claim): Backend {
   return proxyProtocol ? { ...backendOf(row), proxyProtocol } : backendOf(row);
 }
 
-function backendOf(row: EndpointRow): Backend {
+function backendOf(row: EndpointEntry): Backend {
   return { ip: row.record.endpointIp, weight: row.record.serviceDisabled ? 0 : 1 };
 }
 

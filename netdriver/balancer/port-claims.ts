@@ -1,10 +1,10 @@
-import { runsOf } from '../../common/runs.ts';
+import { consecutiveRanges } from '../../common/ranges.ts';
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
-import type { EndpointRow } from '../records/endpoint.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
 
 /** A task is behind the published ports from `first` to `last`, all with the settings of `port`. */
 export interface Claim {
-  readonly row: EndpointRow;
+  readonly row: EndpointEntry;
   readonly port: Omit<GossipPort, 'name' | 'publishedPort' | 'targetPort'>;
   readonly first: number;
   readonly last: number;
@@ -19,7 +19,7 @@ const knownRanges = new WeakMap<readonly GossipPort[], readonly PortRange[]>();
  * The claims of `rows`, grouped by the ranges of ports within which no claim begins or ends. A range
  * of thousands of ports thus costs one claim per task, as a single port does.
  */
-export function claimsByRange(rows: readonly EndpointRow[]): Claim[][] {
+export function claimsByRange(rows: readonly EndpointEntry[]): Claim[][] {
   const starts = new Set<number>();
   for (const { record } of rows) {
     for (const { port, first, last } of rangesOf(record.ingressPorts)) {
@@ -53,7 +53,7 @@ function rangesOf(ports: readonly GossipPort[]): readonly PortRange[] {
   const known = knownRanges.get(ports);
   if (known) return known;
   const published = ports.filter(({ publishedPort }) => publishedPort > 0);
-  const ranges = runsOf(published, continues).map((run) => {
+  const ranges = consecutiveRanges(published, continues).map((run) => {
     const port = run[0] as GossipPort;
     return { port, first: port.publishedPort, last: port.publishedPort + run.length - 1 };
   });

@@ -1,4 +1,4 @@
-import { ipv4TwinOf, ipv6TwinOf } from '../../common/twin-address.ts';
+import { pairedIpv4Of, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import { bounds, contains, formatIp, isIp, parseCidr, parseIp } from './ipv4.ts';
 
 /** Addresses that nobody has, since they were never given out (RFC 1112). */
@@ -18,11 +18,11 @@ export function hostSideOf(ip: string): string {
 }
 
 /** Where clients by IPv6 are led, of a service for which those by IPv4 are led to `hostSide`. */
-export function hostSideTwinOf(hostSide: string): string {
-  return ipv6TwinOf(hostSide, PAIR);
+export function hostSideIpv6Of(hostSide: string): string {
+  return pairedIpv6Of(hostSide, PAIR);
 }
 
 export function isHostSide(ip: string): boolean {
-  if (ip.includes(':')) return ipv4TwinOf(ip, PAIR) !== undefined;
+  if (ip.includes(':')) return pairedIpv4Of(ip, PAIR) !== undefined;
   return isIp(ip) && contains(HOST_SIDE, ip);
 }

@@ -1,4 +1,4 @@
-import { grantKeyOf } from '../../common/grants.ts';
+import { grantKeyOf } from '../../common/crypto/grants.ts';
 
 /** A grant is replaced when the managers sign with another key, and not each time they sign. */
 export function newerGrant(held: string, fresh: string): string {

@@ -1,4 +1,4 @@
-import * as is from '../../common/shape.ts';
+import * as is from '../../common/storage/shape.ts';
 import type {
   EndpointConfig,
   EndpointInfo,

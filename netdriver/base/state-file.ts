@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import { writeFileAtomic } from '../../common/atomic-file.ts';
-import { decodeChecked, encodeChecked } from '../../common/checksum.ts';
-import { damagedFile } from '../../common/damage.ts';
 import { errorMessage, isSwarmError, type SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { StoredFormat } from '../../common/stored-format.ts';
+import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
+import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
+import { damagedFile } from '../../common/storage/damage.ts';
+import type { StoredFormat } from '../../common/storage/stored-format.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 /** A JSON file that outlives the daemon: always whole, as the last save or the one before left it. */

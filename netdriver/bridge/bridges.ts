@@ -3,14 +3,20 @@ import {
   isSwitchedOff,
   MASQUERADE_OPTION,
   sourceAddressOf,
-} from '../../common/bridge-options.ts';
+} from '../../common/docker/bridge-options.ts';
+import { MTU_OPTION } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { MTU_OPTION } from '../../common/network-options.ts';
-import { isOrdinal } from '../../common/twin-address.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import {
+  addressesOf,
+  hasIpv6,
+  ipv4For,
+  ipv6Sysctls,
+  primaryAddressOf,
+} from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { hostVeth } from '../base/names.ts';
-import { addressesOf, hasIpv6, ipv6Sysctls, knownAs, untwinned } from '../base/twins.ts';
 import { undoing } from '../base/undo.ts';
 import {
   HOST,
@@ -20,9 +26,9 @@ import {
   LOCAL_TABLE,
   type Netns,
 } from '../kernel/types.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
+import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
 import type { NetworkConfig } from '../types.ts';
-import type { Repair } from '../watch/reconciler.ts';
-import { isCutOff, repairsOf, restore } from '../watch/restore.ts';
 import type { HostFirewall } from './host-firewall.ts';
 import { deviceOf, type LocalNetworks } from './local-networks.ts';
 import { nextFreeAddress } from './pools.ts';
@@ -143,7 +149,7 @@ export class Bridges {
       };
       const repairs = await restore(this.#kernel, HOST, plan, state);
       const cutOff = endpoints.filter(
-        (e) => !present.has(hostVeth(e.endpointId)) && isCutOff(this.#kernel, e),
+        (e) => !present.has(hostVeth(e.endpointId)) && isDetached(this.#kernel, e),
       );
       for (const endpoint of cutOff) await this.#wire(network, endpoint);
       return [...repairs, ...cutOff.flatMap((e) => repairsOf(e.netns, [pairOp(network, e)]))];
@@ -194,7 +200,7 @@ export class Bridges {
     );
     for (const { gateway, ipv6, reserved = {} } of network.subnets) {
       for (const ip of [gateway, ...Object.values(reserved)]) used.add(ipOf(ip));
-      const beside = ipv6 && untwinned(network, ipv6.gateway);
+      const beside = ipv6 && ipv4For(network, ipv6.gateway);
       if (beside) used.add(beside);
     }
     if (wanted) {
@@ -206,7 +212,10 @@ export class Bridges {
         );
       }
       if (used.has(ip))
-        throw new SwarmError('SWM_CONFLICT', `Address already in use: ${knownAs(network, ip)}`);
+        throw new SwarmError(
+          'SWM_CONFLICT',
+          `Address already in use: ${primaryAddressOf(network, ip)}`,
+        );
       return ip;
     }
     for (const { subnet, range } of network.subnets) {

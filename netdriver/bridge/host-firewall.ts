@@ -1,11 +1,11 @@
 import { isIP } from 'node:net';
-import { isPlace } from '../../common/published-ports.ts';
+import { isBindTarget } from '../../common/net/published-ports.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { TABLE } from '../base/names.ts';
-import { TableWriter } from '../kernel/table-writer.ts';
+import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel, type Link } from '../kernel/types.ts';
-import type { Repair } from '../watch/reconciler.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
 import { type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
 
 /** Settings of the host's namespace that every network of ours needs. */
@@ -85,7 +85,7 @@ export class HostFirewall {
     return [...addresses, ...ipv6.addresses]
       .filter(({ dev }) => dev === place)
       .map(({ address }) => ipOf(address))
-      .filter(isPlace);
+      .filter(isBindTarget);
   }
 
   /** The ports with addresses in the place of interfaces; none leads from one family to the other. */

@@ -1,7 +1,13 @@
 import { HOST_SIDE, HOST_SIDE_IPV6 } from '../base/host-side.ts';
 import { TABLE } from '../base/names.ts';
-import { device, FAMILIES, type Family, type RuleText, rule } from '../kernel/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/ruleset.ts';
+import {
+  device,
+  FAMILIES,
+  type Family,
+  type RuleText,
+  rule,
+} from '../kernel/nftables/rule-text.ts';
+import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import type { L4Protocol } from '../kernel/types.ts';
 import { portRules } from './port-rules.ts';
 

@@ -1,9 +1,9 @@
-import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isIP } from 'node:net';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
-import { withPort } from '../../common/ip-port.ts';
-import { isPlace } from '../../common/published-ports.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { withPort } from '../../common/net/ip-port.ts';
+import { isBindTarget } from '../../common/net/published-ports.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
 import type { PortBinding } from '../types.ts';
 import type { HostFirewall } from './host-firewall.ts';
@@ -19,7 +19,7 @@ interface Owner {
 
 /** The state of one `reserve`. */
 interface Search {
-  readonly slices: Slices;
+  readonly slices: TimeSlices;
   /** By range: the first port not tried yet, so that many bindings go through their range once. */
   readonly next: Map<string, number>;
 }
@@ -51,9 +51,13 @@ export class PortPublisher {
     { isAdopted = false } = {},
   ): Promise<readonly PortBinding[]> {
     const reservations: Owner['reservations'] = new Map();
-    const search: Search = { slices: new Slices(this.#pacing, 'reserve ports'), next: new Map() };
+    const search: Search = {
+      slices: new TimeSlices(this.#pacing, 'reserve ports'),
+      next: new Map(),
+    };
     // A running container keeps its ports even when there are no descriptors to hold them.
-    const onError = (error: unknown) => (isAdopted && isOutOfDescriptors(error) ? [] : Promise.reject(error));
+    const onError = (error: unknown) =>
+      isAdopted && isOutOfDescriptors(error) ? [] : Promise.reject(error);
     try {
       for (const binding of wanted) {
         // An earlier life may have left the port to others by IPv6.
@@ -115,7 +119,7 @@ export class PortPublisher {
   }
 
   async #releaseInSlices(reservations: Owner['reservations']): Promise<void> {
-    const slices = new Slices(this.#pacing, 'release ports');
+    const slices = new TimeSlices(this.#pacing, 'release ports');
     const all = [...reservations.values()].flat();
     // Ends a `#holdFor` that is between two slices.
     reservations.clear();
@@ -129,7 +133,7 @@ export class PortPublisher {
   async #holdFor(owner: Owner, { isOfIpv4 }: Pick<Owner, 'isOfIpv4'>): Promise<void> {
     if (owner.isOfIpv4 === isOfIpv4) return;
     owner.isOfIpv4 = isOfIpv4;
-    const slices = new Slices(this.#pacing, 'reserve ports');
+    const slices = new TimeSlices(this.#pacing, 'reserve ports');
     for (const [binding, held] of owner.reservations) {
       if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
       for (const reservation of held) reservation.release();
@@ -207,7 +211,7 @@ export class PortPublisher {
 
   #reserve(binding: PortBinding): PortReservation {
     const { protocol, hostIp, hostPort } = binding;
-    if (!isAnywhere(hostIp) && !(isIP(hostIp) && isPlace(hostIp))) {
+    if (!isAnywhere(hostIp) && !(isIP(hostIp) && isBindTarget(hostIp))) {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
         `cannot publish port ${hostPort} on ${hostIp}: name an address of this host that is not link-local`,

@@ -1,4 +1,4 @@
-import { runsOf } from '../../common/runs.ts';
+import { consecutiveRanges } from '../../common/ranges.ts';
 import {
   FAMILIES,
   type Family,
@@ -9,8 +9,8 @@ import {
   type RuleText,
   rule,
   word,
-} from '../kernel/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/ruleset.ts';
+} from '../kernel/nftables/rule-text.ts';
+import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import type { HostPort } from './host-rules.ts';
 
 /** In the order in which they are asked. */
@@ -27,7 +27,7 @@ export function portRules(
   family: Family,
 ): Pick<Ruleset, 'maps'> & NftChain & { readonly matches: readonly RuleText[] } {
   const { address, ip, type } = FAMILIES[family];
-  const runs = portRuns(ports);
+  const runs = portRanges(ports);
   const filled = MAPS.map(({ name, isAt, isRange }) => {
     const elements = runs.flatMap((run) => {
       const [first, last] = [run[0], run.at(-1)] as [HostPort, HostPort];
@@ -66,7 +66,7 @@ export function portRules(
 }
 
 /** Ports that lead to the same ports of one address, in ranges; the others, each by itself. */
-export function portRuns(ports: readonly HostPort[]): HostPort[][] {
+export function portRanges(ports: readonly HostPort[]): HostPort[][] {
   const placeOf = ({ hostIp, protocol }: HostPort) => `${protocol} ${hostIp}`;
   // One of each: ranges must not overlap.
   const single = new Map(ports.map((port) => [`${placeOf(port)} ${port.hostPort}`, port]));
@@ -74,7 +74,7 @@ export function portRuns(ports: readonly HostPort[]): HostPort[][] {
     (a, b) => placeOf(a).localeCompare(placeOf(b)) || a.hostPort - b.hostPort,
   );
   const isSame = ({ hostPort, targetPort }: HostPort) => hostPort === targetPort;
-  return runsOf(sorted, (last, next) => {
+  return consecutiveRanges(sorted, (last, next) => {
     const isNext = placeOf(last) === placeOf(next) && last.hostPort + 1 === next.hostPort;
     return isNext && last.targetIp === next.targetIp && isSame(last) && isSame(next);
   });

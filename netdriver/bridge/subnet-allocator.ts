@@ -1,17 +1,17 @@
 import { SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
-import type { Random } from '../../common/random.ts';
 import {
   canonicalIpv6,
-  hasRoom,
+  canPairAll,
   overlaps as ipv6Overlap,
-  ipv6TwinOf,
   isOrdinal,
   ordinalOf,
   ordinalsOf,
-} from '../../common/twin-address.ts';
+  pairedIpv6Of,
+} from '../../common/net/dual-stack.ts';
+import type { Random } from '../../common/random.ts';
+import { numberedSubnet } from '../base/dual-stack.ts';
 import { contains, ipOf, overlaps, parseCidr, subnetOf } from '../base/ipv4.ts';
-import { numberedSubnet } from '../base/twins.ts';
 import type { LocalNetwork, SubnetConfig } from '../types.ts';
 import { defaultGateway, nextFreeSubnet } from './pools.ts';
 
@@ -59,7 +59,7 @@ export class SubnetAllocator {
       const message = `invalid subnet ${subnet}: it has no room for endpoints`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
-    const first = ipv6TwinOf(defaultGateway(ipv4), { ipv4, ipv6: subnet });
+    const first = pairedIpv6Of(defaultGateway(ipv4), { ipv4, ipv6: subnet });
     const { gateway = first, range = '' } = wanted;
     if (range && !ordinalOf(ipOf(range), subnet)) {
       const message = `invalid ip-range ${range}: it is too far from the beginning of ${subnet}`;
@@ -89,11 +89,11 @@ export class SubnetAllocator {
         hint: 'The IPv6 address of a container follows from its IPv4 address.',
       });
     }
-    if (!hasRoom({ ipv4, ipv6: subnet })) {
+    if (!canPairAll({ ipv4, ipv6: subnet })) {
       const message = `invalid subnet ${subnet}: it has fewer addresses than ${ipv4}`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
-    const first = ipv6TwinOf(defaultGateway(ipv4), { ipv4, ipv6: subnet });
+    const first = pairedIpv6Of(defaultGateway(ipv4), { ipv4, ipv6: subnet });
     return { subnet, gateway: gateway ? canonicalIpv6(gateway) : first };
   }
 

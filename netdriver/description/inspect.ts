@@ -1,10 +1,10 @@
-import { isOrdinal } from '../../common/twin-address.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { ipv6CidrFor, primaryAddressOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { INGRESS_SANDBOX_KEY } from '../base/names.ts';
-import { knownAs, twinCidrOf } from '../base/twins.ts';
 import { balancerName } from '../overlay/balancer-endpoint.ts';
 import type { Overlay } from '../overlay/overlay.ts';
-import type { EndpointRow } from '../records/endpoint.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import type { NetworkConfig, NetworkView, ServiceView } from '../types.ts';
 
@@ -22,7 +22,7 @@ export function overlayView(
   sandboxes: Iterable<Sandbox>,
   world: {
     peers: NetworkView['peers'];
-    rows: readonly EndpointRow[];
+    rows: readonly EndpointEntry[];
     /** Node id to its address on the data path. */
     hosts: ReadonlyMap<string, string>;
     lbIndex: (serviceId: string) => number;
@@ -68,7 +68,7 @@ function addressesIn(
   network: NetworkConfig,
   address: string,
 ): Pick<ContainerView, 'ipv4Address' | 'ipv6Address'> {
-  const ipv6Address = twinCidrOf(network, ipOf(address)) ?? '';
+  const ipv6Address = ipv6CidrFor(network, ipOf(address)) ?? '';
   return { ipv4Address: isOrdinal(address) ? '' : address, ipv6Address };
 }
 
@@ -76,7 +76,7 @@ function addressesIn(
 function servicesOf(
   network: NetworkConfig,
   world: {
-    rows: readonly EndpointRow[];
+    rows: readonly EndpointEntry[];
     hosts: ReadonlyMap<string, string>;
     lbIndex: (serviceId: string) => number;
   },
@@ -96,13 +96,13 @@ function servicesOf(
     );
     return {
       name,
-      virtualIp: knownAs(network, first?.virtualIp ?? ''),
+      virtualIp: primaryAddressOf(network, first?.virtualIp ?? ''),
       ports: texts,
       localLBIndex: first?.serviceId ? world.lbIndex(first.serviceId) : 0,
       tasks: rows.map(({ key, owner, record }) => ({
         name: record.name,
         endpointId: key,
-        endpointIp: knownAs(network, record.endpointIp),
+        endpointIp: primaryAddressOf(network, record.endpointIp),
         hostIp: world.hosts.get(owner) ?? '',
       })),
     };

@@ -1,9 +1,9 @@
 import { SwarmError } from '../../common/errors.ts';
-import { canonicalIpv6, isOrdinal } from '../../common/twin-address.ts';
+import { canonicalIpv6, isOrdinal } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
+import { numberedSubnet, numberOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
-import { numberedSubnet, numberOf } from '../base/twins.ts';
 import type { EndpointConfig, NetworkConfig, NetworkDriverName, SubnetConfig } from '../types.ts';
 
 const VNI_OPTION = 'com.docker.network.driver.overlay.vxlanid_list';

@@ -1,11 +1,11 @@
 import { createSocket } from 'node:dgram';
-import { WATCHED_PORTS } from '../kernel/packet-watch.ts';
+import { WATCHED_PORTS } from '../kernel/nftables/packet-watch.ts';
 import type { Netns } from '../kernel/types.ts';
 import { connectOut, failureOf, type Result, sourceTo } from './connect.ts';
+import { isOutOfPorts } from './exhaustion.ts';
+import { largestPacket, lossOf, SMALL_PACKET_BYTES } from './path-checks.ts';
 import { anyOf, type PingComponents, ping } from './ping.ts';
-import { isOutOfPorts } from './shortages.ts';
 import type { Attempt, Outcome } from './types.ts';
-import { largestPacket, lossOf, SMALL } from './ways.ts';
 
 /** A line of text does the least harm to who reads it. */
 const DATAGRAM = '\n';
@@ -18,7 +18,7 @@ type Marked = Attempt & { readonly mark: number };
  * Tries it from a namespace, with a port of its own that is known wherever the packets pass. A connection
  * is closed as soon as it is there.
  */
-export async function tryOut(
+export async function attemptConnection(
   components: PingComponents,
   netns: Netns,
   attempt: Marked & { readonly pingMark: number },
@@ -33,19 +33,19 @@ export async function tryOut(
   // The port of this attempt is none of those that programs get.
   const isLast = port > 0 && protocol === 'tcp' && isOutOfPorts(kernel, netns, attempt);
   const [replyMs, result] = await Promise.all([
-    pinged(SMALL),
+    pinged(SMALL_PACKET_BYTES),
     isLast ? NO_PORT : port > 0 ? connect(components, netns, attempt) : undefined,
   ]);
   const passes = async (bytes: number) => (await pinged(bytes)) !== undefined;
   const isThere = replyMs !== undefined || result?.kind === 'answered';
-  const lost = mtu && isThere ? await lossOf(() => passes(SMALL)) : undefined;
+  const lost = mtu && isThere ? await lossOf(() => passes(SMALL_PACKET_BYTES)) : undefined;
   return {
     ...(result ?? { kind: replyMs === undefined ? 'silent' : 'answered' }),
     mark,
     ...sourceTo(kernel, netns, address),
     ...(replyMs === undefined ? {} : { replyMs }),
     ...(lost ? { lost } : {}),
-    ...(mtu && replyMs !== undefined ? { largest: await largestLearned(passes, mtu) } : {}),
+    ...(mtu && replyMs !== undefined ? { largest: await discoverPathMtu(passes, mtu) } : {}),
   };
 }
 
@@ -53,7 +53,7 @@ export async function tryOut(
  * Behind a device that carries less, the first large packet in each direction is lost, and tells its sender
  * to divide the next ones. Then all is well.
  */
-export async function largestLearned(
+export async function discoverPathMtu(
   passes: (bytes: number) => Promise<boolean>,
   mtu: number,
 ): Promise<number> {

@@ -1,18 +1,18 @@
-import { encryptionOf, MTU_OPTION } from '../../common/network-options.ts';
-import { outerMtu, overlayMtu } from '../../common/overlay-mtu.ts';
+import { encryptionOf, MTU_OPTION } from '../../common/docker/network-options.ts';
+import { outerMtu, overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { ipv4For, ipv6For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { overlayNetns } from '../base/names.ts';
-import { twinOf, untwinned } from '../base/twins.ts';
 import type { Kernel, LinkOp } from '../kernel/types.ts';
 import { HOST, isKernelError } from '../kernel/types.ts';
 import type { Overlay } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { outerPort } from '../overlay/plan.ts';
-import type { EndpointRow } from '../records/endpoint.ts';
+import { describeDrift } from '../reconcile/describe-drift.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
 import type { Sandbox, SandboxEndpoint } from '../sandbox/sandbox.ts';
 import type { NetworkConfig } from '../types.ts';
-import { lackOf } from '../watch/lacks.ts';
 import { sourceTo } from './connect.ts';
 import type { Candidate, Destination, TracedNetwork, TracedProtocol } from './types.ts';
 
@@ -93,7 +93,7 @@ export function entryOf(
   for (const sandbox of components.sandboxes()) {
     const { ports, way } = sandbox;
     if (!way) continue;
-    const inside = address.includes(':') ? twinOf(way, ipOf(way.address)) : ipOf(way.address);
+    const inside = address.includes(':') ? ipv6For(way, ipOf(way.address)) : ipOf(way.address);
     for (const { containerPort, hostIp } of ports.filter(
       (p) => p.hostPort === port && p.protocol === protocol,
     )) {
@@ -167,14 +167,14 @@ function candidatesOf(
         containerId: row.record.containerId,
         ...{ address, port, weight, targetPort: targetOf(row, port) },
         ...(isClear ? { wire: { source, destination } } : {}),
-        lacks: [...unheard, ...wrong.filter((op) => concerns(op, ip)).map(lackOf)],
+        lacks: [...unheard, ...wrong.filter((op) => concerns(op, ip)).map(describeDrift)],
       },
     ];
   });
 }
 
 /** Only the rows of the ingress network have ports that lead to others. */
-function targetOf({ record }: EndpointRow, port: number): number {
+function targetOf({ record }: EndpointEntry, port: number): number {
   return record.ingressPorts.find((one) => one.publishedPort === port)?.targetPort ?? port;
 }
 
@@ -200,7 +200,7 @@ function localCandidate(
 
 /** Whoever has an address of IPv6 is known by that of IPv4. */
 function ipv4Of(network: NetworkConfig, address: string): string {
-  return address.includes(':') ? (untwinned(network, address) ?? '') : address;
+  return address.includes(':') ? (ipv4For(network, address) ?? '') : address;
 }
 
 function hasAddress({ address, config }: SandboxEndpoint, wanted: string): boolean {

@@ -1,14 +1,14 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { TriggerLoop } from '../../common/async/trigger-loop.ts';
+import type { Encryption } from '../../common/docker/network-options.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Encryption } from '../../common/network-options.ts';
-import type { Startable } from '../../common/startable.ts';
-import { TriggerLoop } from '../../common/trigger-loop.ts';
 
 const LOOK_MS = 60_000;
 
 /** Whether a packet came back from a node of an encrypted network. There, none travels in clear. */
-export interface Crossing {
+export interface EncryptedProbe {
   readonly encryption: Encryption;
   readonly nodeId: string;
   readonly passes: boolean;
@@ -18,7 +18,7 @@ export interface EncryptionWatchComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Sends a packet to each node with which this one shares an encrypted network. */
-  readonly tryAll: () => Promise<readonly Crossing[]>;
+  readonly tryAll: () => Promise<readonly EncryptedProbe[]>;
 }
 
 /** Remembers since when this node and each other one exchange encrypted packets, or fail to. */
@@ -57,7 +57,7 @@ export class EncryptionWatch implements Startable {
   }
 
   /** When this node first found it as it has just found it. */
-  since(crossing: Crossing): Date {
+  since(crossing: EncryptedProbe): Date {
     const key = keyOf(crossing);
     const { passes } = crossing;
     const before = this.#known.get(key);
@@ -68,6 +68,6 @@ export class EncryptionWatch implements Startable {
   }
 }
 
-function keyOf({ encryption, nodeId }: Crossing): string {
+function keyOf({ encryption, nodeId }: EncryptedProbe): string {
   return `${encryption} ${nodeId}`;
 }

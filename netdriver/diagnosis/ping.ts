@@ -1,5 +1,5 @@
 import { createSocket } from 'node:dgram';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 
 /** Types of messages, and bytes of the header before them. */

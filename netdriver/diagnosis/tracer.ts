@@ -1,13 +1,15 @@
 import { promises as dns } from 'node:dns';
 import packet, { type Question } from 'dns-packet';
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { type Random, randomInt } from '../../common/random.ts';
+import { ipv6For, primaryAddressOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { isContainerBridge, isOurNetns } from '../base/names.ts';
-import { knownAs, twinOf } from '../base/twins.ts';
-import { WATCH_TABLES, WATCHED_PORTS } from '../kernel/packet-watch.ts';
+import { WATCH_TABLES, WATCHED_PORTS } from '../kernel/nftables/packet-watch.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
-import { resolveQuestion } from '../resolver/answer.ts';
+import { describeDrift } from '../reconcile/describe-drift.ts';
+import type { RepairLog } from '../reconcile/repair-log.ts';
+import { resolveQuery } from '../resolver/answer.ts';
 import type { Forwarder } from '../resolver/forwarder.ts';
 import type { HostResolvConf } from '../resolver/host-resolv-conf.ts';
 import { isLoopback, RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
@@ -15,26 +17,24 @@ import type { NameDirectory } from '../sandbox/name-directory.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import type { Wiring } from '../sandbox/wiring.ts';
 import type { NetworkConfig } from '../types.ts';
-import { lackOf } from '../watch/lacks.ts';
-import type { RepairLog } from '../watch/repair-log.ts';
-import { Marks, tryOut } from './attempts.ts';
+import { attemptConnection, Marks } from './attempts.ts';
 import { type DestinationComponents, destinationOf, entryOf } from './destinations.ts';
-import { detoursIn } from './detours.ts';
-import { fixedAddress, nameFilesIn, strangeServer } from './name-files.ts';
-import { type Shortage, shortagesIn } from './shortages.ts';
-import { suspects } from './suspects.ts';
+import { suspects } from './drop-suspects.ts';
+import { type Exhaustion, exhaustionsIn } from './exhaustion.ts';
+import { misroutesIn } from './misroutes.ts';
+import { foreignNameserver, hostsFileAddress, resolverFilesIn } from './resolver-files.ts';
 import type {
   Attempt,
   Destination,
-  Detour,
-  Meaning,
+  Egress,
+  InterfaceState,
+  Misroute,
+  NameResolution,
   Outcome,
-  PastDamage,
-  Sighting,
-  Station,
+  RepairedDrift,
   TracedProtocol,
+  TraceEvent,
   TracerApi,
-  WayOut,
 } from './types.ts';
 
 interface Components extends DestinationComponents {
@@ -59,7 +59,7 @@ export class Tracer implements TracerApi {
     this.#marks = new Marks(randomInt(components.random, first, last));
   }
 
-  station(containerId: string): Station | undefined {
+  station(containerId: string): InterfaceState | undefined {
     const { kernel, wiring } = this.#components;
     if (!containerId) {
       const listeners = kernel.listeners(HOST);
@@ -82,14 +82,14 @@ export class Tracer implements TracerApi {
         networkId: network.id,
         network: network.name,
         driver: network.driver,
-        address: knownAs(network, ipOf(address)),
+        address: primaryAddressOf(network, ipOf(address)),
         ...ipv6Of(network, ipOf(address)),
       })),
       listeners: kernel.listeners(netns).filter(({ address }) => address !== RESOLVER_ADDRESS),
       ports,
       damage: [
         ...gone.map(({ config, ifname }) => `no device ${ifname} for ${config.network.name}`),
-        ...wiring.differences(sandbox).map(lackOf),
+        ...wiring.differences(sandbox).map(describeDrift),
       ],
       isLeftAlone: sandbox.config.configuresNetwork ?? false,
     };
@@ -98,7 +98,7 @@ export class Tracer implements TracerApi {
   async lookUp(
     containerId: string,
     { family, isForeign, name }: Parameters<TracerApi['lookUp']>[1],
-  ): Promise<Meaning> {
+  ): Promise<NameResolution> {
     const sandbox = this.#sandbox(containerId);
     if (!sandbox || sandbox.netns === HOST) {
       if (!isForeign) return { addresses: [], isSilent: false };
@@ -106,13 +106,13 @@ export class Tracer implements TracerApi {
       return { addresses: found.map(({ address }) => address), isSilent: false };
     }
     const made = sandbox.info(this.#components.hostResolvConf.read(), '');
-    const files = nameFilesIn(sandbox.config.filesDir, made);
-    const fixed = fixedAddress(files.hosts, { name, family });
+    const files = resolverFilesIn(sandbox.config.filesDir, made);
+    const fixed = hostsFileAddress(files.hosts, { name, family });
     if (fixed) return { addresses: [fixed], isSilent: false, isFixed: true };
-    const stranger = sandbox.wantsResolver ? strangeServer(files.resolvConf) : undefined;
+    const stranger = sandbox.wantsResolver ? foreignNameserver(files.resolvConf) : undefined;
     if (stranger) return { addresses: [], isSilent: false, stranger };
     const type = family === 6 ? 'AAAA' : 'A';
-    const { kind } = resolveQuestion(
+    const { kind } = resolveQuery(
       { name, type, class: 'IN' },
       {
         tables: this.#components.names.tablesFor(sandbox),
@@ -135,7 +135,7 @@ export class Tracer implements TracerApi {
   attempt(netns: Netns, attempts: readonly Attempt[]): Promise<readonly Outcome[]> {
     return Promise.all(
       attempts.map((one) =>
-        tryOut(this.#components, netns, {
+        attemptConnection(this.#components, netns, {
           ...one,
           mark: this.#marks.take(),
           pingMark: this.#marks.take(),
@@ -144,7 +144,7 @@ export class Tracer implements TracerApi {
     );
   }
 
-  async watch(namespaces: readonly Netns[], ms: number): Promise<readonly Sighting[]> {
+  async watch(namespaces: readonly Netns[], ms: number): Promise<readonly TraceEvent[]> {
     const { clock, kernel, overlays } = this.#components;
     const init = { vxlanPort: overlays.dataPathPort };
     const present = this.#present(namespaces);
@@ -169,20 +169,20 @@ export class Tracer implements TracerApi {
     await Promise.allSettled(this.#beginning);
   }
 
-  shortages(namespaces: readonly Netns[]): readonly Shortage[] {
-    return shortagesIn(this.#components.kernel, this.#present(namespaces));
+  shortages(namespaces: readonly Netns[]): readonly Exhaustion[] {
+    return exhaustionsIn(this.#components.kernel, this.#present(namespaces));
   }
 
-  detours(ways: readonly WayOut[]): readonly Detour[] {
+  detours(ways: readonly Egress[]): readonly Misroute[] {
     const { kernel } = this.#components;
     const present = this.#present(ways.map(({ netns }) => netns));
-    return detoursIn(
+    return misroutesIn(
       kernel,
       ways.filter(({ netns }) => present.includes(netns)),
     );
   }
 
-  pastDamage(): readonly PastDamage[] {
+  pastDamage(): readonly RepairedDrift[] {
     return this.#components.repairs.recent();
   }
 
@@ -205,7 +205,7 @@ export class Tracer implements TracerApi {
   }
 
   /** As the container's programs ask. */
-  async #ask(sandbox: Sandbox, question: Question): Promise<Meaning> {
+  async #ask(sandbox: Sandbox, question: Question): Promise<NameResolution> {
     const { forwarder, hostResolvConf } = this.#components;
     const { nameservers } = sandbox.config.dns;
     const others = nameservers.length > 0 ? nameservers : hostResolvConf.read().nameservers;
@@ -234,7 +234,7 @@ export class Tracer implements TracerApi {
 }
 
 function ipv6Of(network: NetworkConfig, ipv4: string): { ipv6?: string } {
-  const ipv6 = ipv4 && twinOf(network, ipv4);
+  const ipv6 = ipv4 && ipv6For(network, ipv4);
   return ipv6 ? { ipv6 } : {};
 }
 

@@ -1,17 +1,17 @@
-import type { Listener, Netns, NextHop, Sighting } from '../kernel/types.ts';
-import type { NetworkDriverName, PortBinding, TracedNetwork, Wire } from '../types.ts';
-import type { PastDamage } from '../watch/repair-log.ts';
-import type { Detour, WayOut } from './detours.ts';
-import type { Shortage } from './shortages.ts';
+import type { Listener, Netns, NextHop, TraceEvent } from '../kernel/types.ts';
+import type { RepairedDrift } from '../reconcile/repair-log.ts';
+import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from '../types.ts';
+import type { Exhaustion } from './exhaustion.ts';
+import type { Egress, Misroute } from './misroutes.ts';
 
-export type { Listener, Netns, NextHop, Sighting } from '../kernel/types.ts';
+export type { Listener, Netns, NextHop, TraceEvent } from '../kernel/types.ts';
+export type { RepairedDrift } from '../reconcile/repair-log.ts';
 export type { TracedNetwork } from '../types.ts';
-export type { PastDamage } from '../watch/repair-log.ts';
-export type { Detour, WayOut } from './detours.ts';
-export type { Shortage } from './shortages.ts';
+export type { Exhaustion } from './exhaustion.ts';
+export type { Egress, Misroute } from './misroutes.ts';
 
 /** What a container, or a host, has of the network. */
-export interface Station {
+export interface InterfaceState {
   /** '' for the host's own namespace. */
   readonly netns: Netns;
   readonly endpoints: readonly {
@@ -33,7 +33,7 @@ export interface Station {
   readonly isLeftAlone: boolean;
 }
 
-export interface Meaning {
+export interface NameResolution {
   /** None for a name that means nothing. */
   readonly addresses: readonly string[];
   /** Who should know does not answer. */
@@ -56,7 +56,7 @@ export interface Candidate {
   /** 0 for a task that gets no new connections. */
   readonly weight: number;
   /** The addresses between which packets to another node go in clear, where they do. */
-  readonly wire?: Wire;
+  readonly wire?: NodePair;
   /** What this node's kernel lacks on the way to it. */
   readonly lacks: readonly string[];
 }
@@ -117,7 +117,7 @@ export interface Attempt {
 /** What a node is asked about packets. Each question has an answer of its own. */
 export interface TracerApi {
   /** Of the host without a container; undefined for one that has no place in the network here. */
-  station(containerId: string): Station | undefined;
+  station(containerId: string): InterfaceState | undefined;
   /**
    * The addresses of one family that a name means for a container. Others' name servers are asked only
    * with `isForeign`.
@@ -125,7 +125,7 @@ export interface TracerApi {
   lookUp(
     containerId: string,
     question: { readonly name: string; readonly family: TracedFamily; readonly isForeign: boolean },
-  ): Promise<Meaning>;
+  ): Promise<NameResolution>;
   /** What an address means for a container or the host. */
   destination(containerId: string, address: string, port: number): Destination;
   /** Where a port at an address of this host leads. */
@@ -136,13 +136,13 @@ export interface TracerApi {
   /** Sends real packets from a namespace. */
   attempt(netns: Netns, attempts: readonly Attempt[]): Promise<readonly Outcome[]>;
   /** Looks for `ms` what the kernel does with packets of `attempt`, of whichever node. */
-  watch(namespaces: readonly Netns[], ms: number): Promise<readonly Sighting[]>;
+  watch(namespaces: readonly Netns[], ms: number): Promise<readonly TraceEvent[]>;
   /** Waits until the watches that were asked for have begun. */
   watching(): Promise<void>;
   /** Which of the namespaces cannot keep more connections. */
-  shortages(namespaces: readonly Netns[]): readonly Shortage[];
+  shortages(namespaces: readonly Netns[]): readonly Exhaustion[];
   /** What leads packets astray, of the ways that exist here. */
-  detours(ways: readonly WayOut[]): readonly Detour[];
+  detours(ways: readonly Egress[]): readonly Misroute[];
   /** Of the last minutes. */
-  pastDamage(): readonly PastDamage[];
+  pastDamage(): readonly RepairedDrift[];
 }

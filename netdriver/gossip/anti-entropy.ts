@@ -1,14 +1,14 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { SyncRequest, SyncResponse } from '../../proto/gen/swarm/gossip.ts';
-import { Allowance } from './allowance.ts';
-import type { Attendance, Statement } from './attendance.ts';
+import { hashOf } from './entry.ts';
 import type { FirstSyncs } from './first-syncs.ts';
 import type { Intake } from './intake.ts';
+import type { Announcement, NetworkMembership } from './network-membership.ts';
 import type { Requests } from './requests.ts';
-import { hashOf } from './row.ts';
 import type { Tables } from './tables.ts';
+import { TokenBuckets } from './token-bucket.ts';
 
 const SYNC_TIMEOUT_MS = 10_000;
 const GOODBYE_TIMEOUT_MS = 1_000;
@@ -21,7 +21,7 @@ const EXCHANGE_COST = 3;
 export interface AntiEntropyComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly attendance: Attendance;
+  readonly attendance: NetworkMembership;
   readonly tables: Tables;
   readonly intake: Intake;
   readonly firstSyncs: FirstSyncs;
@@ -31,13 +31,13 @@ export interface AntiEntropyComponents {
 /** Exchanges between two nodes after which both have the rows of both: a digest, then what lacks. */
 export class AntiEntropy {
   readonly #parts: AntiEntropyComponents;
-  readonly #allowance: Allowance;
+  readonly #allowance: TokenBuckets;
   /** Exchanges under way; true when another one is to follow. */
   readonly #running = new Map<string, boolean>();
 
   constructor(components: AntiEntropyComponents) {
     this.#parts = components;
-    this.#allowance = new Allowance(components.clock, REQUESTS);
+    this.#allowance = new TokenBuckets(components.clock, REQUESTS);
   }
 
   keep(nodeIds: ReadonlySet<string>): void {
@@ -110,7 +110,7 @@ export class AntiEntropy {
    * Told to each peer by request: a message published on the way out might not leave any more. `self`
    * has no network any more, which voids all rows of this node.
    */
-  async sayGoodbye(self: Statement, peers: readonly string[]): Promise<void> {
+  async sayGoodbye(self: Announcement, peers: readonly string[]): Promise<void> {
     const request = {
       members: [self.sealed],
       networks: [],

@@ -12,7 +12,7 @@ export const REAP_INTERVAL_MS = 5_000;
 export const TOMBSTONE_MS = 30 * 60_000;
 export const TOMBSTONES_MAX = 1_000;
 /** How long rows that were written anew have to reach everybody: a dozen rounds of anti-entropy. */
-export const HORIZON_DELAY_MS = 60_000;
+export const TOMBSTONE_GC_DELAY_MS = 60_000;
 /** Between attempts to connect to a peer that is not connected. */
 export const RECONNECT_MIN_MS = 500;
 export const RECONNECT_MAX_MS = 10_000;
@@ -31,8 +31,8 @@ export const LONE_SILENCE_MS = 6_000;
 /** A connection that was silent for longer is given up, so that the next one starts afresh. */
 export const DISCONNECT_AFTER_MS = 5_000;
 /** Answers that take this long are no reason to be more patient; and how much more patient one may get. */
-export const SWIFT_ANSWER_MS = 300;
-export const PATIENCE_MAX = 5;
+export const FAST_ACK_MS = 300;
+export const TIMEOUT_MULTIPLIER_MAX = 5;
 /** How long a node that returns may take to tell what it has: the others may need it. */
 export const CATCH_UP_MS = 1_000;
 /** Checks of nodes out of their turn that are under way at once: each may need a new connection. */
@@ -45,10 +45,10 @@ export const MESSAGES_PER_TICK = 10;
 /** A piece, and its last row. Whoever sends more wants to keep others busy with reading. */
 export const MESSAGE_BYTES_MAX = 256 * 1024;
 /** Rows in one request or answer; who needs more asks again. */
-export const SYNC_ROWS_BYTES = 3 * 1024 * 1024;
+export const SYNC_ENTRIES_BYTES = 3 * 1024 * 1024;
 /** The rest is for digests and statements: those of a thousand nodes on dozens of networks. */
 export const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
-export const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
+export const RESPONSE_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Container ids have 64 characters, and the largest records are those with hundreds of ports. */
 export const KEY_LENGTH_MAX = 256;
@@ -58,10 +58,10 @@ export const VALUE_BYTES_MAX = 64 * 1024;
  * 15,000 rows. A node of 1,000 containers on three networks each has 6,000, and some tombstones.
  */
 export const OWNER_BYTES_MAX = 8 * 1024 * 1024;
-export const ROW_COST_BYTES = 256;
+export const ENTRY_COST_BYTES = 256;
 /** Of one node: gossipsub follows no more topics of a peer. Its statement has 40 bytes for each. */
 export const NETWORKS_MAX = 1_000;
-export const STATEMENT_BYTES_MAX = 64 * 1024;
+export const ANNOUNCEMENT_BYTES_MAX = 64 * 1024;
 
 /** Up to this many nodes everyone is connected to everyone; above, each dials PEERS_DIALED. */
 export const FULL_MESH_MAX = 50;

@@ -4,12 +4,12 @@ import {
   COALESCE_MS,
   CONFIRMATIONS,
   CONFIRMED_SILENCE_MS,
+  FAST_ACK_MS,
   INDIRECT_PROBES,
   LONE_SILENCE_MS,
-  PATIENCE_MAX,
   PROBE_INTERVAL_MS,
   PROBE_TIMEOUT_MS,
-  SWIFT_ANSWER_MS,
+  TIMEOUT_MULTIPLIER_MAX,
   URGENT_CHECKS_MAX,
 } from './constants.ts';
 
@@ -166,7 +166,7 @@ export class FailureDetector {
     member.slowestMs = Math.max(tookMs, rememberedMs);
     const slowest = [...this.#members.values()].map((each) => each.slowestMs).sort((a, b) => a - b);
     const usual = slowest[Math.floor((slowest.length - 1) / 2)] ?? 0;
-    this.#patience = Math.min(PATIENCE_MAX, Math.max(1, usual / SWIFT_ANSWER_MS));
+    this.#patience = Math.min(TIMEOUT_MULTIPLIER_MAX, Math.max(1, usual / FAST_ACK_MS));
     return this.#judge(member, true);
   }
 

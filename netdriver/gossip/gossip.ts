@@ -7,7 +7,7 @@ import type {
   GossipChange,
   GossipMember,
   GossipTable,
-  GossipTableRow,
+  GossipTableEntry,
 } from './types.ts';
 
 /**
@@ -76,7 +76,7 @@ export class Gossip implements GossipApi {
     this.#active().remove(networkId, table, key);
   }
 
-  rows(networkId: string, table: GossipTable): readonly GossipTableRow[] {
+  rows(networkId: string, table: GossipTable): readonly GossipTableEntry[] {
     return this.#session?.tables.rows(networkId, table) ?? [];
   }
 

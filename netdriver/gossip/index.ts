@@ -1,6 +1,6 @@
+import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Pacing } from '../../common/slices.ts';
 import { Gossip } from './gossip.ts';
 import { MemberLinks } from './member-links.ts';
 import { TlsTransport } from './tls-transport.ts';

@@ -1,11 +1,15 @@
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { Complaints } from '../base/complaints.ts';
-import { Allowance } from './allowance.ts';
-import { type Attendance, openStatement, type Statement } from './attendance.ts';
+import type { RateLimitedLog } from '../base/rate-limited-log.ts';
+import { type Entry, openEntry } from './entry.ts';
 import type { Keyring } from './keyring.ts';
-import { openRow, type Row } from './row.ts';
+import {
+  type Announcement,
+  type NetworkMembership,
+  openAnnouncement,
+} from './network-membership.ts';
 import { ChangeList, type Changes, type Tables } from './tables.ts';
+import { TokenBuckets } from './token-bucket.ts';
 
 /** Signatures that were none, by who sent them. Each costs a check, and an honest node sends none. */
 const FORGERIES = { burst: 50, perSecond: 1 };
@@ -15,16 +19,16 @@ const WRITES = { burst: 20_000, perSecond: 200 };
 export interface IntakeComponents extends Pacing {
   readonly keyring: Keyring;
   readonly tables: Tables;
-  readonly attendance: Attendance;
-  readonly complaints: Complaints;
+  readonly attendance: NetworkMembership;
+  readonly complaints: RateLimitedLog;
 }
 
 export interface IntakeEvents {
   changed(changes: Changes): void;
   /** A row that this node wrote is to be sent out, since others had it wrong. */
-  corrected(row: Row): void;
+  corrected(row: Entry): void;
   /** Others have an outdated statement of this node, with a higher version than its present one. */
-  misquoted(statement: Statement): void;
+  misquoted(statement: Announcement): void;
 }
 
 /**
@@ -35,21 +39,21 @@ export class Intake {
   readonly #parts: IntakeComponents;
   readonly #selfId: string;
   readonly #events: IntakeEvents;
-  readonly #forgeries: Allowance;
-  readonly #writes: Allowance;
+  readonly #forgeries: TokenBuckets;
+  readonly #writes: TokenBuckets;
   /**
    * Rows that came from their owner itself. Their signature matters only to those to whom this node
    * passes them on, and most are never passed on.
    */
-  readonly #unproven = new WeakSet<Row>();
+  readonly #unproven = new WeakSet<Entry>();
   #stopped = false;
 
   constructor(components: IntakeComponents, init: { selfId: string; events: IntakeEvents }) {
     this.#parts = components;
     this.#selfId = init.selfId;
     this.#events = init.events;
-    this.#forgeries = new Allowance(components.clock, FORGERIES);
-    this.#writes = new Allowance(components.clock, WRITES);
+    this.#forgeries = new TokenBuckets(components.clock, FORGERIES);
+    this.#writes = new TokenBuckets(components.clock, WRITES);
   }
 
   /** What is being read is dropped. */
@@ -63,9 +67,9 @@ export class Intake {
   }
 
   async statements(from: string, list: readonly Uint8Array[]): Promise<void> {
-    const slices = new Slices(this.#parts, 'gossip: statements');
+    const slices = new TimeSlices(this.#parts, 'gossip: statements');
     for (const sealed of list) {
-      this.#leniently(from, () => this.#takeStatement(from, openStatement(sealed)));
+      this.#leniently(from, () => this.#takeStatement(from, openAnnouncement(sealed)));
       if (slices.isUsedUp) await slices.next();
       if (this.#stopped) return;
     }
@@ -73,12 +77,12 @@ export class Intake {
 
   /** Returns how many were news. */
   async rows(from: string, list: readonly Uint8Array[]): Promise<number> {
-    const slices = new Slices(this.#parts, 'gossip: rows');
+    const slices = new TimeSlices(this.#parts, 'gossip: rows');
     let news = 0;
     let changes = new ChangeList();
     for (const sealed of list) {
       this.#leniently(from, () => {
-        if (this.#takeRow(from, openRow(sealed), changes)) news += 1;
+        if (this.#takeRow(from, openEntry(sealed), changes)) news += 1;
       });
       if (!slices.isUsedUp) continue;
       this.#events.changed(changes.byNetwork);
@@ -91,9 +95,9 @@ export class Intake {
   }
 
   /** Those of the rows that others will accept from this node, as they travel. */
-  async provable(rows: readonly Row[]): Promise<Buffer[]> {
+  async provable(rows: readonly Entry[]): Promise<Buffer[]> {
     const { complaints, keyring, tables } = this.#parts;
-    const slices = new Slices(this.#parts, 'gossip: signatures');
+    const slices = new TimeSlices(this.#parts, 'gossip: signatures');
     const good: Buffer[] = [];
     for (const row of rows) {
       if (!this.#unproven.has(row) || keyring.isSealed('row', row.owner, row.sealed)) {
@@ -116,7 +120,7 @@ export class Intake {
     }
   }
 
-  #takeStatement(from: string, statement: Statement): void {
+  #takeStatement(from: string, statement: Announcement): void {
     const { attendance, tables } = this.#parts;
     const { nodeId } = statement;
     if (!this.#parts.keyring.knows(nodeId) || !attendance.isNews(statement)) return;
@@ -129,7 +133,7 @@ export class Intake {
   }
 
   /** True when the row was news. */
-  #takeRow(from: string, row: Row, changes: ChangeList): boolean {
+  #takeRow(from: string, row: Entry, changes: ChangeList): boolean {
     const { keyring, tables } = this.#parts;
     // No complaint about nodes that are no members: not all hear of changes at once.
     if (!keyring.knows(row.owner) || !tables.isNews(row)) return false;

@@ -1,11 +1,11 @@
 import type { KeyObject } from 'node:crypto';
-import { privateKeyOf } from '../../common/ed25519.ts';
+import { privateKeyOf } from '../../common/crypto/ed25519.ts';
 import {
   isSignedFor,
   publicKeyOf,
   type SigningPurpose,
   signFor,
-} from '../../common/gossip-identity.ts';
+} from '../../common/crypto/gossip-identity.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
 

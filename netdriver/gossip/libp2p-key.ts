@@ -1,7 +1,7 @@
 import './polyfill.ts';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { PrivateKey } from '@libp2p/interface';
-import { privateKeyOf, rawPublicKey } from '../../common/ed25519.ts';
+import { privateKeyOf, rawPublicKey } from '../../common/crypto/ed25519.ts';
 
 /**
  * The libp2p key that belongs to an Ed25519 seed of 32 bytes: what `generateKeyPairFromSeed` makes of

@@ -8,11 +8,11 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls';
-import { unlessAborted } from '../../common/abort.ts';
-import { privateKeyOf } from '../../common/ed25519.ts';
-import { peerIdOf } from '../../common/gossip-identity.ts';
-import { parseIpPort } from '../../common/ip-port.ts';
-import { cannotListen } from '../../common/listen-error.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import { privateKeyOf } from '../../common/crypto/ed25519.ts';
+import { peerIdOf } from '../../common/crypto/gossip-identity.ts';
+import { parseIpPort } from '../../common/net/ip-port.ts';
+import { listenError } from '../../common/net/listen-error.ts';
 import { selfSigned } from './certificate.ts';
 
 /** What a connection is for. It is agreed on by ALPN, within the handshake of TLS. */
@@ -85,7 +85,7 @@ export class MemberSockets {
       await once(this.#server, 'listening');
     } catch (error) {
       const suspect = 'is Docker in swarm mode on this machine?';
-      throw cannotListen(listen, error, { who: 'gossip', option: '--listen-addr', suspect });
+      throw listenError(listen, error, { who: 'gossip', option: '--listen-addr', suspect });
     }
   }
 

@@ -1,11 +1,11 @@
 import { ClusterGossip, GossipRows } from '../../proto/gen/swarm/gossip.ts';
 import { CLUSTER_TOPIC, MESSAGES_PER_TICK, networkTopic, PIECE_BYTES_MAX } from './constants.ts';
-import type { Row } from './row.ts';
+import type { Entry } from './entry.ts';
 
 /** What goes out with the next tick: one message per network, in pieces if need be. */
 export class Outbox {
   readonly #onAdded: () => void;
-  readonly #rows = new Map<string, Row[]>();
+  readonly #rows = new Map<string, Entry[]>();
   #statement: Buffer | undefined;
   #unreachable = new Set<string>();
 
@@ -17,7 +17,7 @@ export class Outbox {
     return !this.#statement && this.#rows.size === 0 && this.#unreachable.size === 0;
   }
 
-  addRows(rows: readonly Row[]): void {
+  addRows(rows: readonly Entry[]): void {
     for (const row of rows) {
       const list = this.#rows.get(row.networkId);
       if (list) list.push(row);
@@ -59,7 +59,7 @@ export class Outbox {
 }
 
 /** Of several writes to one row within a tick only the last is worth sending. */
-function newestOnly(rows: readonly Row[]): Buffer[] {
+function newestOnly(rows: readonly Entry[]): Buffer[] {
   const newest = new Map(rows.map((row) => [`${row.table}/${row.key}`, row.sealed]));
   return [...newest.values()];
 }

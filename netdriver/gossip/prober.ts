@@ -1,11 +1,11 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import type { Random } from '../../common/random.ts';
 import { Probe, ProbeAck } from '../../proto/gen/swarm/gossip.ts';
-import { Allowance } from './allowance.ts';
 import { LONE_SILENCE_MS, PROBE_TIMEOUT_MS, TICK_MAX_MS } from './constants.ts';
 import type { Effect, FailureDetector } from './failure-detector.ts';
 import type { Keyring } from './keyring.ts';
 import type { Requests } from './requests.ts';
+import { TokenBuckets } from './token-bucket.ts';
 
 /** What others may ask for: a node is probed about once a second by all of them together. */
 const ANSWERS = { burst: 100, perSecond: 10 };
@@ -26,14 +26,14 @@ export class Prober {
   readonly #parts: ProberComponents;
   /** Does what the detector wants beside probes. */
   readonly #perform: (effects: readonly Effect[]) => void;
-  readonly #answers: Allowance;
-  readonly #accusations: Allowance;
+  readonly #answers: TokenBuckets;
+  readonly #accusations: TokenBuckets;
 
   constructor(components: ProberComponents, perform: (effects: readonly Effect[]) => void) {
     this.#parts = components;
     this.#perform = perform;
-    this.#answers = new Allowance(components.clock, ANSWERS);
-    this.#accusations = new Allowance(components.clock, ACCUSATIONS);
+    this.#answers = new TokenBuckets(components.clock, ANSWERS);
+    this.#accusations = new TokenBuckets(components.clock, ACCUSATIONS);
   }
 
   keep(nodeIds: ReadonlySet<string>): void {

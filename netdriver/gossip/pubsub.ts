@@ -9,10 +9,10 @@ import {
 } from '@chainsafe/libp2p-gossipsub';
 import type { Connection, PeerId, StreamHandler, Topology } from '@libp2p/interface';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
-import { type Clock, sleep } from '../../common/clock.ts';
-import { Allowance } from './allowance.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { libp2pKey } from './libp2p-key.ts';
 import { incoming, outgoing, SILENT } from './pubsub-streams.ts';
+import { TokenBuckets } from './token-bucket.ts';
 
 /**
  * Messages by who publishes them. A node sends MESSAGES_PER_TICK ten times a second at most; what is
@@ -154,7 +154,7 @@ function connectionWith(peerId: string, newStream: () => Promise<unknown>): Conn
  * connection that takes the place of the one that waits, is lost.
  */
 export function paced(handle: HandleRpc, clock: Clock, signal: AbortSignal): HandleRpc {
-  const allowance = new Allowance(clock, PASSED_ON);
+  const allowance = new TokenBuckets(clock, PASSED_ON);
   const waiting = new Set<string>();
   return async (from, rpc) => {
     const peerId = from.toString();
@@ -174,7 +174,7 @@ export function paced(handle: HandleRpc, clock: Clock, signal: AbortSignal): Han
 
 /** To be asked about each message of a topic before it is delivered and passed on. */
 export function publishLimit(clock: Clock, { isMember }: Pick<PubsubInit, 'isMember'>) {
-  const allowance = new Allowance(clock, PUBLISHED);
+  const allowance = new TokenBuckets(clock, PUBLISHED);
   return (_source: PeerId, message: Message): TopicValidatorResult => {
     const from = message.type === 'signed' ? message.from.toString() : '';
     return isMember(from) && allowance.spend(from)

@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls';
-import { unlessAborted } from '../../common/abort.ts';
-import type { Clock } from '../../common/clock.ts';
-import { ANSWER_BYTES_MAX, REQUEST_BYTES_MAX } from './constants.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX } from './constants.ts';
 import type { RequestProtocol } from './transport.ts';
 
 /** The length of the data (4 bytes), what it is (1), and the request that it belongs to (4). */
@@ -166,6 +166,6 @@ export class RequestLink {
 function frameLength(frame: Buffer): number | undefined {
   const kind = KINDS[frame.readUInt8(4)];
   const length = frame.readUInt32BE(0);
-  const longest = kind === 'answer' ? ANSWER_BYTES_MAX : REQUEST_BYTES_MAX;
+  const longest = kind === 'answer' ? RESPONSE_BYTES_MAX : REQUEST_BYTES_MAX;
   return kind && length <= longest ? HEADER_BYTES + length : undefined;
 }

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import type { GossipTransport, RequestProtocol } from './transport.ts';
 
 export interface RequestsComponents {

@@ -1,15 +1,13 @@
+import type { Pacing } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { parseIpPort } from '../../common/ip-port.ts';
 import type { Logger } from '../../common/logger.ts';
+import { parseIpPort } from '../../common/net/ip-port.ts';
 import { type Random, shuffled } from '../../common/random.ts';
-import type { Pacing } from '../../common/slices.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { ClusterGossip, GossipRows, SyncRequest } from '../../proto/gen/swarm/gossip.ts';
-import { Complaints } from '../base/complaints.ts';
+import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { SwarmIdentity } from '../types.ts';
 import { AntiEntropy } from './anti-entropy.ts';
-import { Attendance, type Statement, sealStatement } from './attendance.ts';
-import { Beat } from './beat.ts';
 import {
   CATCH_UP_MS,
   CLUSTER_TOPIC,
@@ -19,16 +17,18 @@ import {
   REAP_INTERVAL_MS,
   SYNC_INTERVAL_MS,
 } from './constants.ts';
+import { sealEntry } from './entry.ts';
 import { type Effect, FailureDetector } from './failure-detector.ts';
 import { FirstSyncs } from './first-syncs.ts';
-import { Horizons } from './horizons.ts';
 import { Intake } from './intake.ts';
 import { Keyring } from './keyring.ts';
+import { type Announcement, NetworkMembership, sealAnnouncement } from './network-membership.ts';
 import { Outbox } from './outbox.ts';
 import { Prober } from './prober.ts';
 import { Requests } from './requests.ts';
-import { sealRow } from './row.ts';
 import { type Changes, Tables } from './tables.ts';
+import { Ticker } from './ticker.ts';
+import { TombstoneGc } from './tombstone-gc.ts';
 import type { GossipTransport, RequestProtocol } from './transport.ts';
 import type { GossipChange, GossipMember, GossipTable } from './types.ts';
 import { usablePeers } from './usable-peers.ts';
@@ -51,7 +51,7 @@ export interface SessionEvents {
 
 /**
  * This node among its peers, for as long as it is a member of one swarm: moves bytes and time between
- * the transport and the state machines (`Tables`, `FailureDetector`, `Attendance`), which decide.
+ * the transport and the state machines (`Tables`, `FailureDetector`, `NetworkMembership`), which decide.
  *
  * Any of the others may be hostile. What a node says counts for itself alone, and only with its
  * signature; what it sends can neither throw here nor cost more than its allowance.
@@ -65,11 +65,11 @@ export class GossipSession {
   readonly #events: SessionEvents;
   readonly #transport: GossipTransport;
   readonly #keyring: Keyring;
-  readonly #attendance = new Attendance();
-  readonly #horizons: Horizons;
-  readonly #beat: Beat;
+  readonly #attendance = new NetworkMembership();
+  readonly #horizons: TombstoneGc;
+  readonly #beat: Ticker;
   readonly #outbox = new Outbox({ added: () => this.#beat.soon() });
-  readonly #complaints: Complaints;
+  readonly #complaints: RateLimitedLog;
   readonly #requests: Requests;
   readonly #intake: Intake;
   readonly #antiEntropy: AntiEntropy;
@@ -96,12 +96,12 @@ export class GossipSession {
     const keyring = new Keyring(identity);
     const attendance = this.#attendance;
     const tables = new Tables(
-      { attendance, seal: (row) => sealRow(keyring, row) },
+      { attendance, seal: (row) => sealEntry(keyring, row) },
       { selfId, startTime: clock.now() },
     );
     const detector = new FailureDetector({ random }, { selfId });
     const requests = new Requests({ clock, transport: this.#transport });
-    const complaints = new Complaints(components, 'nodeId');
+    const complaints = new RateLimitedLog(components, 'nodeId');
     const { firstSyncs } = this;
     const shared = { ...components, attendance, complaints, firstSyncs, keyring, requests, tables };
     const intake = new Intake(shared, {
@@ -117,12 +117,12 @@ export class GossipSession {
     });
     this.#antiEntropy = new AntiEntropy({ ...shared, intake });
     this.#prober = new Prober({ ...shared, detector }, (effects) => this.#perform(effects));
-    this.#beat = new Beat(components, {
+    this.#beat = new Ticker(components, {
       act: (restedMs) => this.#tick(restedMs),
       restMs: () => (this.#outbox.isEmpty ? detector.restMs : 0),
     });
     this.#complaints = complaints;
-    this.#horizons = new Horizons(now);
+    this.#horizons = new TombstoneGc(now);
     this.#intake = intake;
     this.#keyring = keyring;
     this.#requests = requests;
@@ -367,10 +367,10 @@ export class GossipSession {
     this.#outbox.setStatement(statement.sealed);
   }
 
-  #state(): Statement {
+  #state(): Announcement {
     const { nodeId } = this.identity;
     const version = this.tables.nextVersion();
-    return sealStatement(this.#keyring, { nodeId, version, networks: this.#horizons.since });
+    return sealAnnouncement(this.#keyring, { nodeId, version, networks: this.#horizons.since });
   }
 
   #announce(changes: Changes): void {

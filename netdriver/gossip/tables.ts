@@ -1,7 +1,7 @@
 import type { NetworkDigest, OwnerDigest } from '../../proto/gen/swarm/gossip.ts';
-import { OWNER_BYTES_MAX, ROW_COST_BYTES, SYNC_ROWS_BYTES } from './constants.ts';
-import { hashOf, type Row } from './row.ts';
-import type { GossipChange, GossipTable, GossipTableRow } from './types.ts';
+import { ENTRY_COST_BYTES, OWNER_BYTES_MAX, SYNC_ENTRIES_BYTES } from './constants.ts';
+import { type Entry, hashOf } from './entry.ts';
+import type { GossipChange, GossipTable, GossipTableEntry } from './types.ts';
 
 /** Changes by network. */
 export type Changes = ReadonlyMap<string, readonly GossipChange[]>;
@@ -12,7 +12,7 @@ export interface TablesComponents {
     validFrom(owner: string, networkId: string): number;
   };
   /** Signs a row of this node. */
-  readonly seal: (row: Omit<Row, 'sealed'>) => Row;
+  readonly seal: (row: Omit<Entry, 'sealed'>) => Entry;
 }
 
 export interface TablesInit {
@@ -22,7 +22,7 @@ export interface TablesInit {
 }
 
 /** Owner, then table and key: nobody's row can be in the place of another's. */
-type Rows = Map<string, Map<string, Row>>;
+type Rows = Map<string, Map<string, Entry>>;
 
 /**
  * The replicated rows of the networks that this node has. Only its owner writes a row, and of several
@@ -78,25 +78,25 @@ export class Tables {
     this.#networks.delete(networkId);
   }
 
-  put(networkId: string, table: GossipTable, key: string, value: Uint8Array): Row {
+  put(networkId: string, table: GossipTable, key: string, value: Uint8Array): Entry {
     if (!this.has(networkId)) throw new Error(`network ${networkId} has not been joined`);
     return this.#write({ networkId, table, key, value, deleting: false });
   }
 
   /** The tombstone; undefined when this node has no such row. */
-  remove(networkId: string, table: GossipTable, key: string): Row | undefined {
+  remove(networkId: string, table: GossipTable, key: string): Entry | undefined {
     const row = this.#networks.get(networkId)?.get(this.#selfId)?.get(rowId({ table, key }));
     return row && !row.deleting ? this.#bury(row) : undefined;
   }
 
   /** Writes the living rows of this node again as they are, with new versions. */
-  renew(networkId: string): Row[] {
+  renew(networkId: string): Entry[] {
     const own = [...(this.#networks.get(networkId)?.get(this.#selfId)?.values() ?? [])];
     return own.filter((row) => !row.deleting).map((row) => this.#write(row));
   }
 
-  rows(networkId: string, table: GossipTable): GossipTableRow[] {
-    const shown: Row[] = [];
+  rows(networkId: string, table: GossipTable): GossipTableEntry[] {
+    const shown: Entry[] = [];
     for (const [owner, rows] of this.#networks.get(networkId) ?? []) {
       if (this.#hidden.has(owner)) continue;
       for (const row of rows.values()) if (row.table === table && !row.deleting) shown.push(row);
@@ -105,7 +105,7 @@ export class Tables {
   }
 
   /** Whether a genuine row would change something here. */
-  isNews(row: Row): boolean {
+  isNews(row: Entry): boolean {
     const rows = this.#networks.get(row.networkId);
     if (!rows || row.version < this.#components.attendance.validFrom(row.owner, row.networkId)) {
       return false;
@@ -115,14 +115,14 @@ export class Tables {
   }
 
   /** Whether the owner may keep one more row like this. */
-  hasRoomFor(row: Row): boolean {
+  hasRoomFor(row: Entry): boolean {
     const stored = this.#networks.get(row.networkId)?.get(row.owner)?.get(rowId(row));
     const cost = (this.#costs.get(row.owner) ?? 0) - (stored ? costOf(stored) : 0) + costOf(row);
     return cost <= OWNER_BYTES_MAX;
   }
 
   /** Takes news from another node. */
-  accept(row: Row): GossipChange | undefined {
+  accept(row: Entry): GossipChange | undefined {
     const stored = this.#networks.get(row.networkId)?.get(row.owner)?.get(rowId(row));
     // Its owner wrote it anew as it was.
     if (stored && isSame(stored.value, row.value)) row.value = stored.value;
@@ -137,7 +137,7 @@ export class Tables {
    * What others hold in our name from before a restart yields to what we say now. The result is to be
    * sent out.
    */
-  correct(theirs: Row): Row | undefined {
+  correct(theirs: Entry): Entry | undefined {
     this.witnessOwn(theirs.version);
     const ours = this.#networks.get(theirs.networkId)?.get(this.#selfId)?.get(rowId(theirs));
     if (ours && !ours.deleting) return this.#write(ours);
@@ -165,7 +165,7 @@ export class Tables {
   }
 
   /** Drops a single row. */
-  expel(row: Row): Changes {
+  expel(row: Entry): Changes {
     return this.#dropAll(row.owner, (other) => other === row);
   }
 
@@ -191,19 +191,19 @@ export class Tables {
     // Who names a network a thousand times does not get it a thousand times.
     const asked = new Map(digest.map((theirs) => [theirs.networkId, theirs]));
     const groups = [...asked.values()].flatMap((theirs) => this.#differing(theirs, which.ownOnly));
-    const rows: Row[] = [];
+    const rows: Entry[] = [];
     let bytes = 0;
     for (const group of groups.sort((a, b) => a.size - b.size)) {
       for (const row of group.values()) {
         bytes += row.sealed.length;
-        if (bytes > SYNC_ROWS_BYTES) return { rows, more: true };
+        if (bytes > SYNC_ENTRIES_BYTES) return { rows, more: true };
         rows.push(row);
       }
     }
     return { rows, more: false };
   }
 
-  #differing({ networkId, owners }: NetworkDigest, ownOnly: boolean): ReadonlyMap<string, Row>[] {
+  #differing({ networkId, owners }: NetworkDigest, ownOnly: boolean): ReadonlyMap<string, Entry>[] {
     const known = new Map(owners.map((owner) => [owner.owner, owner]));
     const rows = this.#networks.get(networkId);
     return this.#ownerDigests(networkId)
@@ -223,11 +223,11 @@ export class Tables {
     });
   }
 
-  *#of(owner: string): Generator<Row> {
+  *#of(owner: string): Generator<Entry> {
     for (const rows of this.#networks.values()) yield* [...(rows.get(owner)?.values() ?? [])];
   }
 
-  #dropAll(owner: string, isOver: (row: Row) => boolean): Changes {
+  #dropAll(owner: string, isOver: (row: Entry) => boolean): Changes {
     const changes = new ChangeList();
     for (const row of this.#of(owner)) {
       if (!isOver(row)) continue;
@@ -239,20 +239,20 @@ export class Tables {
   }
 
   /** Leaves a tombstone. */
-  #bury(row: Row): Row {
+  #bury(row: Entry): Entry {
     return this.#write({ ...row, value: new Uint8Array(), deleting: true });
   }
 
-  #write(row: Omit<Row, 'owner' | 'sealed' | 'version'>): Row {
+  #write(row: Omit<Entry, 'owner' | 'sealed' | 'version'>): Entry {
     const { networkId, table, key, value, deleting } = row;
     const own = { owner: this.#selfId, version: this.nextVersion() };
     return this.#keep(this.#components.seal({ networkId, table, key, value, deleting, ...own }));
   }
 
-  #keep(row: Row): Row {
+  #keep(row: Entry): Entry {
     const network = this.#networks.get(row.networkId);
     if (!network) return row;
-    const rows = network.get(row.owner) ?? new Map<string, Row>();
+    const rows = network.get(row.owner) ?? new Map<string, Entry>();
     network.set(row.owner, rows);
     const stored = rows.get(rowId(row));
     if (stored) this.#charge(row.owner, -costOf(stored));
@@ -261,7 +261,7 @@ export class Tables {
     return row;
   }
 
-  #drop(row: Row): void {
+  #drop(row: Entry): void {
     const network = this.#networks.get(row.networkId);
     const rows = network?.get(row.owner);
     if (!rows?.delete(rowId(row))) return;
@@ -287,26 +287,26 @@ export class ChangeList {
   }
 }
 
-function rowId(row: Pick<Row, 'table' | 'key'>): string {
+function rowId(row: Pick<Entry, 'table' | 'key'>): string {
   return `${row.table}/${row.key}`;
 }
 
 /** An owner that signs two rows with one version harms itself alone: all keep the same one. */
-function isNewer(row: Row, than: Row): boolean {
+function isNewer(row: Entry, than: Entry): boolean {
   return (
     row.version > than.version ||
     (row.version === than.version && Buffer.compare(row.sealed, than.sealed) > 0)
   );
 }
 
-function costOf(row: Row): number {
-  return row.sealed.length + ROW_COST_BYTES;
+function costOf(row: Entry): number {
+  return row.sealed.length + ENTRY_COST_BYTES;
 }
 
 function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0);
 }
 
-function changeOf(row: Row, value: Uint8Array | undefined): GossipChange {
+function changeOf(row: Entry, value: Uint8Array | undefined): GossipChange {
   return { table: row.table, key: row.key, owner: row.owner, value };
 }

@@ -1,14 +1,12 @@
 import type { TLSSocket } from 'node:tls';
-import { unlessAborted } from '../../common/abort.ts';
-import type { Clock, Timer } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
-import { Allowance } from './allowance.ts';
-import { Attempts } from './attempts.ts';
 import { RECONNECT_MIN_MS } from './constants.ts';
 import type { LinkDialer, MemberLinks } from './member-links.ts';
 import {
@@ -19,8 +17,10 @@ import {
 } from './member-sockets.ts';
 import { peersToDial } from './peers-to-dial.ts';
 import { Pubsub } from './pubsub.ts';
+import { RejectedPeerLog } from './rejected-peer-log.ts';
 import { RequestLink } from './request-link.ts';
-import { StrangerLog } from './stranger-log.ts';
+import { RetrySchedule } from './retry-schedule.ts';
+import { TokenBuckets } from './token-bucket.ts';
 import type { GossipTransport, RequestProtocol, TransportHandlers } from './transport.ts';
 
 const DIAL_TIMEOUT_MS = 5_000;
@@ -40,10 +40,10 @@ interface Peer {
   readonly others: Set<TLSSocket>;
   /** For requests, the newest last: there are two when both sides dialled. */
   links: { readonly link: RequestLink; readonly isOurs: boolean }[];
-  readonly linking: Attempts<RequestLink>;
+  readonly linking: RetrySchedule<RequestLink>;
   /** Through this one it hears what is published. */
   voice: TLSSocket | undefined;
-  readonly speaking: Attempts<void>;
+  readonly speaking: RetrySchedule<void>;
 }
 
 export interface TlsTransportComponents {
@@ -62,7 +62,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   readonly #identity: SwarmIdentity;
   readonly #sockets: MemberSockets;
   readonly #pubsub: Pubsub;
-  readonly #frames: Allowance;
+  readonly #frames: TokenBuckets;
   readonly #peers = new Map<string, Peer>(); // by node id
   readonly #nodeIds = new Map<string, string>(); // by peer id
   readonly #stopped = new AbortController();
@@ -73,8 +73,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     const { gossipKey, gossipListen: listen } = init.identity;
     this.#components = components;
     this.#identity = init.identity;
-    this.#frames = new Allowance(components.clock, FRAMES);
-    const strangers = new StrangerLog(components);
+    this.#frames = new TokenBuckets(components.clock, FRAMES);
+    const strangers = new RejectedPeerLog(components);
     this.#sockets = new MemberSockets({
       gossipKey,
       listen,
@@ -179,11 +179,11 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     const yieldMs = this.#identity.nodeId > nodeId ? DIAL_YIELD_MS : 0;
     const peer: Peer = {
       ...{ nodeId, peerId, addr, record, others: new Set(), links: [], voice: undefined },
-      linking: new Attempts(this.#components, {
+      linking: new RetrySchedule(this.#components, {
         afterMs: yieldMs,
         attempt: async () => this.#link(peer, await this.#dial(peer, 'swarm-requests/1'), true),
       }),
-      speaking: new Attempts(this.#components, {
+      speaking: new RetrySchedule(this.#components, {
         afterMs: 0,
         attempt: async () => this.#speak(peer, await this.#dial(peer, 'swarm-pubsub/1')),
       }),

@@ -3,7 +3,7 @@ import type { SwarmIdentity } from '../types.ts';
 
 export type GossipTable = 'endpoints' | 'peers';
 
-export interface GossipTableRow {
+export interface GossipTableEntry {
   /** Unique among the rows of one owner. */
   readonly key: string;
   /** Node id of the only writer of this row. It is proven; that the value is true is not. */
@@ -58,7 +58,7 @@ export interface GossipApi {
   put(networkId: string, table: GossipTable, key: string, value: Uint8Array): void;
   remove(networkId: string, table: GossipTable, key: string): void;
 
-  rows(networkId: string, table: GossipTable): readonly GossipTableRow[];
+  rows(networkId: string, table: GossipTable): readonly GossipTableEntry[];
   /**
    * Called after the change is visible in `rows`, for local writes too; several changes of one
    * network may come together. Returns the way out.

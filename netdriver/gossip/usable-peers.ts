@@ -1,5 +1,5 @@
-import { publicKeyOf } from '../../common/gossip-identity.ts';
-import { parseIpPort } from '../../common/ip-port.ts';
+import { publicKeyOf } from '../../common/crypto/gossip-identity.ts';
+import { parseIpPort } from '../../common/net/ip-port.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 
 /**

@@ -1,16 +1,16 @@
 import { errorMessage } from '../../common/errors.ts';
-import { withPort } from '../../common/ip-port.ts';
 import type { Logger } from '../../common/logger.ts';
+import { withPort } from '../../common/net/ip-port.ts';
 import type { PublishedPort } from '../balancer/types.ts';
-import { hostSideTwinOf, isHostSide } from '../base/host-side.ts';
+import { ipv6For } from '../base/dual-stack.ts';
+import { hostSideIpv6Of, isHostSide } from '../base/host-side.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
-import { twinOf } from '../base/twins.ts';
 import { configureOps, defaultRouteOps } from '../bridge/bridges.ts';
 import type { Gateway, GatewayEndpoint } from '../bridge/gateway.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { HostPort } from '../bridge/host-rules.ts';
-import { MAPS, portRuns } from '../bridge/port-rules.ts';
+import { MAPS, portRanges } from '../bridge/port-rules.ts';
 import {
   HOST,
   isKernelError,
@@ -20,8 +20,8 @@ import {
   type Netns,
   type PortReservation,
 } from '../kernel/types.ts';
-import type { Repair } from '../watch/reconciler.ts';
-import { restore } from '../watch/restore.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
+import { restore } from '../reconcile/restore.ts';
 
 const OWNER = 'ingress';
 const DEVICE = 'eth1';
@@ -86,7 +86,7 @@ export class IngressGate {
   async publish(ports: readonly PublishedPort[]): Promise<void> {
     if (!this.#endpoint) return;
     const own = this.#ownAddresses;
-    const bothOf = (hostSide: string) => [hostSide, hostSideTwinOf(hostSide)].slice(0, own.length);
+    const bothOf = (hostSide: string) => [hostSide, hostSideIpv6Of(hostSide)].slice(0, own.length);
     await this.#lead(
       ports.flatMap(({ protocol, port, last = port, on }) =>
         (on?.places ?? ['']).flatMap((hostIp) =>
@@ -124,7 +124,7 @@ export class IngressGate {
   get #ownAddresses(): string[] {
     if (!this.#endpoint) return [];
     const ip = ipOf(this.#endpoint.address);
-    return [ip, twinOf(this.#endpoint, ip) ?? []].flat();
+    return [ip, ipv6For(this.#endpoint, ip) ?? []].flat();
   }
 
   /** A port is held only while its rules are: who came to the socket would wait for ever. */
@@ -218,7 +218,7 @@ export class IngressGate {
 
 /** A socket for each of thousands of ports would cost more than it is good for. */
 function heldOf(ports: readonly HostPort[]): HostPort[] {
-  return portRuns(ports)
+  return portRanges(ports)
     .filter(({ length }) => length <= HELD_RANGE_MAX)
     .flat();
 }

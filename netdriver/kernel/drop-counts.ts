@@ -1,10 +1,16 @@
 import { readFileSync } from 'node:fs';
-import { legacyDrops } from './legacy-drops.ts';
+import { legacyDrops } from './iptables/legacy-drops.ts';
 import type { Namespaces } from './namespaces.ts';
 import { decodeLink, dumps } from './netlink/dumps.ts';
-import { decodeFilter, decodeQueue, leaves, listFilters, listQueues } from './netlink/queues.ts';
+import {
+  decodeFilter,
+  decodeQdisc,
+  leafQdiscs,
+  listFilters,
+  listQdiscs,
+} from './netlink/qdiscs.ts';
 import { NetlinkSocket } from './netlink/socket.ts';
-import type { ProgramRunner } from './programs.ts';
+import type { ProgramRunner } from './process/programs.ts';
 import type { DropCount, Netns } from './types.ts';
 
 /** Columns of the connection tracker's table for new connections that it threw away. */
@@ -26,8 +32,8 @@ function queueDrops(): DropCount[] {
   const socket = new NetlinkSocket();
   try {
     const links = socket.dump(dumps.links, 'listing links').map(decodeLink);
-    const queues = socket.dump(listQueues, 'listing queues').map(decodeQueue);
-    return leaves(queues).flatMap(({ drops: packets, index, kind }): DropCount[] => {
+    const queues = socket.dump(listQdiscs, 'listing queues').map(decodeQdisc);
+    return leafQdiscs(queues).flatMap(({ drops: packets, index, kind }): DropCount[] => {
       const dev = links.find((link) => link.index === index)?.name ?? '';
       if (packets === 0) return [];
       if (kind !== 'clsact' && kind !== 'ingress') {

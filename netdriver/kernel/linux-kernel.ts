@@ -1,34 +1,34 @@
 import { closeSync } from 'node:fs';
-import { ConnectionTracker } from './connection-tracker.ts';
-import type { FlowFilter } from './conntrack.ts';
+import type { FlowFilter } from './conntrack/arguments.ts';
+import { ConnectionTracker } from './conntrack/connection-tracker.ts';
 import { describe } from './describe.ts';
 import { dropCounts } from './drop-counts.ts';
 import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
 import { Ipsec } from './ipsec.ts';
-import { Iptables } from './iptables.ts';
+import { Iptables } from './iptables/iptables.ts';
 import { Ipvs } from './ipvs.ts';
-import { acceptedConnections, connectionsTo, listeners } from './listeners.ts';
 import { Namespaces, type NamespacesInit } from './namespaces.ts';
 import { ChangeFeed, nftablesChanges, routeChanges } from './netlink/changes.ts';
 import { decodePeerEntries, dumps } from './netlink/dumps.ts';
 import { readLinks, readState } from './netlink/namespace-state.ts';
 import { deleteLinkRequest, requestsOf } from './netlink/requests.ts';
 import { NetlinkSocket } from './netlink/socket.ts';
-import { nextHop } from './next-hop.ts';
-import { Nft } from './nft.ts';
-import { PacketWatches } from './packet-watch.ts';
-import { portOwner } from './port-owner.ts';
-import { ProgramRunner } from './programs.ts';
-import type { RuleText } from './rule-text.ts';
-import { openSocket, reservePort } from './sockets.ts';
+import { Nft } from './nftables/nft.ts';
+import { PacketWatches } from './nftables/packet-watch.ts';
+import type { RuleText } from './nftables/rule-text.ts';
+import type { TableState } from './nftables/table-state.ts';
+import { ProgramRunner } from './process/programs.ts';
+import { acceptedConnections, connectionsTo, listeners } from './sockets/listeners.ts';
+import { nextHop } from './sockets/next-hop.ts';
+import { portOwner } from './sockets/port-owner.ts';
+import { openSocket, reservePort } from './sockets/sockets.ts';
 import { interfaceIndex, interfaceName } from './syscalls.ts';
 import { readSysctl, writeSysctl } from './sysctls.ts';
-import type { TableState } from './table-state.ts';
 import {
-  type Arrival,
   type DropCount,
   type Flow,
   HOST,
+  type HookedPacket,
   type IpvsOp,
   type IpvsService,
   isKernelError,
@@ -232,7 +232,7 @@ export class LinuxKernel implements Kernel {
     return namespaces.filter((netns) => changed.has(netns));
   }
 
-  blockades(netns: Netns, arrivals: readonly Arrival[]): readonly (readonly string[])[] {
+  blockades(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[] {
     return this.#nft.blockades(netns, arrivals);
   }
 

@@ -1,8 +1,8 @@
-import type { FlowFilter } from './conntrack.ts';
+import type { FlowFilter } from './conntrack/arguments.ts';
 import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
-import type { Packet } from './packet.ts';
-import type { RuleText } from './rule-text.ts';
-import type { TableState } from './table-state.ts';
+import type { Packet } from './nftables/packet.ts';
+import type { RuleText } from './nftables/rule-text.ts';
+import type { TableState } from './nftables/table-state.ts';
 
 /** A network namespace by its name under the namespace folder; `HOST` is the one swarmd runs in. */
 export type Netns = string;
@@ -140,7 +140,7 @@ export interface PeerEntries {
 export type Hook = 'input' | 'forward';
 
 /** A packet, and the hook that it comes by. */
-export interface Arrival {
+export interface HookedPacket {
   readonly hook: Hook;
   readonly packet: Packet;
 }
@@ -205,7 +205,7 @@ export type Checkpoint =
   | 'bridged';
 
 /** A packet of this program that passed a checkpoint, or that a rule dropped. */
-export interface Sighting {
+export interface TraceEvent {
   /** '' for the host's namespace. */
   readonly netns: Netns;
   /**
@@ -220,11 +220,11 @@ export interface Sighting {
   /** It comes from whom this program asked. */
   readonly isReply: boolean;
   /** What dropped or diverted it. */
-  readonly by?: Dropper;
+  readonly by?: DropSource;
 }
 
 /** `chain input of table ip filter`, and the rule if nft can read it; or something else, as `qdisc netem of eth0`. */
-export interface Dropper {
+export interface DropSource {
   readonly chain: string;
   readonly rule: string;
   /** The command that shows what is no rule of a firewall. */
@@ -233,13 +233,13 @@ export interface Dropper {
 
 /** How many packets something dropped so far; of which, nobody can tell. */
 export interface DropCount {
-  readonly by: Dropper;
+  readonly by: DropSource;
   readonly packets: number;
 }
 
 export interface PacketWatch {
   /** Ends it; resolves with what was seen, in this order. */
-  end(): Promise<readonly Sighting[]>;
+  end(): Promise<readonly TraceEvent[]>;
 }
 
 /** What a namespace has. */
@@ -335,7 +335,7 @@ export interface Kernel {
    */
   firewallChanges(namespaces: readonly Netns[]): readonly Netns[];
   /** For each packet, the nftables chains that drop it for certain, as `family table chain`. */
-  blockades(netns: Netns, arrivals: readonly Arrival[]): readonly (readonly string[])[];
+  blockades(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[];
   /** The names of the nft tables of a namespace, as `family name`. */
   nftTables(netns: Netns): readonly string[];
   /** What is in a table, named as `nftTables` does; undefined when there is none. */

@@ -1,6 +1,6 @@
 import type { Logger } from '../../common/logger.ts';
-import * as is from '../../common/shape.ts';
-import { StoredFormat } from '../../common/stored-format.ts';
+import * as is from '../../common/storage/shape.ts';
+import { StoredFormat } from '../../common/storage/stored-format.ts';
 import { networkShape } from '../base/shapes.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { OverlayAttachment } from './balancer-endpoint.ts';

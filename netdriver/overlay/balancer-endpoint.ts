@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
+import { ipv4For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { balancerEndpoint, balancerNetns, INGRESS_ENDPOINT, INGRESS_NETNS } from '../base/names.ts';
-import { untwinned } from '../base/twins.ts';
 import type { Netns } from '../kernel/types.ts';
 import type { NetworkConfig } from '../types.ts';
 import { type LocalEndpoint, subnetIndexOf } from './plan.ts';
@@ -40,7 +40,10 @@ export function balancerEndpointOf({ network, address, grant }: OverlayAttachmen
  * addresses of that subnet. What it sends leaves by the one that has its own address. Published ports are
  * asked for from outside.
  */
-export function balancerLegs(network: NetworkConfig, endpoint: LocalEndpoint): LocalEndpoint[] {
+export function balancerInterfaces(
+  network: NetworkConfig,
+  endpoint: LocalEndpoint,
+): LocalEndpoint[] {
   if (network.ingress) return [];
   const device = balancerDevices(network, endpoint.address);
   return network.subnets
@@ -53,14 +56,14 @@ export function balancerLegs(network: NetworkConfig, endpoint: LocalEndpoint): L
 export function balancerDevices(network: NetworkConfig, own: string): (address: string) => string {
   const ownIndex = subnetIndexOf(network, ipOf(own));
   return (address) => {
-    const ipv4 = address.includes(':') ? untwinned(network, address) : address;
+    const ipv4 = address.includes(':') ? ipv4For(network, address) : address;
     const index = ipv4 ? subnetIndexOf(network, ipv4) : ownIndex;
     return network.ingress || index < 0 || index === ownIndex ? DEVICE : `eth${index + 1}`;
   };
 }
 
 /** The balancer is an endpoint like others, without a task. */
-export function balancerRow(network: NetworkConfig, { grant }: LocalEndpoint): Uint8Array {
+export function balancerEntry(network: NetworkConfig, { grant }: LocalEndpoint): Uint8Array {
   const record = { grant: Buffer.from(grant, 'base64'), name: balancerName(network) };
   return EndpointRecord.encode(EndpointRecord.fromPartial(record)).finish();
 }

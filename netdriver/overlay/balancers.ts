@@ -1,18 +1,18 @@
-import type { Clock } from '../../common/clock.ts';
-import { overlayMtu } from '../../common/overlay-mtu.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { PortRelay } from '../balancer/types.ts';
-import { addressesOf } from '../base/twins.ts';
+import { addressesOf } from '../base/dual-stack.ts';
 import { undoing } from '../base/undo.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel } from '../kernel/types.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
 import type { NetworkConfig } from '../types.ts';
-import type { Repair } from '../watch/reconciler.ts';
 import {
   balancerDevices,
   balancerEndpointOf,
-  balancerLegs,
+  balancerInterfaces,
   balancerNetnsOf,
   type OverlayAttachment,
 } from './balancer-endpoint.ts';
@@ -68,7 +68,7 @@ export class Balancers {
     if (!balancer) return [];
     const { sandbox, endpoint } = balancer;
     const gate = network.ingress ? this.#components.gate.ops : [];
-    const ends = [endpoint, ...balancerLegs(network, endpoint)];
+    const ends = [endpoint, ...balancerInterfaces(network, endpoint)];
     const devices = ends.flatMap((end) => [
       { op: 'set-link', name: end.ifname, mtu: overlayMtu(network) } as const,
       ...configureOps(network, end),
@@ -94,7 +94,7 @@ export class Balancers {
     await undoing(async (undo) => {
       undo.push(() => sandbox.remove());
       await sandbox.create();
-      for (const end of [endpoint, ...balancerLegs(network, endpoint)]) {
+      for (const end of [endpoint, ...balancerInterfaces(network, endpoint)]) {
         await overlay.devices.attach(end);
       }
       if (network.ingress) await this.#components.gate.open(sandbox.netns);

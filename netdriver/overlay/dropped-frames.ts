@@ -1,4 +1,4 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import type { Logger } from '../../common/logger.ts';
 
 /** Between two lines about one sender. */

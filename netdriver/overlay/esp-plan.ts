@@ -3,8 +3,8 @@ import { isIP } from 'node:net';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { TABLE } from '../base/names.ts';
 import type { EspState, IpsecOp } from '../kernel/encryption.ts';
-import { port, rule } from '../kernel/rule-text.ts';
-import type { Ruleset } from '../kernel/ruleset.ts';
+import { port, rule } from '../kernel/nftables/rule-text.ts';
+import type { Ruleset } from '../kernel/nftables/ruleset.ts';
 
 /** A key for AES-GCM, and the salt that comes before the counter in each nonce. */
 export const KEY_BYTES = 16 + 4;
@@ -12,7 +12,7 @@ export const KEY_BYTES = 16 + 4;
 const FIRST_SPI = 256;
 /** In the first byte of the `reqid` of our states; those of what arrives have nothing else. */
 const OURS = 0x53;
-export const ARRIVING = OURS * 2 ** 24;
+export const INBOUND_REQID = OURS * 2 ** 24;
 
 export interface EspView {
   /** From the managers: the next key, the one to send with, the one before. */
@@ -55,7 +55,7 @@ export function planEsp({ keys, members, nodeId, nonce }: EspView): EspPlan {
   const sending = keys[1];
   return {
     arriving: keys.flatMap((key) =>
-      others.map((other) => ({ ...stateOf(key, other, self), reqid: ARRIVING })),
+      others.map((other) => ({ ...stateOf(key, other, self), reqid: INBOUND_REQID })),
     ),
     leaving: keys.slice(0, 2).flatMap((key) => {
       const reqid = reqidOf(key);
@@ -68,7 +68,7 @@ export function planEsp({ keys, members, nodeId, nonce }: EspView): EspPlan {
 /** Of the states that send with a key of the managers. */
 export function reqidOf(key: Uint8Array): number {
   const digest = createHash('sha256').update('reqid').update(key).digest();
-  return ARRIVING + Math.max(1, digest.readUIntBE(0, 3));
+  return INBOUND_REQID + Math.max(1, digest.readUIntBE(0, 3));
 }
 
 export function isOurs({ reqid }: EspState): boolean {
@@ -91,7 +91,7 @@ function stateOf(key: Uint8Array, from: Member, to: Member) {
 }
 
 /** States for one address must differ in their SPIs, which are random. */
-export function hasTwins(states: readonly EspState[]): boolean {
+export function hasDuplicateSpis(states: readonly EspState[]): boolean {
   return new Set(states.map(nameOf)).size < states.length;
 }
 
@@ -116,7 +116,7 @@ export function supersededBy(plan: EspPlan, present: readonly EspState[]): EspSt
  * The states to send with that are there after `espOps`. One whose key is still in use stays when its node
  * goes: the node could come back, and the state not be made again.
  */
-export function leavingAfter(
+export function outboundAfter(
   plan: EspPlan,
   present: readonly EspState[],
   keys: readonly Uint8Array[],
@@ -135,7 +135,7 @@ export function espOps(
 ): IpsecOp[] {
   const planned = [...plan.arriving, ...plan.leaving];
   const there = new Set(present.map(nameOf));
-  const wanted = new Set([...planned.map(nameOf), ...leavingAfter(plan, present, init.keys)]);
+  const wanted = new Set([...planned.map(nameOf), ...outboundAfter(plan, present, init.keys)]);
   return [
     ...planned
       .filter((state) => !there.has(nameOf(state)))
@@ -155,7 +155,7 @@ export interface Ports {
 export function policies({ port, isIpv6 }: Ports, reqid?: number): IpsecOp[] {
   const leaving = reqid === undefined ? {} : { reqid };
   return [
-    { op: 'set-policy', direction: 'in', port, isIpv6, reqid: ARRIVING },
+    { op: 'set-policy', direction: 'in', port, isIpv6, reqid: INBOUND_REQID },
     { op: 'set-policy', direction: 'out', port, isIpv6, ...leaving },
   ];
 }

@@ -2,24 +2,24 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import * as is from '../../common/shape.ts';
-import { StoredFormat } from '../../common/stored-format.ts';
+import * as is from '../../common/storage/shape.ts';
+import { StoredFormat } from '../../common/storage/stored-format.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { TABLE } from '../base/names.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { EspState, IpsecOp } from '../kernel/encryption.ts';
-import { TableWriter } from '../kernel/table-writer.ts';
+import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
 import {
   type EspView,
   espOps,
   guardRules,
-  hasTwins,
+  hasDuplicateSpis,
   idOf,
   isOurs,
   KEY_BYTES,
-  leavingAfter,
   nameOf,
+  outboundAfter,
   type Ports,
   planEsp,
   policies,
@@ -198,7 +198,7 @@ export class Esp {
     const { keys } = told;
     const plan = planEsp({ ...told, nodeId, nonce: this.nonce });
     const isRepeated = plan.leaving.some((state) => record.spent.includes(idOf(state)));
-    if (isRepeated || this.#isSpent(record, keys[1]) || hasTwins(plan.arriving)) {
+    if (isRepeated || this.#isSpent(record, keys[1]) || hasDuplicateSpis(plan.arriving)) {
       logger.warn(
         'the keys of encrypted networks are made anew: the kernel lost some, or they are old',
       );
@@ -208,7 +208,7 @@ export class Esp {
       return;
     }
     const present = this.#present();
-    const leaving = leavingAfter(plan, present, keys);
+    const leaving = outboundAfter(plan, present, keys);
     const reqids = keys.map(reqidOf);
     const spent = [...record.spent, ...supersededBy(plan, present).map(idOf)].filter((id) =>
       reqids.some((reqid) => id.startsWith(`${reqid} `)),

@@ -1,13 +1,13 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { IPV6_MTU_MIN, MTU_OPTION } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { IPV6_MTU_MIN, MTU_OPTION } from '../../common/network-options.ts';
-import { carriesIpv6, overlayMtu } from '../../common/overlay-mtu.ts';
+import { carriesIpv6, overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
-import { hasIpv6, ipv6Sysctls } from '../base/twins.ts';
 import { HOST, isKernelError, type Kernel, type LinkOp, type Netns } from '../kernel/types.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
+import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
 import type { NetworkConfig } from '../types.ts';
-import type { Repair } from '../watch/reconciler.ts';
-import { isCutOff, repairsOf, restore } from '../watch/restore.ts';
 import type { DroppedFrames } from './dropped-frames.ts';
 import { NO_PEERS, type PeerState, peerOps, peerStateOf, unionOf } from './peers.ts';
 import {
@@ -139,7 +139,7 @@ export class OverlayDevices {
     const peers = await this.#changePeers(this.#presentPeers(), this.#peers);
     // Their names do not tell whose they are.
     const isOneGone = ports.length < endpoints.length;
-    const cutOff = isOneGone ? endpoints.filter((e) => isCutOff(this.#kernel, e)) : [];
+    const cutOff = isOneGone ? endpoints.filter((e) => isDetached(this.#kernel, e)) : [];
     for (const endpoint of cutOff) await this.attach(endpoint);
     return [
       ...repairsOf(netns, missing),

@@ -1,16 +1,16 @@
-import { SCHEDULER_OPTION } from '../../common/network-options.ts';
-import { overlayMtu } from '../../common/overlay-mtu.ts';
-import { isOrdinal } from '../../common/twin-address.ts';
+import { SCHEDULER_OPTION } from '../../common/docker/network-options.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
 import { ipv6PlanOf, planBalancer } from '../balancer/plan.ts';
 import type { BalancerPlan, BalancerScheduler } from '../balancer/types.ts';
+import { ipv6For } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
-import { twinOf } from '../base/twins.ts';
 import type { GossipApi } from '../gossip/types.ts';
-import type { EndpointRow } from '../records/endpoint.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
 import type { NetworkConfig, SwarmIdentity } from '../types.ts';
-import { balancerRow } from './balancer-endpoint.ts';
+import { balancerEntry } from './balancer-endpoint.ts';
 import type { OverlayDevices } from './overlay-devices.ts';
 import { planPeers, unionOf } from './peers.ts';
 import type { LocalEndpoint } from './plan.ts';
@@ -97,7 +97,7 @@ export class Overlay {
   announceBalancer(): void {
     if (!this.balancer || !this.#identity) return;
     const { endpoint } = this.balancer;
-    const value = balancerRow(this.network, endpoint);
+    const value = balancerEntry(this.network, endpoint);
     this.#gossip.put(this.network.id, 'endpoints', endpoint.id, value);
   }
 
@@ -124,7 +124,7 @@ export class Overlay {
       hideClients: ingressAddresses(rows).length > CLIENT_ADDRESS_NODES_MAX,
       nodeId: this.#identity.nodeId,
     });
-    const ipv6 = ipv6PlanOf(plan, rows, (ip) => twinOf(this.network, ip));
+    const ipv6 = ipv6PlanOf(plan, rows, (ip) => ipv6For(this.network, ip));
     // An address that only numbers a service is none that somebody could ask.
     const services = isOrdinal(plan.address) ? [] : plan.services;
     this.plan = { ...plan, services, ...(ipv6 ? { ipv6 } : {}) };
@@ -139,7 +139,7 @@ export class Overlay {
 }
 
 /** The nodes' own endpoints on the ingress network, lowest first. */
-export function ingressAddresses(rows: readonly EndpointRow[]): string[] {
+export function ingressAddresses(rows: readonly EndpointEntry[]): string[] {
   return rows
     .filter((row) => !row.record.taskId)
     .map((row) => row.record.endpointIp)

@@ -1,7 +1,7 @@
+import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
-import { addressesOf } from '../base/twins.ts';
 import type { LinkOp, PeerEntries } from '../kernel/types.ts';
-import type { PeerRow } from '../records/endpoint.ts';
+import type { PeerEntry } from '../records/endpoint.ts';
 import type { NetworkConfig } from '../types.ts';
 import { deviceNames, subnetIndexOf } from './plan.ts';
 
@@ -20,10 +20,10 @@ export const NO_PEERS: PeerState = { neighbours: new Set(), fdb: new Set() };
  */
 export function planPeers(
   network: Pick<NetworkConfig, 'subnets' | 'isOverIpv6'>,
-  rows: readonly PeerRow[],
+  rows: readonly PeerEntry[],
   local: { nodeId: string; addresses: ReadonlySet<string> },
 ): PeerState {
-  const latest = new Map<string, PeerRow>();
+  const latest = new Map<string, PeerEntry>();
   for (const row of rows) {
     const { ip } = row;
     if (row.owner === local.nodeId || local.addresses.has(ip)) continue;
@@ -95,7 +95,7 @@ export function peerOps(old: PeerState, next: PeerState): LinkOp[] {
 }
 
 /** Equal ones are ordered by owner, so that every node believes the same one. */
-function isLater(row: PeerRow, other: PeerRow): boolean {
+function isLater(row: PeerEntry, other: PeerEntry): boolean {
   return row.version > other.version || (row.version === other.version && row.owner > other.owner);
 }
 

@@ -1,9 +1,9 @@
-import { type Encryption, encryptionOf } from '../../common/network-options.ts';
-import { overlayMtu } from '../../common/overlay-mtu.ts';
-import { isOrdinal } from '../../common/twin-address.ts';
+import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { addressesOf } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { WIREGUARD_NETNS } from '../base/names.ts';
-import { addressesOf } from '../base/twins.ts';
 import { HOST, type Link, type LinkOp, type Netns } from '../kernel/types.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
 

@@ -1,7 +1,7 @@
-import { isOrdinal } from '../../common/twin-address.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { addressesOf, linkLocalOf } from '../base/dual-stack.ts';
 import { bounds, formatIp, ipOf, macOf, parseCidr } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
-import { addressesOf, linkLocalOf } from '../base/twins.ts';
 import {
   address,
   device,
@@ -12,8 +12,8 @@ import {
   type RuleText,
   rule,
   word,
-} from '../kernel/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/ruleset.ts';
+} from '../kernel/nftables/rule-text.ts';
+import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
 import { deviceNames, type LocalEndpoint } from './plan.ts';
 

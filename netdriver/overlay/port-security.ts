@@ -1,7 +1,7 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { TABLE } from '../base/names.ts';
-import { TableWriter } from '../kernel/table-writer.ts';
+import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import type { NetworkConfig } from '../types.ts';
 import type { DroppedFrames, Sender } from './dropped-frames.ts';

@@ -3,8 +3,8 @@ import type { Logger } from '../../common/logger.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { WIREGUARD_NETNS } from '../base/names.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
-import type { Repair } from '../watch/reconciler.ts';
-import { repairsOf, restore } from '../watch/restore.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
+import { repairsOf, restore } from '../reconcile/restore.ts';
 import {
   DEVICE,
   formerAddresses,

@@ -1,6 +1,6 @@
-import { isAlias } from '../../common/container-names.ts';
+import { isAlias } from '../../common/docker/container-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
-import { isPlace } from '../../common/published-ports.ts';
+import { isBindTarget } from '../../common/net/published-ports.ts';
 import type { EndpointGrant, EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { isIp } from '../base/ipv4.ts';
 
@@ -36,7 +36,7 @@ const PORT_MAX = 65_535;
 const PROTOCOLS = 3;
 
 /** An endpoint as its node announced it. */
-export interface EndpointRow {
+export interface EndpointEntry {
   /** Endpoint id, as the node chose it: unique among those of one owner. */
   readonly key: string;
   /** Node id. */
@@ -45,7 +45,7 @@ export interface EndpointRow {
 }
 
 /** Where an endpoint lives. */
-export interface PeerRow {
+export interface PeerEntry {
   /** Node id. */
   readonly owner: string;
   /** Raft index of the assignment. */
@@ -97,7 +97,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
 function isPort(port: GossipPort): boolean {
   const { protocol, publishedPort, targetPort, on } = port;
   const isNumber = publishedPort <= PORT_MAX && targetPort <= PORT_MAX;
-  return protocol < PROTOCOLS && isNumber && on.every(isPlace);
+  return protocol < PROTOCOLS && isNumber && on.every(isBindTarget);
 }
 
 function require(holds: boolean, what: string, found: unknown): void {

@@ -1,4 +1,4 @@
-import { type Endpoint, type EndpointRow, slotOf } from './endpoint.ts';
+import { type Endpoint, type EndpointEntry, slotOf } from './endpoint.ts';
 
 /**
  * The rows with what new connections may go to: of a service those rows are left `serviceDisabled` or
@@ -9,12 +9,12 @@ import { type Endpoint, type EndpointRow, slotOf } from './endpoint.ts';
  * Old connections go on, since only the daemon may be away. What is both silent and replaced is gone.
  */
 export function forNewConnections(
-  rows: readonly EndpointRow[],
+  rows: readonly EndpointEntry[],
   silent: ReadonlySet<string>,
-): EndpointRow[] {
-  const isOpen = ({ owner, record }: EndpointRow) => isServing(record) && !silent.has(owner);
+): EndpointEntry[] {
+  const isOpen = ({ owner, record }: EndpointEntry) => isServing(record) && !silent.has(owner);
   const latest = latestOfSlots(rows.filter(isOpen));
-  const isReplaced = (row: EndpointRow) => {
+  const isReplaced = (row: EndpointEntry) => {
     return row.record.version < (latest.get(slotKey(row)) ?? 0);
   };
   const served = new Set(rows.filter(isOpen).map(({ record }) => record.serviceId));
@@ -28,7 +28,7 @@ export function forNewConnections(
 }
 
 /** Without those that start while another task of their service takes connections. */
-export function withoutStarting(rows: readonly EndpointRow[]): EndpointRow[] {
+export function withoutStarting(rows: readonly EndpointEntry[]): EndpointEntry[] {
   const served = new Set(
     rows.filter(({ record }) => isServing(record)).map(({ record }) => record.serviceId),
   );
@@ -44,7 +44,7 @@ function isServing({ serviceDisabled, serviceStarting }: Endpoint): boolean {
 }
 
 /** By slot the version of its latest task. */
-function latestOfSlots(rows: readonly EndpointRow[]): ReadonlyMap<string, number> {
+function latestOfSlots(rows: readonly EndpointEntry[]): ReadonlyMap<string, number> {
   const latest = new Map<string, number>();
   for (const row of rows) {
     const slot = slotKey(row);
@@ -54,7 +54,7 @@ function latestOfSlots(rows: readonly EndpointRow[]): ReadonlyMap<string, number
 }
 
 /** '' for what is no task of a service. */
-function slotKey({ record: { name, serviceId, serviceName } }: EndpointRow): string {
+function slotKey({ record: { name, serviceId, serviceName } }: EndpointEntry): string {
   const slot = serviceId && slotOf(name, serviceName);
   return slot && `${serviceId} ${slot}`;
 }

@@ -1,16 +1,16 @@
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { TimeSlices } from '../../common/async/time-slices.ts';
+import { GrantVerifier, grantKeyOf, readGrant } from '../../common/crypto/grants.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { GrantVerifier, grantKeyOf, readGrant } from '../../common/grants.ts';
 import type { Logger } from '../../common/logger.ts';
-import { Slices } from '../../common/slices.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { type EndpointGrant, EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
-import { Complaints } from '../base/complaints.ts';
-import type { GossipApi, GossipChange, GossipTable, GossipTableRow } from '../gossip/types.ts';
-import { inPlace, undisputed } from './disputes.ts';
-import { type Endpoint, type EndpointRow, endpointOf, type PeerRow } from './endpoint.ts';
+import { RateLimitedLog } from '../base/rate-limited-log.ts';
+import type { GossipApi, GossipChange, GossipTable, GossipTableEntry } from '../gossip/types.ts';
+import { holdingTheirAddress, withoutConflicts } from './conflicts.ts';
+import { type Endpoint, type EndpointEntry, endpointOf, type PeerEntry } from './endpoint.ts';
 import { forNewConnections } from './new-connections.ts';
 
 interface Components {
@@ -28,7 +28,7 @@ interface Known {
   readonly key: string;
 }
 
-type Unchecked = Pick<GossipTableRow, 'owner' | 'value'> & { readonly table: GossipTable };
+type Unchecked = Pick<GossipTableEntry, 'owner' | 'value'> & { readonly table: GossipTable };
 
 const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
 
@@ -40,8 +40,8 @@ const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
 export class Records {
   readonly #components: Components;
   readonly #known = new WeakMap<Uint8Array, Known>();
-  readonly #lastSeen = new Map<string, ReadonlyMap<string, GossipTableRow>>();
-  readonly #complaints: Complaints;
+  readonly #lastSeen = new Map<string, ReadonlyMap<string, GossipTableEntry>>();
+  readonly #complaints: RateLimitedLog;
   #refused = new WeakSet<Uint8Array>();
   #grants = new GrantVerifier([]);
   #dataPaths: ReadonlyMap<string, string> = new Map();
@@ -50,7 +50,7 @@ export class Records {
 
   constructor(components: Components) {
     this.#components = components;
-    this.#complaints = new Complaints(components, 'nodeId');
+    this.#complaints = new RateLimitedLog(components, 'nodeId');
   }
 
   /**
@@ -88,28 +88,28 @@ export class Records {
   }
 
   /** Those that are `serviceDisabled` get no new connections: see `forNewConnections`. */
-  endpoints(networkId: string): EndpointRow[] {
+  endpoints(networkId: string): EndpointEntry[] {
     return forNewConnections(this.lingeringEndpoints(networkId), this.#silent());
   }
 
   /** As their nodes announced them, also those of silent nodes: who may still be talking. */
-  lingeringEndpoints(networkId: string): EndpointRow[] {
+  lingeringEndpoints(networkId: string): EndpointEntry[] {
     const rows = this.#lingering(networkId, 'endpoints');
-    return undisputed(rows.flatMap((row) => this.#endpointRow(networkId, 'endpoints', row)));
+    return withoutConflicts(rows.flatMap((row) => this.#endpointRow(networkId, 'endpoints', row)));
   }
 
   /**
    * With those of silent nodes: a node whose daemon is away, for an upgrade say, goes on carrying
    * the traffic of its containers.
    */
-  peers(networkId: string): PeerRow[] {
+  peers(networkId: string): PeerEntry[] {
     const rows = this.#lingering(networkId, 'peers');
-    return inPlace(rows.flatMap((row) => this.#endpointRow(networkId, 'peers', row))).flatMap(
-      ({ owner, record: { endpointIp: ip, version } }) => {
-        const vtep = this.#dataPaths.get(owner);
-        return vtep ? [{ owner, version, ip, vtep }] : [];
-      },
-    );
+    return holdingTheirAddress(
+      rows.flatMap((row) => this.#endpointRow(networkId, 'peers', row)),
+    ).flatMap(({ owner, record: { endpointIp: ip, version } }) => {
+      const vtep = this.#dataPaths.get(owner);
+      return vtep ? [{ owner, version, ip, vtep }] : [];
+    });
   }
 
   /** The network is no longer here. */
@@ -123,10 +123,10 @@ export class Records {
   }
 
   /** The rows there are, and those seen last that only hide because their owner is silent. */
-  #lingering(networkId: string, table: GossipTable): GossipTableRow[] {
+  #lingering(networkId: string, table: GossipTable): GossipTableEntry[] {
     const { gossip } = this.#components;
     const name = `${networkId} ${table}`;
-    const idOf = ({ owner, key }: GossipTableRow) => `${owner} ${key}`;
+    const idOf = ({ owner, key }: GossipTableEntry) => `${owner} ${key}`;
     const seen = new Map(gossip.rows(networkId, table).map((row) => [idOf(row), row]));
     const silent = this.#silent();
     for (const [id, row] of this.#lastSeen.get(name) ?? []) {
@@ -139,8 +139,8 @@ export class Records {
   #endpointRow(
     networkId: string,
     table: GossipTable,
-    { key, owner, value }: GossipTableRow,
-  ): EndpointRow[] {
+    { key, owner, value }: GossipTableEntry,
+  ): EndpointEntry[] {
     const isOwn = owner === this.selfId;
     if (isOwn && !this.#known.has(value)) this.#takeOwn(table, value);
     const known = this.#known.get(value);
@@ -150,7 +150,7 @@ export class Records {
 
   /** Whoever else is at it meanwhile does not check a row again. */
   async #checkAll(networkId: string, rows: readonly Unchecked[]): Promise<void> {
-    const slices = new Slices(this.#components, 'netdriver: grants');
+    const slices = new TimeSlices(this.#components, 'netdriver: grants');
     for (const row of rows) {
       if (!this.#isChecked(row.value)) this.#check(networkId, row);
       if (slices.isUsedUp) await slices.next();

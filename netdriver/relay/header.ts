@@ -1,5 +1,5 @@
 import { ipBytes, u16be } from '../kernel/netlink/message.ts';
-import type { Flow } from '../kernel/relay-sockets.ts';
+import type { Flow } from '../kernel/sockets/relay-sockets.ts';
 
 /** Begins each header of version 2: no text of another protocol has it. */
 const SIGNATURE = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1');

@@ -4,15 +4,15 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { type Clock, sleep } from '../../common/clock.ts';
-import { endsWithin } from '../../common/deadline.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { endsWithin } from '../../common/async/deadline.ts';
+import { pollInterval } from '../../common/async/poll-interval.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { pauseAfter } from '../../common/pace.ts';
-import { atNormalPriority } from '../../common/priority.ts';
+import { atNormalPriority } from '../../common/process/priority.ts';
 import { needsRelay, type PortRelay, type RelayPlan } from '../balancer/types.ts';
 import { Coalescer } from '../base/coalescer.ts';
-import type { RelayAnswer, RelayOrder } from './run.ts';
+import type { RelayCommand, RelayReply } from './run.ts';
 
 /** A busy machine may take longer to start one. */
 const PATIENCE_MS = 2_000;
@@ -132,7 +132,7 @@ export class RelayProcess implements PortRelay {
           hint: `Its log is ${logFile}.`,
         });
       }
-      await sleep(clock, pauseAfter(clock.monotonic() - start, POLL_MS));
+      await sleep(clock, pollInterval(clock.monotonic() - start, POLL_MS));
     }
   }
 
@@ -163,11 +163,11 @@ class RelayLink {
     this.#answers = createInterface({ input: socket })[Symbol.asyncIterator]();
   }
 
-  async tell(order: RelayOrder): Promise<void> {
+  async tell(order: RelayCommand): Promise<void> {
     this.#socket.write(`${JSON.stringify(order)}\n`);
     const { done, value } = await this.#answers.next();
     // It may have ended meanwhile, since it had nothing to do. Whoever needs it hears of that.
-    const { error }: RelayAnswer = done ? {} : JSON.parse(value);
+    const { error }: RelayReply = done ? {} : JSON.parse(value);
     if (error) throw new SwarmError('SWM_UNAVAILABLE', error);
   }
 }

@@ -1,18 +1,18 @@
 import { once } from 'node:events';
 import { createServer, type Server, Socket } from 'node:net';
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
 import {
   needsRelay,
   type PortRelay,
   type PublishedPort,
   type RelayPlan,
 } from '../balancer/types.ts';
-import { hostSideTwinOf } from '../base/host-side.ts';
-import type { Flow, RelaySockets } from '../kernel/relay-sockets.ts';
+import { hostSideIpv6Of } from '../base/host-side.ts';
+import type { Flow, RelaySockets } from '../kernel/sockets/relay-sockets.ts';
 import type { Netns } from '../kernel/types.ts';
 import { proxyHeader } from './header.ts';
+import { RoundRobin } from './round-robin.ts';
 import { reset, splice } from './splice.ts';
-import { Turns } from './turns.ts';
 
 /** So long may the kernel's rules take to lead the clients of a port past the relay. */
 const GOODBYE_MS = 1_000;
@@ -27,7 +27,7 @@ interface Components {
 interface Listener {
   readonly server: Server;
   /** By the address in the namespace that it is published on; '' for all others. */
-  turns: ReadonlyMap<string, Turns>;
+  turns: ReadonlyMap<string, RoundRobin>;
   /** Runs when the port is not relayed any more. */
   farewell?: Timer | undefined;
 }
@@ -63,7 +63,7 @@ export class Relay implements PortRelay {
     const namespace = this.#components.sockets.identity(netns);
     if (namespace !== this.#namespace || ports.length === 0) this.close();
     this.#namespace = namespace;
-    const wanted = accepts ? turnsOf(ports, scheduler) : new Map<number, Map<string, Turns>>();
+    const wanted = accepts ? turnsOf(ports, scheduler) : new Map<number, Map<string, RoundRobin>>();
     for (const [number, listener] of this.#listeners) {
       if (!wanted.has(number)) this.#dismiss(number, listener);
     }
@@ -77,7 +77,11 @@ export class Relay implements PortRelay {
     this.#forget(new Set());
   }
 
-  async #serve(netns: Netns, number: number, turns: ReadonlyMap<string, Turns>): Promise<void> {
+  async #serve(
+    netns: Netns,
+    number: number,
+    turns: ReadonlyMap<string, RoundRobin>,
+  ): Promise<void> {
     const present = this.#listeners.get(number);
     if (present) {
       present.turns = turns;
@@ -166,13 +170,13 @@ export class Relay implements PortRelay {
 
 /** Ports that nobody serves are left out, so that clients are refused. */
 function turnsOf(ports: readonly PublishedPort[], scheduler: RelayPlan['scheduler']) {
-  const all = new Map<number, Map<string, Turns>>();
+  const all = new Map<number, Map<string, RoundRobin>>();
   for (const published of ports.filter(needsRelay)) {
-    const turns = new Turns(published, scheduler);
+    const turns = new RoundRobin(published, scheduler);
     const { last = published.port, on } = published;
-    const addresses = on ? [on.address, hostSideTwinOf(on.address)] : [''];
+    const addresses = on ? [on.address, hostSideIpv6Of(on.address)] : [''];
     for (let number = published.port; number <= last; number++) {
-      const byAddress = all.get(number) ?? new Map<string, Turns>();
+      const byAddress = all.get(number) ?? new Map<string, RoundRobin>();
       for (const address of addresses) byAddress.set(address, turns);
       all.set(number, byAddress);
     }

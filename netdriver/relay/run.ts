@@ -1,20 +1,20 @@
 import { writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
-import { systemClock } from '../../common/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { RelayPlan } from '../balancer/types.ts';
 import { Namespaces } from '../kernel/namespaces.ts';
-import { RelaySockets } from '../kernel/relay-sockets.ts';
+import { RelaySockets } from '../kernel/sockets/relay-sockets.ts';
 import { Relay } from './relay.ts';
 
-/** A line that the daemon says to a relay; it answers each with a `RelayAnswer`. */
-export interface RelayOrder extends RelayPlan {
+/** A line that the daemon says to a relay; it answers each with a `RelayReply`. */
+export interface RelayCommand extends RelayPlan {
   /** Without it another relay has the new connections, and this one ends with its last. */
   readonly accepts: boolean;
 }
 
-export interface RelayAnswer {
+export interface RelayReply {
   readonly error?: string;
 }
 
@@ -33,8 +33,8 @@ export function runRelay(path: string): Promise<void> {
     const relay = new Relay({ clock: systemClock, sockets, onIdle: endIfIdle });
     let turn = Promise.resolve();
     const obey = async (line: string, daemon: Socket) => {
-      const { accepts, ...plan } = JSON.parse(line) as RelayOrder;
-      const answer: RelayAnswer = await relay.apply(plan, { accepts }).then(
+      const { accepts, ...plan } = JSON.parse(line) as RelayCommand;
+      const answer: RelayReply = await relay.apply(plan, { accepts }).then(
         () => ({}),
         (error) => ({ error: errorMessage(error) }),
       );

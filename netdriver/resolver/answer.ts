@@ -1,6 +1,6 @@
 import type { Answer, Question, RecordType } from 'dns-packet';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { type Random, shuffled } from '../../common/random.ts';
-import { isOrdinal } from '../../common/twin-address.ts';
 import { isIp } from '../base/ipv4.ts';
 import type { NameTable } from './name-table.ts';
 
@@ -25,7 +25,7 @@ export interface ResolveInit {
 }
 
 /** The answer to one question from what this container can see. */
-export function resolveQuestion(question: Question, init: ResolveInit): Resolution {
+export function resolveQuery(question: Question, init: ResolveInit): Resolution {
   if (question.class !== undefined && question.class !== 'IN') return FORWARD;
   const name = question.name.toLowerCase().replace(/\.$/, '');
   if (question.type === 'PTR') return resolvePointer(question.name, name, init.tables);

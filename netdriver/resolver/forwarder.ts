@@ -1,10 +1,10 @@
 import { createSocket } from 'node:dgram';
 import { isIPv6, Socket } from 'node:net';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import type { Logger } from '../../common/logger.ts';
+import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { type Random, randomInt } from '../../common/random.ts';
-import { canonicalIpv6 } from '../../common/twin-address.ts';
-import { Complaints } from '../base/complaints.ts';
+import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import { isAnswerTo } from './messages.ts';
 
@@ -43,7 +43,7 @@ export class Forwarder {
   readonly #kernel: Kernel;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #complaints: Complaints;
+  readonly #complaints: RateLimitedLog;
   /** Questions on their way, by who asked. */
   readonly #running = new Map<string, number>();
   #total = 0;
@@ -52,7 +52,7 @@ export class Forwarder {
     this.#kernel = components.kernel;
     this.#clock = components.clock;
     this.#random = components.random;
-    this.#complaints = new Complaints(components, 'server');
+    this.#complaints = new RateLimitedLog(components, 'server');
   }
 
   async forward(

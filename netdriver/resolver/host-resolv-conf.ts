@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { isLoopback, parseResolvConf, type ResolvConf } from './resolv-conf.ts';
 
 const REREAD_MS = 5000;

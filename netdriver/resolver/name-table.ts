@@ -48,8 +48,8 @@ export interface NameTable {
 }
 
 /** How the addresses of a network's other family follow from its IPv4 addresses. */
-export type Twins = Pick<NameTable, 'ipv6Of' | 'ipv4Of'>;
-const NO_TWINS: Twins = { ipv6Of: () => undefined, ipv4Of: () => undefined };
+export type AddressPairing = Pick<NameTable, 'ipv6Of' | 'ipv4Of'>;
+const NO_TWINS: AddressPairing = { ipv6Of: () => undefined, ipv4Of: () => undefined };
 
 export function buildNameTable(
   network: string,
@@ -146,7 +146,7 @@ class TableBuilder {
     append(this.#ports, name.toLowerCase(), port);
   }
 
-  finish(): Omit<NameTable, keyof Twins> {
+  finish(): Omit<NameTable, keyof AddressPairing> {
     const sorted = [...this.#addresses].map(
       ([name, ips]) => [name, [...ips].sort((a, b) => parseIp(a) - parseIp(b))] as const,
     );

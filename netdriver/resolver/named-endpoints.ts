@@ -1,5 +1,5 @@
 import { protocolName } from '../kernel/protocol.ts';
-import { type EndpointRow, slotOf } from '../records/endpoint.ts';
+import { type EndpointEntry, slotOf } from '../records/endpoint.ts';
 import type { NamedEndpoint } from './name-table.ts';
 
 const SHORT_ID_LENGTH = 12;
@@ -9,8 +9,8 @@ const SHORT_ID_LENGTH = 12;
  * ingress network, under the same container.
  */
 export function namedEndpoints(
-  rows: readonly EndpointRow[],
-  ingressRows: readonly EndpointRow[],
+  rows: readonly EndpointEntry[],
+  ingressRows: readonly EndpointEntry[],
 ): NamedEndpoint[] {
   const ports = new Map(
     ingressRows.map(({ record }) => [record.containerId, record.ingressPorts] as const),

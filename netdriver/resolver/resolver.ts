@@ -1,12 +1,12 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import { Complaints } from '../base/complaints.ts';
+import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
-import { resolveQuestion } from './answer.ts';
+import { resolveQuery } from './answer.ts';
 import {
   announcedSize,
   type Forwarder,
@@ -52,7 +52,7 @@ interface Components {
 /** The name server of one container, on sockets inside its namespace. */
 export class Resolver {
   readonly #components: Components;
-  readonly #complaints: Complaints;
+  readonly #complaints: RateLimitedLog;
   readonly #containerId: string;
   readonly #netns: Netns;
   readonly #view: ResolverView;
@@ -66,7 +66,7 @@ export class Resolver {
     init: { containerId: string; netns: Netns; view: ResolverView; idleMs?: number },
   ) {
     this.#components = components;
-    this.#complaints = new Complaints(components, 'containerId');
+    this.#complaints = new RateLimitedLog(components, 'containerId');
     this.#containerId = init.containerId;
     this.#netns = init.netns;
     this.#view = init.view;
@@ -172,7 +172,7 @@ export class Resolver {
   }
 
   async #answerTo(query: Query, data: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer> {
-    const resolution = resolveQuestion(query.question, {
+    const resolution = resolveQuery(query.question, {
       tables: this.#view.tables(),
       random: this.#components.random,
       keepSingleLabels: this.#view.keepSingleLabels,

@@ -1,5 +1,5 @@
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
-import { spreadTime } from '../gossip/spread-time.ts';
+import { convergenceTime } from '../gossip/convergence-time.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { type DrainComponents, drained } from './drain.ts';
@@ -65,7 +65,7 @@ export class Announcer {
     if (nodes === 0) return;
     await drained(this.#components, {
       netns: sandbox.netns,
-      spreadMs: spreadTime(nodes),
+      spreadMs: convergenceTime(nodes),
       followed: Promise.all(ownBalancers),
     });
   }

@@ -1,5 +1,5 @@
+import { ipv6For } from '../base/dual-stack.ts';
 import { formatIp, parseIp } from '../base/ipv4.ts';
-import { twinOf } from '../base/twins.ts';
 import type { LinkOp, PolicyRule } from '../kernel/types.ts';
 import type { SandboxEndpoint } from './sandbox.ts';
 
@@ -49,7 +49,7 @@ export function clientRoutesIn(rules: readonly PolicyRule[]): Set<string> {
 function familiesOf(ip: string, { config, ifname: dev, ordered }: Way) {
   const table = parseIp(ip);
   const rule = { mark: ordered ? table : swapBytes(table), table, priority: RULE_PRIORITY };
-  const twin = twinOf(config.network, ip);
+  const twin = ipv6For(config.network, ip);
   return [
     { rule, route: { to: '0.0.0.0/0', via: ip, dev, table } },
     ...(twin

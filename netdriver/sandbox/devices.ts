@@ -1,7 +1,7 @@
+import { devicePrefixOf } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { devicePrefixOf } from '../../common/network-options.ts';
 import { errorCode } from '../../common/system-errors.ts';
-import { hasIpv6 } from '../base/twins.ts';
+import { hasIpv6 } from '../base/dual-stack.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { EndpointConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';

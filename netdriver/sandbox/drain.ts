@@ -1,5 +1,5 @@
-import { type Clock, sleep } from '../../common/clock.ts';
-import { endsWithin } from '../../common/deadline.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { endsWithin } from '../../common/async/deadline.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 
 /** Without a new connection for so long, nobody leads any here. */

@@ -1,5 +1,5 @@
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
-import { hasIpv6, numberOf } from '../base/twins.ts';
+import { hasIpv6, numberOf } from '../base/dual-stack.ts';
 import type { LocalEndpoint } from '../overlay/plan.ts';
 import type { SandboxState } from '../types.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';

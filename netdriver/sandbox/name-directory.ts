@@ -1,6 +1,6 @@
+import { ipv4For, ipv6For } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
-import { twinOf, untwinned } from '../base/twins.ts';
-import type { EndpointRow } from '../records/endpoint.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
 import {
   buildNameTable,
@@ -59,8 +59,8 @@ export class NameDirectory {
     const endpoints =
       network.driver === 'overlay' ? this.#overlayEndpoints(network.id) : this.#local(network.id);
     const table = buildNameTable(network.name, endpoints, {
-      ipv6Of: (ip) => twinOf(network, ip),
-      ipv4Of: (ip) => untwinned(network, ip),
+      ipv6Of: (ip) => ipv6For(network, ip),
+      ipv4Of: (ip) => ipv4For(network, ip),
     });
     this.#tables.set(network.id, table);
     return table;
@@ -69,7 +69,7 @@ export class NameDirectory {
   #overlayEndpoints(networkId: string): NamedEndpoint[] {
     const { records, ingressId } = this.#components;
     const ingress = ingressId();
-    const ingressRows: EndpointRow[] = ingress ? records.endpoints(ingress) : [];
+    const ingressRows: EndpointEntry[] = ingress ? records.endpoints(ingress) : [];
     return namedEndpoints(records.endpoints(networkId), ingressRows);
   }
 

@@ -1,12 +1,12 @@
-import { overlayMtu } from '../../common/overlay-mtu.ts';
-import { isOrdinal } from '../../common/twin-address.ts';
-import { hasIpv6 } from '../base/twins.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { hasIpv6 } from '../base/dual-stack.ts';
 import { configureOps as bridgeOps, defaultRouteOps, mtuOf } from '../bridge/bridges.ts';
 import type { LinkOp } from '../kernel/types.ts';
 import { configureOps as overlayOps } from '../overlay/plan.ts';
-import type { NamespacePlan } from '../watch/restore.ts';
+import type { NamespacePlan } from '../reconcile/restore.ts';
 import { clientRouteOps } from './client-routes.ts';
-import type { DefaultWay, Sandbox, SandboxEndpoint } from './sandbox.ts';
+import type { DefaultGateway, Sandbox, SandboxEndpoint } from './sandbox.ts';
 
 /**
  * What is ours in a container's namespace, of those endpoints whose device `isThere`. Whatever else is
@@ -59,7 +59,7 @@ export function ingressSysctls(ifname: string): Record<string, string> {
  * A bridge network first, else the gateway bridge for what else leads outside, else none. Bridges of one
  * family each are a way together. Priorities of the endpoints count before all that.
  */
-export function wantedWay(sandbox: Sandbox): DefaultWay | 'gateway' | undefined {
+export function wantedEgress(sandbox: Sandbox): DefaultGateway | 'gateway' | undefined {
   const outward = [...sandbox.endpoints.values()]
     .filter(({ config, ifname }) => ifname !== '' && !config.network.internal)
     .sort((a, b) => priorityOf(b) - priorityOf(a));
@@ -86,7 +86,7 @@ function priorityOf({ config }: SandboxEndpoint): number {
  * An answer to a client of the mesh is made for the default route, and leaves through the ingress
  * network: it must fit that one.
  */
-export function defaultRoutes(sandbox: Sandbox, way: DefaultWay): LinkOp[] {
+export function defaultRoutes(sandbox: Sandbox, way: DefaultGateway): LinkOp[] {
   const network = sandbox.ingress?.config.network;
   const mtu = network && overlayMtu(network);
   const { ipv6 } = way;

@@ -1,8 +1,7 @@
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
+import { ipv6For } from '../base/dual-stack.ts';
 import { contains, ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
-import { twinOf } from '../base/twins.ts';
-import { protocolName } from '../kernel/protocol.ts';
 import {
   address,
   device,
@@ -11,10 +10,11 @@ import {
   port,
   type RuleText,
   rule,
-} from '../kernel/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/ruleset.ts';
+} from '../kernel/nftables/rule-text.ts';
+import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
+import { protocolName } from '../kernel/protocol.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
-import { publishedRuns } from './port-runs.ts';
+import { publishedRanges } from './port-ranges.ts';
 import type { Sandbox } from './sandbox.ts';
 
 export interface SandboxRulesInput {
@@ -49,9 +49,9 @@ export function sandboxRulesets({
   const table = sandboxRuleset({ ...(resolver ? { resolver } : {}), ingress: own });
   if (!ipv6) return [table];
   const twins = {
-    ip: twinOf(network, ip) ?? '',
+    ip: ipv6For(network, ip) ?? '',
     subnet: ipv6.subnet,
-    outside: (way && twinOf(way, outside)) ?? '',
+    outside: (way && ipv6For(way, outside)) ?? '',
   };
   return [table, sandboxRuleset({ ingress: { ...common, ...twins } }, 'ip6')];
 }
@@ -97,7 +97,7 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   const input = rule`iifname ${device(ingress.ifname)}`;
   const output = rule`oifname ${device(ingress.ifname)}`;
   const ip = address(ingress.ip);
-  const ports = publishedRuns(ingress.ports);
+  const ports = publishedRanges(ingress.ports);
   const datagrams = ingress.outside ? datagramRules(ingress, family) : undefined;
   const transports = rule`meta l4proto { tcp, udp, sctp }`;
   return {
@@ -164,7 +164,7 @@ function datagramRules(
   const input = device(ingress.ifname);
   const isHeard = rule`socket transparent <= 1`;
   return {
-    redirect: publishedRuns(
+    redirect: publishedRanges(
       ingress.ports.filter(({ protocol }) => protocolName(protocol) !== 'tcp'),
     ).map(({ transport, published, target }) => {
       const match = rule`iifname ${input} ${header} daddr ${ip} ${header} saddr != ${neighbours}`;

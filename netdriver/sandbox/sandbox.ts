@@ -1,7 +1,7 @@
+import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { containerNetns } from '../base/names.ts';
-import { addressesOf } from '../base/twins.ts';
-import type { TableWriter } from '../kernel/table-writer.ts';
+import type { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
 import { containerResolvConf, type ResolvConf } from '../resolver/resolv-conf.ts';
 import type { Resolver } from '../resolver/resolver.ts';
@@ -30,7 +30,7 @@ export interface SandboxEndpoint {
 }
 
 /** Which way the container's default route goes. */
-export interface DefaultWay {
+export interface DefaultGateway {
   /** The bridge network it uses; undefined for the gateway bridge. */
   readonly networkId: string | undefined;
   readonly ifname: string;
@@ -43,7 +43,7 @@ export interface DefaultWay {
   /** Of the gateway bridge; a network's is that of its endpoint. */
   readonly mtu?: number;
   /** Another bridge, by which IPv6 leaves where this one has none. */
-  readonly ipv6?: Pick<DefaultWay, 'ifname' | 'address' | 'subnets'>;
+  readonly ipv6?: Pick<DefaultGateway, 'ifname' | 'address' | 'subnets'>;
 }
 
 /** One container's place in the network: what is wired, and nothing that wires. */
@@ -52,7 +52,7 @@ export class Sandbox {
   config: SandboxConfig;
   readonly endpoints = new Map<string, SandboxEndpoint>();
   ports: readonly PortBinding[] = [];
-  way: DefaultWay | undefined;
+  way: DefaultGateway | undefined;
   serviceEnabled = false;
   serviceStarting = false;
   /** Its services' rows exist, whether they send it traffic or let it drain. */

@@ -1,31 +1,31 @@
+import { nextTurn } from '../../common/async/yield-turn.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { nextTurn } from '../../common/turns.ts';
-import { isOrdinal } from '../../common/twin-address.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
-import { ipv4SubnetsOf, twinOf } from '../base/twins.ts';
 import { allOf, type Undo, undoing } from '../base/undo.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { Gateway } from '../bridge/gateway.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
 import type { PortPublisher } from '../bridge/port-publisher.ts';
-import { TableWriter } from '../kernel/table-writer.ts';
+import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel, type LinkOp } from '../kernel/types.ts';
 import { CLIENT_ADDRESS_NODES_MAX, ingressAddresses } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
+import { differences } from '../reconcile/differences.ts';
+import type { Repair } from '../reconcile/reconciler.ts';
+import { restore } from '../reconcile/restore.ts';
 import type { Records } from '../records/records.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import type { EndpointConfig } from '../types.ts';
-import { differences } from '../watch/differences.ts';
-import type { Repair } from '../watch/reconciler.ts';
-import { restore } from '../watch/restore.ts';
 import { clientRouteOps, clientRoutesIn } from './client-routes.ts';
 import { freeIfname, refuseUnknownSysctls, setUpDevice } from './devices.ts';
 import { overlayEndpoint } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
-import type { DefaultWay, Sandbox, SandboxEndpoint } from './sandbox.ts';
-import { defaultRoutes, ingressSysctls, sandboxPlan, wantedWay } from './sandbox-plan.ts';
+import type { DefaultGateway, Sandbox, SandboxEndpoint } from './sandbox.ts';
+import { defaultRoutes, ingressSysctls, sandboxPlan, wantedEgress } from './sandbox-plan.ts';
 import { sandboxRulesets } from './sandbox-rules.ts';
 
 /** As Docker sets them: programs bind low ports and ping without privileges. */
@@ -242,7 +242,7 @@ export class Wiring {
   /** Makes the default route and the published ports follow the endpoints that are left. */
   async #updateWay(sandbox: Sandbox, { keepRoute } = { keepRoute: false }): Promise<void> {
     const { kernel, gateway } = this.#components;
-    const next = wantedWay(sandbox);
+    const next = wantedEgress(sandbox);
     const old = sandbox.way;
     if (next === 'gateway' && old && !old.networkId) {
       if (!keepRoute) await kernel.apply(sandbox.netns, defaultRoutes(sandbox, old));
@@ -268,8 +268,8 @@ export class Wiring {
 
   /** Connections to its published ports come to where its way outside begins. */
   async #publish({ id, way }: Sandbox): Promise<void> {
-    const twin = ({ address, subnets }: Pick<DefaultWay, 'address' | 'subnets'>) =>
-      twinOf({ subnets }, ipOf(address));
+    const twin = ({ address, subnets }: Pick<DefaultGateway, 'address' | 'subnets'>) =>
+      ipv6For({ subnets }, ipOf(address));
     const ip = isOrdinal(way?.address ?? '') ? '' : ipOf(way?.address ?? '');
     const ipv6 = way && (twin(way) ?? (way.ipv6 && twin(way.ipv6)));
     await this.#components.ports.publish(id, ip, ipv6 ?? '');
@@ -355,7 +355,7 @@ export class Wiring {
     sandbox.outside = outside;
     if (!old || old === outside) return;
     const ip = ipOf(ingress.address);
-    await this.#forgetFlows(sandbox, [ip, twinOf(ingress.config.network, ip) ?? []].flat());
+    await this.#forgetFlows(sandbox, [ip, ipv6For(ingress.config.network, ip) ?? []].flat());
   }
 
   /** Datagrams are led to where the first of their flow was, whatever the rules say by now. */

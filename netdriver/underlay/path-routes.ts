@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../common/logger.ts';
-import * as is from '../../common/shape.ts';
-import { StoredFormat } from '../../common/stored-format.ts';
-import { overlaps } from '../../common/twin-address.ts';
+import { overlaps } from '../../common/net/dual-stack.ts';
+import * as is from '../../common/storage/shape.ts';
+import { StoredFormat } from '../../common/storage/stored-format.ts';
 import { StateFile } from '../base/state-file.ts';
 import { HOST, type Kernel, type Route } from '../kernel/types.ts';
 

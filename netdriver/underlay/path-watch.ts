@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
-import { TriggerLoop } from '../../common/trigger-loop.ts';
-import type { NetworkWays, Way } from '../types.ts';
+import type { NetworkPaths, PathCheck } from '../types.ts';
 import type { PathRoutes } from './path-routes.ts';
 
 /** Between two looks for nodes whose way was not measured; the first ones come at different moments. */
@@ -18,7 +18,7 @@ const AGREEMENT = 16;
 const LEAST = 1_280;
 
 /** An overlay that is on this node, and the nodes that have it too. */
-export interface Shared {
+export interface SharedOverlay {
   readonly networkId: string;
   /** Bytes of its largest packet between the nodes. */
   readonly outerMtu: number;
@@ -31,12 +31,12 @@ export interface PathWatchComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly routes: Pick<PathRoutes, 'mtuTo' | 'set'>;
-  readonly shared: () => readonly Shared[];
+  readonly shared: () => readonly SharedOverlay[];
   /** Sends packets through a network to some of its nodes. */
   readonly check: (
     networkId: string,
     only: ReadonlySet<string>,
-  ) => Promise<Pick<NetworkWays, 'mtu' | 'overhead' | 'ways'> | undefined>;
+  ) => Promise<Pick<NetworkPaths, 'mtu' | 'overhead' | 'ways'> | undefined>;
 }
 
 interface Measured {
@@ -96,14 +96,14 @@ export class PathWatch implements Startable {
     }
   }
 
-  #isDue(nodeId: string, address: string, { outerMtu }: Shared): boolean {
+  #isDue(nodeId: string, address: string, { outerMtu }: SharedOverlay): boolean {
     const last = this.#measured.get(nodeId);
     if (last?.address !== address || last.outerMtu < outerMtu) return true;
     // A warning is to end soon after its cause.
     return this.#components.clock.monotonic() - last.at >= (last.losesTcp ? LOOK_MS : AGAIN_MS);
   }
 
-  async #measure(network: Shared, due: ReadonlyMap<string, string>): Promise<void> {
+  async #measure(network: SharedOverlay, due: ReadonlyMap<string, string>): Promise<void> {
     const { check, routes } = this.#components;
     const before = new Map([...due].map(([id, address]) => [id, routes.mtuTo(address)]));
     for (const [id, address] of due) if (before.get(id)) await routes.set(address, undefined);
@@ -112,7 +112,7 @@ export class PathWatch implements Startable {
     const narrow = ways.filter(({ largest = mtu }) => largest < mtu).map(({ nodeId }) => nodeId);
     const second = narrow.length > 0 ? await check(network.networkId, new Set(narrow)) : undefined;
     for (const [id, address] of due) {
-      const find = (all: readonly Way[] = []) => all.find(({ nodeId }) => nodeId === id);
+      const find = (all: readonly PathCheck[] = []) => all.find(({ nodeId }) => nodeId === id);
       const [way, again] = [find(ways), find(second?.ways)];
       const limit = limitOf(way, again ?? way, mtu);
       const mtuNow = limit === undefined ? before.get(id) : limit && limit + overhead;
@@ -140,7 +140,11 @@ export class PathWatch implements Startable {
 }
 
 /** Bytes; 0 without a limit, undefined while nobody can tell. */
-function limitOf(way: Way | undefined, again: Way | undefined, mtu: number): number | undefined {
+function limitOf(
+  way: PathCheck | undefined,
+  again: PathCheck | undefined,
+  mtu: number,
+): number | undefined {
   if (way?.largest === undefined || again?.largest === undefined) return undefined;
   if (way.largest >= mtu) return 0;
   const isSame = Math.abs(way.largest - again.largest) <= AGREEMENT;

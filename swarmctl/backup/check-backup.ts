@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { extract } from 'tar-stream';
-import { readAtMost } from '../../common/read-at-most.ts';
+import { readAtMost } from '../../common/async/read-at-most.ts';
 import { CliError } from '../cli-error.ts';
 import type { BackupFile, BackupManifest } from './manifest.ts';
 

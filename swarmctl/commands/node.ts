@@ -9,8 +9,8 @@ import { naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
 import { type Column, printList } from '../output/list.ts';
 import { printNode } from '../output/node-pretty.ts';
+import { printTasks } from '../output/task-list.ts';
 import { printVersionWarnings } from '../output/version-warnings.ts';
-import { printTasks } from './tasks.ts';
 
 interface NodeRow {
   readonly node: NodeObject;

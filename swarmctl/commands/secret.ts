@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
-import { readAtMost } from '../../common/read-at-most.ts';
+import { readAtMost } from '../../common/async/read-at-most.ts';
 import type { Versioned } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';

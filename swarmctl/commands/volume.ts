@@ -6,7 +6,7 @@ import { collect, toMap } from '../options/parse.ts';
 import { naturalCompare } from '../output/human.ts';
 import { addInspect } from '../output/inspect.ts';
 import { type Column, printList } from '../output/list.ts';
-import { addPrune, reclaimed } from './prune.ts';
+import { addPrune, reclaimed } from '../prune.ts';
 
 interface VolumeObject {
   readonly Name: string;

@@ -2,8 +2,8 @@ import { CliError } from '../cli-error.ts';
 import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';
 import { securityOption } from '../options/container-values.ts';
+import { definedOnly } from '../options/defined.ts';
 import { environment, readLines } from '../options/environment.ts';
-import { given } from '../options/given.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import type { CreateFlags } from './flags.ts';
@@ -38,7 +38,7 @@ export function createBody({ image, command, flags, env, attach }: CreateInput):
     Labels: toMap([...labels, ...flags.label]),
     ExposedPorts: exposedPorts(flags),
     Volumes: Object.fromEntries(anonymousVolumes(flags).map((path) => [path, {}])),
-    ...given({
+    ...definedOnly({
       Hostname: flags.hostname,
       Domainname: flags.domainname,
       User: flags.user,
@@ -55,7 +55,7 @@ export function createBody({ image, command, flags, env, attach }: CreateInput):
 
 function hostConfig(flags: CreateFlags): object {
   const binds = flags.volume.flatMap(({ bind }) => (bind === undefined ? [] : [bind]));
-  return given({
+  return definedOnly({
     NetworkMode: flags.network[0]?.name ?? 'default',
     PortBindings: portBindings(flags.publish),
     PublishAllPorts: flags.publishAll,

@@ -18,7 +18,7 @@ export interface ForegroundInit extends SessionInit {
 }
 
 /** Attaches to a container, starts it, and stays until it ends. The exit code of its command. */
-export async function stayWith(
+export async function runInForeground(
   context: Context,
   container: string,
   init: ForegroundInit,

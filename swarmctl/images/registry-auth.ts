@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { dockerFolder, readJsonFile } from '../docker-config.ts';
+import { dockerConfigDirectory, readJsonFile } from '../docker-config.ts';
 import { parseImage } from './reference.ts';
 
 const HUB_SERVER = 'https://index.docker.io/v1/';
@@ -47,7 +47,7 @@ export async function registryConfig(env: NodeJS.ProcessEnv): Promise<string> {
 }
 
 function readConfig(env: NodeJS.ProcessEnv): DockerConfig {
-  return readJsonFile<DockerConfig>(join(dockerFolder(env), 'config.json')) ?? {};
+  return readJsonFile<DockerConfig>(join(dockerConfigDirectory(env), 'config.json')) ?? {};
 }
 
 function encoded(json: object): string {

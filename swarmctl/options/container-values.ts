@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readLimitedFile } from '../../common/read-limited-file.ts';
+import { readLimitedFile } from '../../common/storage/read-limited-file.ts';
 import { CliError } from '../cli-error.ts';
 
 export interface RestartPolicy {

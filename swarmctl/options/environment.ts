@@ -1,5 +1,5 @@
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readLimitedFile } from '../../common/read-limited-file.ts';
+import { readLimitedFile } from '../../common/storage/read-limited-file.ts';
 import { CliError } from '../cli-error.ts';
 
 /**

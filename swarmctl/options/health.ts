@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { CliError } from '../cli-error.ts';
-import { given } from './given.ts';
+import { definedOnly } from './defined.ts';
 import { parseCount, parseDuration } from './parse.ts';
 
 export interface HealthFlags {
@@ -30,7 +30,7 @@ export function healthcheckOf(
   flags: HealthFlags,
   { before, exitCode }: { before?: object | undefined; exitCode?: number } = {},
 ): Record<string, unknown> | undefined {
-  const set = given({
+  const set = definedOnly({
     Test: flags.healthCmd === undefined ? undefined : ['CMD-SHELL', flags.healthCmd],
     Interval: flags.healthInterval,
     Timeout: flags.healthTimeout,

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { parseDurationNs } from '../../common/duration.ts';
+import { parseDurationNs } from '../../common/docker/duration.ts';
 
 /** For options that may be given several times. */
 export const collect = (value: string, before: readonly string[] = []): string[] => [

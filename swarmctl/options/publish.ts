@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
-import { isDeviceName } from '../../common/network-options.ts';
+import { isDeviceName } from '../../common/docker/network-options.ts';
 import { parseFields } from './parse.ts';
 
 export interface PortConfig {

@@ -1,8 +1,8 @@
-import { runsOf } from '../../common/runs.ts';
+import { consecutiveRanges } from '../../common/ranges.ts';
 import type { EndpointPort } from '../api-types.ts';
 
 /** Where nodes publish a service's port, as lists show it. */
-export function placesOf({ HostAddresses }: EndpointPort): readonly string[] {
+export function bindTargetsText({ HostAddresses }: EndpointPort): readonly string[] {
   return HostAddresses?.map((place) => (place.includes(':') ? `[${place}]` : place)) ?? ['*'];
 }
 
@@ -15,7 +15,7 @@ export interface ContainerPort {
 
 /** As in `ps`: `0.0.0.0:8080-8081->80-81/tcp, 443/tcp`; neighbours make ranges. */
 export function displayPorts(ports: readonly ContainerPort[]): string {
-  const runs = runsOf([...ports].sort(compare), follows);
+  const runs = consecutiveRanges([...ports].sort(compare), follows);
   return runs.sort(compareRuns).map(describe).join(', ');
 }
 

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { VIRTUAL_IP_OPTION } from '../../common/network-options.ts';
+import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
@@ -20,7 +20,7 @@ export function parseNetwork(text: string): NetworkFlag {
   for (const [key, value] of parseFields(text)) {
     if (key === 'name') target = value;
     else if (key === 'alias') aliases.push(value);
-    else if (key === 'ip') options[VIRTUAL_IP_OPTION] = value;
+    else if (key === 'ip') options[VIP_OPTION] = value;
     else if (key === 'driver-opt') options[splitPair(value)[0]] = splitPair(value)[1];
     else throw new InvalidArgumentError(`"${text}": unknown field ${key}.`);
   }

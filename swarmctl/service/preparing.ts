@@ -1,4 +1,8 @@
-import { arrivalIn, arrivalText, type ImageArrival } from '../../common/image-arrival.ts';
+import {
+  type PullProgress,
+  pullProgressIn,
+  pullProgressText,
+} from '../../common/docker/pull-progress.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../api-types.ts';
 import { naturalCompare } from '../output/human.ts';
 
@@ -8,14 +12,14 @@ const LINES_MAX = 10;
 const LOGGED_EVERY_MS = 30_000;
 
 /** While the image of the task comes. */
-export function arrivalOf({ Status }: TaskObject): ImageArrival | undefined {
-  return Status.State === 'preparing' ? arrivalIn(Status.Message) : undefined;
+export function pullProgressOf({ Status }: TaskObject): PullProgress | undefined {
+  return Status.State === 'preparing' ? pullProgressIn(Status.Message) : undefined;
 }
 
 /** `(212 of 480 MB, from worker-2)`, or nothing. */
-export function arrivalNote(task: TaskObject, nameOf: (nodeId: string) => string): string {
-  const arrival = arrivalOf(task);
-  return arrival ? `(${arrivalText(arrival, nameOf)})` : '';
+export function pullProgressNote(task: TaskObject, nameOf: (nodeId: string) => string): string {
+  const arrival = pullProgressOf(task);
+  return arrival ? `(${pullProgressText(arrival, nameOf)})` : '';
 }
 
 export function nodeName({ ID, Spec, Description }: NodeObject): string {
@@ -56,10 +60,10 @@ function preparingLines(
   const names = new Map(nodes.map((node) => [node.ID, nodeName(node)]));
   const nameOf = (nodeId: string) => names.get(nodeId) ?? nodeId;
   const lines = tasks
-    .filter((task) => arrivalOf(task) !== undefined)
+    .filter((task) => pullProgressOf(task) !== undefined)
     .map((task) => {
       const name = task.Slot ? `${Spec.Name}.${task.Slot}` : Spec.Name;
-      const arrival = arrivalNote(task, nameOf);
+      const arrival = pullProgressNote(task, nameOf);
       return `  ${name} on ${nameOf(task.NodeID ?? '')}: preparing ${arrival}`;
     })
     .sort(naturalCompare);

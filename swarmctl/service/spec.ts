@@ -6,7 +6,7 @@ import type {
   UpdateConfig,
 } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { given } from '../options/given.ts';
+import { definedOnly } from '../options/defined.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import { type CommonFlags, splitCommand } from './flags.ts';
@@ -19,11 +19,11 @@ function orUndefined<T extends object>(value: T): T | undefined {
 export function applyCommonFlags(spec: ServiceSpec, flags: CommonFlags): ServiceSpec {
   const update = updateConfig(spec.UpdateConfig, flags, 'update');
   const rollback = updateConfig(spec.RollbackConfig, flags, 'rollback');
-  const endpoint = { ...spec.EndpointSpec, ...given({ Mode: flags.endpointMode }) };
+  const endpoint = { ...spec.EndpointSpec, ...definedOnly({ Mode: flags.endpointMode }) };
   return {
     ...spec,
     TaskTemplate: taskTemplate(spec.TaskTemplate, flags),
-    ...given({
+    ...definedOnly({
       Mode: scaledMode(spec.Mode, flags),
       UpdateConfig: update,
       RollbackConfig: rollback,
@@ -39,7 +39,7 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
     Resources: {
       Limits: {
         ...task.Resources?.Limits,
-        ...given({
+        ...definedOnly({
           NanoCPUs: flags.limitCpu,
           MemoryBytes: flags.limitMemory,
           Pids: flags.limitPids,
@@ -47,14 +47,14 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
       },
       Reservations: {
         ...task.Resources?.Reservations,
-        ...given({ NanoCPUs: flags.reserveCpu, MemoryBytes: flags.reserveMemory }),
+        ...definedOnly({ NanoCPUs: flags.reserveCpu, MemoryBytes: flags.reserveMemory }),
       },
     },
-    ...given({
+    ...definedOnly({
       RestartPolicy: restartPolicy(task, flags),
       Placement: orUndefined({
         ...task.Placement,
-        ...given({ MaxReplicas: flags.replicasMaxPerNode }),
+        ...definedOnly({ MaxReplicas: flags.replicasMaxPerNode }),
       }),
       LogDriver: logDriver(task, flags),
     }),
@@ -64,7 +64,7 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
 function containerSpec(container: ContainerSpec, flags: CommonFlags): ContainerSpec {
   return {
     ...container,
-    ...given({
+    ...definedOnly({
       Command: flags.entrypoint === undefined ? undefined : splitCommand(flags.entrypoint),
       Hostname: flags.hostname,
       Init: flags.init,
@@ -81,7 +81,7 @@ function containerSpec(container: ContainerSpec, flags: CommonFlags): ContainerS
 }
 
 function restartPolicy(task: TaskTemplate, flags: CommonFlags) {
-  const set = given({
+  const set = definedOnly({
     Condition: flags.restartCondition,
     Delay: flags.restartDelay,
     MaxAttempts: flags.restartMaxAttempts,
@@ -103,7 +103,7 @@ function updateConfig(
   kind: 'update' | 'rollback',
 ): UpdateConfig | undefined {
   const flag = (name: string) => flags[`${kind}${name}` as keyof CommonFlags];
-  const set = given({
+  const set = definedOnly({
     Parallelism: flag('Parallelism'),
     Delay: flag('Delay'),
     FailureAction: flag('FailureAction'),
@@ -130,7 +130,7 @@ function scaledMode(mode: ServiceMode | undefined, flags: CommonFlags): ServiceM
     return {
       ReplicatedJob: {
         ...mode.ReplicatedJob,
-        ...given({ TotalCompletions: replicas, MaxConcurrent: maxConcurrent ?? replicas }),
+        ...definedOnly({ TotalCompletions: replicas, MaxConcurrent: maxConcurrent ?? replicas }),
       },
     };
   }
@@ -140,5 +140,5 @@ function scaledMode(mode: ServiceMode | undefined, flags: CommonFlags): ServiceM
   if (mode?.Global || mode?.GlobalJob) {
     throw new CliError('replicas can only be used with replicated or replicated-job mode');
   }
-  return { Replicated: given({ Replicas: replicas }) };
+  return { Replicated: definedOnly({ Replicas: replicas }) };
 }

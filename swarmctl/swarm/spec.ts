@@ -3,7 +3,7 @@ import type { Swarm } from '../api-types.ts';
 import { type Context, print } from '../context.ts';
 import { parseBoolean, parseCount, parseDuration, parseInteger } from '../options/parse.ts';
 import { type ExternalCaFlag, externalCaOption, readExternalCas } from './external-ca.ts';
-import { unlockText, warnOfAway } from './unlock-key.ts';
+import { unlockText, warnOfUnreachable } from './unlock-key.ts';
 
 export interface SpecFlags {
   autolock?: boolean;
@@ -87,7 +87,7 @@ export async function updateSwarm(
   const was = swarm.Spec.EncryptionConfig.AutoLockManagers;
   const is = change(swarm.Spec).EncryptionConfig.AutoLockManagers;
   if (is && !was) await printUnlockKey(context);
-  if (was && !is) await warnOfAway(context);
+  if (was && !is) await warnOfUnreachable(context);
 }
 
 export async function printUnlockKey(context: Context): Promise<void> {

@@ -5,7 +5,7 @@ import type { Context } from '../context.ts';
  * Managers that are away while the key is rotated or removed still need the old one. Names them, so that
  * the user keeps it.
  */
-export async function warnOfAway(context: Context): Promise<void> {
+export async function warnOfUnreachable(context: Context): Promise<void> {
   const nodes = await context.api.get<NodeObject[]>('/nodes').catch(() => []);
   const away = nodes.filter(({ ManagerStatus }) => ManagerStatus?.Reachability === 'unreachable');
   if (away.length === 0) return;

@@ -1,9 +1,9 @@
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { NodeUsage } from '../../common/usage.ts';
+import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { ApiClient } from '../client.ts';
 import type { Context } from '../context.ts';
-import { askEveryNode } from '../every-node.ts';
+import { queryEveryNode } from '../every-node.ts';
 
 /** What GET /cluster/usage says of a node. */
 export interface NodeReading {
@@ -29,7 +29,7 @@ export async function* usageReadings(
   context: Context,
   signal?: AbortSignal,
 ): AsyncGenerator<Readings, never> {
-  const first = await askEveryNode(context.api, (api) => ask(api, signal));
+  const first = await queryEveryNode(context.api, (api) => ask(api, signal));
   let now = first.answer;
   let before: readonly NodeReading[] = [];
   for (;;) {

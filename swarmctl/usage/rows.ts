@@ -1,4 +1,4 @@
-import type { ContainerUsage, NodeUsage, Usage } from '../../common/usage.ts';
+import type { ContainerUsage, NodeUsage, Usage } from '../../common/docker/usage.ts';
 import { naturalCompare } from '../output/human.ts';
 import type { NodeReading, Readings } from './readings.ts';
 

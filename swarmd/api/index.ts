@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify';
+import type { Startable } from '../../common/async/startable.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { type Random, systemRandom } from '../../common/random.ts';
-import type { Pacing } from '../../common/slices.ts';
-import type { Startable } from '../../common/startable.ts';
 import { createApp } from './app.ts';
 import { EventHub } from './events/event-hub.ts';
 import { EventSources } from './events/event-sources.ts';
-import { withoutPages } from './http/browser-guard.ts';
+import { rejectBrowserRequests } from './http/browser-guard.ts';
 import { type ListenAddress, Listener, type RequestListener } from './listener.ts';
 import type { SwarmNodeApi } from './node-api.ts';
 
@@ -41,7 +41,7 @@ export function createApiServer(components: ApiServerComponents, init: ApiServer
   const app = createApp({ node, logger, clock, yieldTurn, random, events }, init.extend);
   const route: RequestListener = (request, response) => app.routing(request, response);
   const listeners = init.listen.map(
-    (address) => new Listener(withoutPages(route, address), address),
+    (address) => new Listener(rejectBrowserRequests(route, address), address),
   );
   return {
     route,

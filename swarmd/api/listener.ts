@@ -3,11 +3,11 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import type { ListenOptions, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { Startable } from '../../common/async/startable.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
-import { cannotListen, type ListenFailure } from '../../common/listen-error.ts';
-import { socketAnswers } from '../../common/socket-answers.ts';
-import type { Startable } from '../../common/startable.ts';
-import type { TlsIdentity } from '../../common/tls-files.ts';
+import { type ListenFailure, listenError } from '../../common/net/listen-error.ts';
+import { isSocketListening } from '../../common/net/socket-probe.ts';
+import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { drainAfterResponse, refuseConnection } from './http/early-response.ts';
 import { badRequest } from './http/errors.ts';
 import { upgradeListener } from './http/upgrade.ts';
@@ -70,8 +70,8 @@ export class Listener implements Startable {
       return;
     }
     // A socket that a killed daemon left behind would be in the way; one that answers is in use.
-    if (await socketAnswers(address.path)) {
-      throw cannotListen(address.path, new Error('EADDRINUSE'), this.#role);
+    if (await isSocketListening(address.path)) {
+      throw listenError(address.path, new Error('EADDRINUSE'), this.#role);
     }
     await rm(address.path, { force: true });
     await this.#listen({ path: address.path }, address.path);
@@ -87,7 +87,7 @@ export class Listener implements Startable {
 
   #listen(options: ListenOptions | { fd: number }, where: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      const onError = (error: Error) => reject(cannotListen(where, error, this.#role));
+      const onError = (error: Error) => reject(listenError(where, error, this.#role));
       this.#server.once('error', onError);
       this.#server.listen(options, () => {
         this.#server.off('error', onError);

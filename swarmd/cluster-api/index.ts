@@ -1,30 +1,30 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { MemberLinks } from '../../netdriver/index.ts';
 import { emptyApp } from '../api/app.ts';
-import { withoutPages } from '../api/http/browser-guard.ts';
+import { rejectBrowserRequests } from '../api/http/browser-guard.ts';
 import {
   type ListenAddress,
   Listener,
   type RequestListener,
   type SwarmNodeApi,
 } from '../api/index.ts';
-import { containerRoutes } from './containers.ts';
-import { EngineDoor } from './engine-door.ts';
-import { Engines } from './engines.ts';
-import { eventRoutes } from './events.ts';
-import { askForCopy, type KeepImage, type WantedImage } from './image-copy.ts';
-import { imageRoutes } from './images.ts';
-import { Locator } from './locator.ts';
-import { networkDoctorRoutes } from './network-doctor.ts';
-import { networkRoutes } from './networks.ts';
-import { systemRoutes } from './system.ts';
-import { networkTraceRoutes } from './trace/route.ts';
-import { usageRoutes } from './usage.ts';
-import { volumeRoutes } from './volumes.ts';
+import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
+import { networkTraceRoutes } from '../diagnostics/trace/route.ts';
+import { NodeApiClient } from '../node-rpc/client.ts';
+import { type KeepImage, requestCopy, type WantedImage } from '../node-rpc/image-copy.ts';
+import { Locator } from '../node-rpc/locator.ts';
+import { NodeApiServer } from '../node-rpc/server.ts';
+import { containerRoutes } from './routes/containers.ts';
+import { eventRoutes } from './routes/events.ts';
+import { imageRoutes } from './routes/images.ts';
+import { networkRoutes } from './routes/networks.ts';
+import { systemRoutes } from './routes/system.ts';
+import { usageRoutes } from './routes/usage.ts';
+import { volumeRoutes } from './routes/volumes.ts';
 
-export type { WantedImage } from './image-copy.ts';
+export type { WantedImage } from '../node-rpc/image-copy.ts';
 
 const ROUTES = [
   systemRoutes,
@@ -62,8 +62,8 @@ export function createClusterApi(
   { listen }: { readonly listen: readonly ListenAddress[] },
 ): ClusterApi {
   const { clock, links, logger, node, route } = components;
-  const door = new EngineDoor(components);
-  const engines = new Engines({ links, door, ownId: () => node.state().nodeId });
+  const door = new NodeApiServer(components);
+  const engines = new NodeApiClient({ links, door, ownId: () => node.state().nodeId });
   const app = emptyApp(logger);
   const parts = { node, engines, clock, logger, locator: new Locator() };
   for (const routes of ROUTES) routes(app, parts);
@@ -73,9 +73,11 @@ export function createClusterApi(
     route(request.raw, reply.raw);
   });
   const answer: RequestListener = (request, response) => app.routing(request, response);
-  const listeners = listen.map((address) => new Listener(withoutPages(answer, address), address));
+  const listeners = listen.map(
+    (address) => new Listener(rejectBrowserRequests(answer, address), address),
+  );
   return {
-    copyImage: (nodeId, image, signal) => askForCopy(engines, nodeId, image, signal),
+    copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
     async start() {
       await app.ready();
       links.serve('swarm-engine/1', door.accept);

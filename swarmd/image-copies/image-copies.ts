@@ -1,19 +1,19 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { Semaphore } from '../../common/async/semaphore.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { Trigger } from '../../common/async/trigger.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { Limit } from '../../common/limit.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
-import { Trigger } from '../../common/trigger.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
-import { type HomemadeImage, homemadeImages, mayLackCopies } from './homemade-images.ts';
+import { type LocalOnlyImage, localOnlyImages, mayLackCopies } from './local-only-images.ts';
 
 export interface ImageCopiesComponents {
   readonly node: SwarmNodeApi;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Has a node, this one or another, keep a copy. Rejects when it does not. */
-  readonly keep: (nodeId: string, image: HomemadeImage, signal: AbortSignal) => Promise<void>;
+  readonly keep: (nodeId: string, image: LocalOnlyImage, signal: AbortSignal) => Promise<void>;
 }
 
 const COPIES = 2;
@@ -32,7 +32,7 @@ const WORKERS_ASKED = 5;
  */
 export class ImageCopies implements Startable {
   readonly #parts: ImageCopiesComponents;
-  readonly #pulls = new Limit(1);
+  readonly #pulls = new Semaphore(1);
   /** References of the images that this node will look for, or looks for now. */
   readonly #expected = new Set<string>();
   #manager: ManagerApi | undefined;
@@ -78,7 +78,7 @@ export class ImageCopies implements Startable {
       for (;;) {
         await changed.wait(signal);
         await sleep(clock, SETTLE_MS, signal);
-        for (const image of manager.readLocal(homemadeImages)) void this.#expect(image, signal);
+        for (const image of manager.readLocal(localOnlyImages)) void this.#expect(image, signal);
       }
     } catch (error) {
       if (!signal.aborted) logger.error({ err: error }, 'images without a copy are not noticed');
@@ -87,7 +87,10 @@ export class ImageCopies implements Startable {
     }
   }
 
-  async #expect({ bytes, managers, reference }: HomemadeImage, signal: AbortSignal): Promise<void> {
+  async #expect(
+    { bytes, managers, reference }: LocalOnlyImage,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, logger, node } = this.#parts;
     const turn = managers.indexOf(node.state().nodeId);
     if (turn < 0 || this.#expected.has(reference)) return;
@@ -107,7 +110,7 @@ export class ImageCopies implements Startable {
   async #keep(reference: string, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { keep, logger, node } = this.#parts;
-    const known = this.#manager?.readLocal(homemadeImages);
+    const known = this.#manager?.readLocal(localOnlyImages);
     const image = known?.find((one) => one.reference === reference);
     if (!image) return;
     const own = node.state().nodeId;

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
-import { canonicalIpv6 } from '../../common/twin-address.ts';
+import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 
 const DEFAULT_PORT = 2377;
 export const DEFAULT_DATA_PATH_PORT = 4789;

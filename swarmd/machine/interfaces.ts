@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { canonicalIpv6 } from '../../common/twin-address.ts';
+import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { type InterfaceAddress, isLinkLocal } from './addresses.ts';
 
 /** Bridges, tunnels and container links of ours and of Docker: not addresses of the machine. */

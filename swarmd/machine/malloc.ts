@@ -1,5 +1,5 @@
 import koffi from 'koffi';
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 
 /** M_ARENA_MAX of glibc's malloc.h. */
 const ARENA_MAX = -8;

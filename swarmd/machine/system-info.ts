@@ -4,10 +4,10 @@ import { readFile } from 'node:fs/promises';
 import { arch, cpus, hostname, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { writeFileAtomic } from '../../common/atomic-file.ts';
-import { decodeCheckedText, encodeCheckedText } from '../../common/checksum.ts';
 import { newId } from '../../common/ids.ts';
 import { systemRandom } from '../../common/random.ts';
+import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
+import { decodeCheckedText, encodeCheckedText } from '../../common/storage/checksum.ts';
 import { VERSION } from '../../common/version.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { parseGenericResources } from './generic-resources.ts';
@@ -15,7 +15,7 @@ import { parseGenericResources } from './generic-resources.ts';
 const UNIFIED = '/sys/fs/cgroup/cgroup.controllers';
 
 /** True when an earlier daemon has started here. */
-export function isKnown(stateDir: string): boolean {
+export function hasStartedBefore(stateDir: string): boolean {
   return existsSync(idPath(stateDir));
 }
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 

@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../common/clock.ts';
-import { privateKeyOf } from '../../common/ed25519.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
+import { privateKeyOf } from '../../common/crypto/ed25519.ts';
+import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
-import { peerIdOf, proveGossipIdentity } from '../../common/gossip-identity.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Pacing } from '../../common/slices.ts';
 import type { KeyFile, Manager, ManagerMode, SecurityConfig } from '../../manager/index.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -18,9 +18,9 @@ import {
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
-import { certificateTrouble, REJOIN_HINT } from './certificate-trouble.ts';
+import { certificateProblem, REJOIN_HINT } from './certificate-problem.ts';
 import { KnownMembers } from './known-members.ts';
-import { ManagerKeeper } from './manager-keeper.ts';
+import { ManagerSupervisor } from './manager-supervisor.ts';
 import { describeNode } from './node-description.ts';
 import { gossipKey, type NodeRecord, swarmDir, tasksDir, writeNodeRecord } from './node-files.ts';
 import { WorkQueue } from './work-queue.ts';
@@ -62,7 +62,7 @@ export class Membership {
   readonly #components: MembershipComponents;
   readonly #init: MembershipInit;
   readonly securityConfig: SecurityConfig;
-  readonly #keeper: ManagerKeeper;
+  readonly #keeper: ManagerSupervisor;
   /** What the managers say of this node is applied one after the other. */
   readonly #queue: WorkQueue;
   readonly #members: KnownMembers;
@@ -86,7 +86,7 @@ export class Membership {
     this.#members = new KnownMembers(init);
     const { clock, random, logger, netdriver: gossip, yieldTurn, onProposed } = components;
     const { securityConfig, keys, onChange } = init;
-    this.#keeper = new ManagerKeeper(
+    this.#keeper = new ManagerSupervisor(
       { clock, random, logger, gossip, yieldTurn, onProposed, securityConfig },
       { stateDir: swarmDir(init.stateDir), record: () => this.#record, keys, onChange },
     );
@@ -258,7 +258,7 @@ export class Membership {
   }
 
   #certificateTrouble(): string {
-    return certificateTrouble(this.securityConfig, this.role, this.#components.clock.now());
+    return certificateProblem(this.securityConfig, this.role, this.#components.clock.now());
   }
 
   #onSession(state: SessionState): void {

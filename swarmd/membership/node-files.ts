@@ -1,11 +1,11 @@
 import { access, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removeTemporaries, writeFileAtomic } from '../../common/atomic-file.ts';
-import { decodeChecked, encodeChecked } from '../../common/checksum.ts';
-import { damagedFile } from '../../common/damage.ts';
 import type { SwarmError } from '../../common/errors.ts';
-import * as is from '../../common/shape.ts';
-import { StoredFormat } from '../../common/stored-format.ts';
+import { removeTemporaries, writeFileAtomic } from '../../common/storage/atomic-file.ts';
+import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
+import { damagedFile } from '../../common/storage/damage.ts';
+import * as is from '../../common/storage/shape.ts';
+import { StoredFormat } from '../../common/storage/stored-format.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 /** What a node must remember of its membership besides its certificate. */

@@ -56,7 +56,7 @@ export async function relocated(
  * Containers that run are on networks of one family, with packets of its size. Throws SWM_FAILED_PRECONDITION
  * where `next` has another one than `stored`.
  */
-export function keepsFamily(stored: NodeRecord, next: NodeRecord): void {
+export function requireSameAddressFamily(stored: NodeRecord, next: NodeRecord): void {
   const familyOf = ({ dataPathAddr }: NodeRecord) => (isIPv6(dataPathAddr) ? 'IPv6' : 'IPv4');
   const [was, is] = [familyOf(stored), familyOf(next)];
   if (was === is) return;

@@ -1,15 +1,15 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Membership } from './membership.ts';
-import type { NodeStanding } from './node-standing.ts';
+import type { NodeState } from './node-state.ts';
 
 const RETRY_MS = 2_000;
 
 export interface StartAttemptsComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly standing: NodeStanding;
+  readonly standing: NodeState;
   /** Loads the membership from disk again; undefined if it is locked, which `standing` then says. */
   readonly reload: (last: Membership) => Promise<Membership | undefined>;
   /** Whether no further attempt can succeed; if so, `standing` says why. */

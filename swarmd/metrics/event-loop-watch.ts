@@ -1,6 +1,6 @@
-import { type Clock, type Timer, untilNextBeat } from '../../common/clock.ts';
+import { type Clock, type Timer, untilNextTick } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { Startable } from '../../common/startable.ts';
 import type { LoopProbe, LoopReading } from './loop-probe.ts';
 
 /** How often the probe is read, milliseconds: while there is work, and after so many periods without. */
@@ -78,7 +78,7 @@ export class EventLoopWatch implements Startable {
 
   #arm(): void {
     const { clock } = this.#components;
-    const waitMs = untilNextBeat(clock, this.#isCalm ? CALM_PERIOD_MS : PERIOD_MS);
+    const waitMs = untilNextTick(clock, this.#isCalm ? CALM_PERIOD_MS : PERIOD_MS);
     const dueAt = clock.monotonic() + waitMs;
     this.#timer = clock.setTimer(waitMs, () => {
       this.#look(clock.monotonic() - dueAt);
@@ -89,7 +89,7 @@ export class EventLoopWatch implements Startable {
   #look(lateMs: number): void {
     const { probe, onPeriod } = this.#components;
     const reading = probe.read(lateMs);
-    const period = judge(reading);
+    const period = classifyPeriod(reading);
     onPeriod(period, reading);
     this.#calmPeriods = period.longestMs < CALM_MS ? this.#calmPeriods + 1 : 0;
     if (period.cause) this.#tell(period);
@@ -114,7 +114,7 @@ export class EventLoopWatch implements Startable {
 }
 
 /** The wait for a processor is that of the whole period, so the work may come out a little too short. */
-export function judge({ longestMs, gcPauses, waitedMs }: LoopReading): LoopPeriod {
+export function classifyPeriod({ longestMs, gcPauses, waitedMs }: LoopReading): LoopPeriod {
   const gcMs = Math.max(0, ...gcPauses.map(({ ms }) => ms));
   const ownMs = Math.max(0, longestMs - waitedMs);
   const workMs = Math.max(0, ownMs - gcMs);

@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { NodeUsage } from '../../common/usage.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { LoopPeriod } from './event-loop-watch.ts';
@@ -139,7 +139,7 @@ export class Metrics {
   }
 
   async #tasksByState(manager: ManagerApi | undefined): Promise<Map<TaskState, number>> {
-    const slices = new Slices(this.#components, 'metrics: tasks by state');
+    const slices = new TimeSlices(this.#components, 'metrics: tasks by state');
     const counts = new Map<TaskState, number>();
     for (const { status } of manager?.readLocal((tx) => [...tx.all('task')]) ?? []) {
       const state = status?.state ?? TaskState.NEW;

@@ -1,7 +1,12 @@
 import { join } from 'node:path';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
-import { isLoopback } from '../../common/loopback.ts';
-import { readTlsFiles, type TlsFlags, type TlsIdentity, withTls } from '../../common/tls-files.ts';
+import { isLoopback } from '../../common/net/loopback.ts';
+import {
+  readTlsFiles,
+  type TlsFlags,
+  type TlsIdentity,
+  withTls,
+} from '../../common/net/tls-files.ts';
 import type { ListenAddress } from '../api/index.ts';
 import { joinHostPort, splitHostPort } from '../machine/addresses.ts';
 

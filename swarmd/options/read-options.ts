@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readLimitedFile } from '../../common/read-limited-file.ts';
+import { readLimitedFile } from '../../common/storage/read-limited-file.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { ConfigFile } from './config-file.ts';
 import { createDaemonCommand, type DaemonOptions, DEFAULT_FILE, daemonOptions } from './options.ts';
@@ -26,7 +26,7 @@ export function readOptions(argv: readonly string[], defaultFile = DEFAULT_FILE)
   return { ...empty, ...command.opts<DaemonOptions>() };
 }
 
-export interface Takeover {
+export interface Reload {
   /** The options that the daemon runs with from now on. */
   readonly running: DaemonOptions;
   /** Names of the options that it took over. */
@@ -36,7 +36,7 @@ export interface Takeover {
 }
 
 /** What a daemon that runs with `before` makes of a new configuration. */
-export function takeOver(before: DaemonOptions, wanted: DaemonOptions): Takeover {
+export function planReload(before: DaemonOptions, wanted: DaemonOptions): Reload {
   const changed = daemonOptions.filter((option) => {
     const name = option.attributeName() as keyof DaemonOptions;
     return !isDeepStrictEqual(before[name], wanted[name]);

@@ -50,5 +50,5 @@ test('the line is told, and the shell of a container is its own', () => {
   assert.deepEqual(shellUses('worker/engine/a.ts', text), [
     '2: a shell is started without a constant script',
   ]);
-  assert.deepEqual(shellUses('worker/engine/health-rules.ts', text), []);
+  assert.deepEqual(shellUses('worker/engine/container/health-rules.ts', text), []);
 });

@@ -1,7 +1,10 @@
 import ts from 'typescript';
 
 /** These make the command lines of containers, where a shell is the image's own. */
-const FOR_CONTAINERS = ['worker/engine/health-rules.ts', 'worker/runtime/image/changes.ts'];
+const FOR_CONTAINERS = [
+  'worker/engine/container/health-rules.ts',
+  'worker/runtime/image/changes.ts',
+];
 
 const CHILD_PROCESS = /^(node:)?child_process$/;
 const SHELL = /^(.*\/)?(ba|da|a|z|k|c|tc|fi)?sh$/;

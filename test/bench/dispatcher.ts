@@ -3,9 +3,9 @@
  * statuses, with a log that commits at once. Run: node --import tsx test/bench/dispatcher.ts [nodes] [tasks]
  */
 import { createHash } from 'node:crypto';
-import { systemClock } from '../../common/clock.ts';
-import { privateKeyOf } from '../../common/ed25519.ts';
-import { peerIdOf, proveGossipIdentity } from '../../common/gossip-identity.ts';
+import { systemClock } from '../../common/async/clock.ts';
+import { privateKeyOf } from '../../common/crypto/ed25519.ts';
+import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';

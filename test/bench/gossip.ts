@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../common/clock.ts';
-import { privateKeyOf } from '../../common/ed25519.ts';
-import { peerIdOf } from '../../common/gossip-identity.ts';
+import { systemClock } from '../../common/async/clock.ts';
+import { privateKeyOf } from '../../common/crypto/ed25519.ts';
+import { peerIdOf } from '../../common/crypto/gossip-identity.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';
 import { createGossip, type Gossip } from '../../netdriver/gossip/index.ts';

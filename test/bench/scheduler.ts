@@ -2,7 +2,7 @@
  * How fast waiting tasks get their nodes, with the store and its transactions but a log that commits
  * at once. Run: node --import tsx test/bench/scheduler.ts [nodes] [tasks]
  */
-import { systemClock } from '../../common/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';

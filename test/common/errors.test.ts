@@ -7,7 +7,7 @@ import {
   fromServiceError,
   neverConnected,
   toServiceError,
-} from '../../common/grpc-errors.ts';
+} from '../../common/grpc/errors.ts';
 
 const page = readFileSync('docs/reference/errors.md', 'utf8');
 const rows = [...page.matchAll(/^\| `(SWM_\w+)` \| (\d+) \|/gm)].map((m) => [m[1], Number(m[2])]);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { checkTemplate, expandTemplate, sampleScope } from '../../common/docker/task-template.ts';
 import { Template, TemplateError } from '../../common/go-template/index.ts';
 import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
-import { checkTemplate, expandTemplate, sampleScope } from '../../common/task-template.ts';
 import { validateTemplates } from '../../manager/control/validate-templates.ts';
 import { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
 

@@ -4,7 +4,7 @@
  * log, renews its certificate. It says what was acknowledged, and is killed where it was told to.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../common/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';

@@ -1,5 +1,5 @@
 import type { SnapshotPolicy } from '../../manager/consensus/index.ts';
-import type { BootInit } from '../../manager/consensus/log-boot.ts';
+import type { BootInit } from '../../manager/consensus/log/boot.ts';
 import type { KillPoint } from './kill-points.ts';
 
 /** What one life of a child is to do; handed over as a JSON file. */

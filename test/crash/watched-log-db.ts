@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LogDb, levelLogDb } from '../../manager/consensus/log-db.ts';
+import { type LogDb, levelLogDb } from '../../manager/consensus/log/db.ts';
 import type { KillPoints } from './kill-points.ts';
 
 export interface Synced {

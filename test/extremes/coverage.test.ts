@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JsonReader } from '../../common/docker/json-reader.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { JsonReader } from '../../common/json-reader.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { emptyApp, ROUTE_GROUPS } from '../../swarmd/api/app.ts';
 import type { ApiComponents } from '../../swarmd/api/components.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Clock, systemClock } from '../../common/clock.ts';
+import { type Clock, systemClock } from '../../common/async/clock.ts';
 import { formatUnlockKey } from '../../manager/ca/index.ts';
 import { parseUnlockKey, readManagerKeys, SecurityConfig } from '../../manager/index.ts';
 import { ClusterSpec } from '../../proto/gen/swarm/specs.ts';

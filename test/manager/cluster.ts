@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { type Clock, systemClock } from '../../common/clock.ts';
+import { type Clock, systemClock } from '../../common/async/clock.ts';
 import { createLogger, silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';
 import { type KeyFile, Manager, type ManagerMode, SecurityConfig } from '../../manager/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Client } from '@grpc/grpc-js';
-import { systemClock } from '../../common/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import { callUnary } from '../../manager/rpc/unary.ts';
 import { MemoryStore } from '../../manager/store/memory-store.ts';

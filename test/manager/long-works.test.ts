@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock, type Timer } from '../../common/clock.ts';
+import { systemClock, type Timer } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { nextTurn } from '../../common/async/yield-turn.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
-import { nextTurn } from '../../common/turns.ts';
 import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';

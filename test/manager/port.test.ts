@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { systemClock } from '../../common/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import { METHOD_RULES } from '../../manager/ca/index.ts';
 import { callUnary } from '../../manager/rpc/unary.ts';
 import { CAService, NodeCAService } from '../../proto/gen/swarm/ca.ts';

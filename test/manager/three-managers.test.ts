@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { Client } from '@grpc/grpc-js';
-import { systemClock } from '../../common/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import { LeaderCalls } from '../../manager/control/index.ts';
 import { removeManagerState } from '../../manager/index.ts';
 import { callUnary } from '../../manager/rpc/unary.ts';

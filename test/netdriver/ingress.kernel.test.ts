@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { meshNetwork, twinOf } from '../../netdriver/base/twins.ts';
+import { ipv6For, meshNetwork } from '../../netdriver/base/dual-stack.ts';
 import type { Kernel, Netns } from '../../netdriver/kernel/types.ts';
 import type { NetDriver } from '../../netdriver/net-driver.ts';
 import type { SandboxConfig } from '../../netdriver/types.ts';
@@ -30,7 +30,7 @@ const families = {
     loopback: '::1',
     // No router cuts these into pieces: who sends more hears of it, and sends again.
     size: 1300,
-    of: (ip: string) => twinOf(meshNetwork(ingressNetwork, true), ip) ?? '',
+    of: (ip: string) => ipv6For(meshNetwork(ingressNetwork, true), ip) ?? '',
   },
 };
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { isOrdinal } from '../../common/twin-address.ts';
+import { isOrdinal } from '../../common/net/dual-stack.ts';
+import { numberedSubnet } from '../../netdriver/base/dual-stack.ts';
 import { containerNetns } from '../../netdriver/base/names.ts';
-import { numberedSubnet } from '../../netdriver/base/twins.ts';
 import type { SandboxState } from '../../netdriver/types.ts';
 import { eventually } from '../support/eventually.ts';
 import {

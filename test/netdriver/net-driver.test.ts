@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { isSwarmError } from '../../common/errors.ts';
-import { spreadTime } from '../../netdriver/gossip/spread-time.ts';
+import { convergenceTime } from '../../netdriver/gossip/convergence-time.ts';
 import { LOCAL_TABLE } from '../../netdriver/kernel/types.ts';
 import { Resolver } from '../../netdriver/resolver/resolver.ts';
 import { EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
@@ -173,17 +173,17 @@ describe('the driver of a node', () => {
     const disabling = node.driver.disableService(id).then(() => {
       done = true;
     });
-    await node.clock.advance(spreadTime(2) - 1);
+    await node.clock.advance(convergenceTime(2) - 1);
     assert.equal(done, false);
     await node.clock.advance(1);
     await disabling;
   });
 
   test('the time to follow grows slowly and has an end', async () => {
-    assert.equal(spreadTime(1), 0);
-    assert.equal(spreadTime(2), 500);
-    assert.equal(spreadTime(30), 1300);
-    assert.equal(spreadTime(100_000), 2000);
+    assert.equal(convergenceTime(1), 0);
+    assert.equal(convergenceTime(2), 500);
+    assert.equal(convergenceTime(30), 1300);
+    assert.equal(convergenceTime(100_000), 2000);
   });
 
   test('no container gets an address that is reserved', async () => {

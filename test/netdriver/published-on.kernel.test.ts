@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { hostSideOf, hostSideTwinOf } from '../../netdriver/base/host-side.ts';
+import { hostSideIpv6Of, hostSideOf } from '../../netdriver/base/host-side.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, ingressNetwork, sandboxConfig } from './support/builders.ts';
@@ -70,7 +70,7 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     }
     await refused(ask(first.kernel, '', '::1', 80));
     const task = sandboxConfig('web.1.task').containerId.slice(0, 12);
-    const web = hostSideTwinOf(hostSideOf('10.0.0.110'));
+    const web = hostSideIpv6Of(hostSideOf('10.0.0.110'));
     await assert.rejects(ask(first.kernel, task, web, 80, SILENCE_MS), /did not answer/);
   });
 

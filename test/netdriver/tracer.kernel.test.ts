@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Attempt, Outcome } from '../../netdriver/diagnosis/types.ts';
-import { rule } from '../../netdriver/kernel/rule-text.ts';
+import { rule } from '../../netdriver/kernel/nftables/rule-text.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, overlayNetwork, sandboxConfig } from './support/builders.ts';
 import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { atNormalPriority } from '../../common/priority.ts';
+import { atNormalPriority } from '../../common/process/priority.ts';
 import { converges, LAB_NAME } from '../e2e/lab.ts';
 
 const PREFIX_LENGTH = 24;

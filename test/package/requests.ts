@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { errorMessage } from '../../common/errors.ts';
-import { raisePriority } from '../../common/priority.ts';
+import { raisePriority } from '../../common/process/priority.ts';
 import { LinuxKernel } from '../../netdriver/index.ts';
 import { LAB_NAME } from '../e2e/lab.ts';
 import { Load } from '../storm/load.ts';

@@ -1,6 +1,6 @@
+import type { Startable } from '../../common/async/startable.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { Startable } from '../../common/startable.ts';
 import { Allocator } from '../../manager/allocator/allocator.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../manager/logbroker/log-broker.ts';

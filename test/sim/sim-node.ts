@@ -1,4 +1,4 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';

@@ -1,10 +1,10 @@
+import { ipv6For } from '../../netdriver/base/dual-stack.ts';
 import {
   balancerNetns,
   containerNetns,
   INGRESS_NETNS,
   overlayNetns,
 } from '../../netdriver/base/names.ts';
-import { twinOf } from '../../netdriver/base/twins.ts';
 import type { SubnetConfig } from '../../netdriver/types.ts';
 import type { Facts } from './differences.ts';
 
@@ -75,7 +75,7 @@ function overlayFacts(swarm: Swarm, host: string, networkId: string): [string, S
   const isIngress = networkId === swarm.ingressId;
   const subnets = isIngress ? swarm.ingressSubnets : [];
   const places = peers.flatMap(({ address, host }) => {
-    const twin = twinOf({ subnets }, address);
+    const twin = ipv6For({ subnets }, address);
     return [address, ...(twin ? [twin] : [])].map((ip) => `${ip} at ${swarm.hosts.get(host)}`);
   });
   return [

@@ -1,5 +1,5 @@
+import { meshNetwork } from '../../netdriver/base/dual-stack.ts';
 import { ipOf } from '../../netdriver/base/ipv4.ts';
-import { meshNetwork } from '../../netdriver/base/twins.ts';
 import type { SubnetConfig } from '../../netdriver/types.ts';
 import type { Api } from '../bench/support/api.ts';
 import type { Container } from './expected.ts';

@@ -1,4 +1,4 @@
-import { type Clock, systemClock, type Timer } from '../../common/clock.ts';
+import { type Clock, systemClock, type Timer } from '../../common/async/clock.ts';
 
 /** Real time, for tests with real processes, in which a long wait can be cut short. */
 export class HurriedClock implements Clock {

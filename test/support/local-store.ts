@@ -1,4 +1,4 @@
-import { type Clock, systemClock } from '../../common/clock.ts';
+import { type Clock, systemClock } from '../../common/async/clock.ts';
 import { MemoryStore } from '../../manager/store/memory-store.ts';
 import { LocalProposer } from './local-proposer.ts';
 

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../common/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
 import { DEADLINE_MS } from './eventually.ts';
 
 interface Pending {

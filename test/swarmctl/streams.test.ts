@@ -4,7 +4,10 @@ import fc from 'fast-check';
 import { DetachWatcher, parseDetachKeys } from '../../swarmctl/container/detach-keys.ts';
 import { FrameParser } from '../../swarmctl/container/frames.ts';
 import { ProgressPrinter } from '../../swarmctl/output/json-progress.ts';
-import { DetachParser, parseDetachKeys as serverKeys } from '../../worker/engine/detach-keys.ts';
+import {
+  DetachParser,
+  parseDetachKeys as serverKeys,
+} from '../../worker/engine/exec/detach-keys.ts';
 import { frame } from './fake-engine.ts';
 
 const stream = fc.constantFrom('stdout' as const, 'stderr' as const, 'error' as const);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ContainerUsage } from '../../common/usage.ts';
+import type { ContainerUsage } from '../../common/docker/usage.ts';
 import { shortened, usageTable } from '../../swarmctl/usage/layout.ts';
-import { choose, picture } from '../../swarmctl/usage/picture.ts';
 import type { NodeReading, Readings } from '../../swarmctl/usage/readings.ts';
+import { choose, renderScreen } from '../../swarmctl/usage/render.ts';
 import { nodeRows, serviceRows, sorted, taskRows } from '../../swarmctl/usage/rows.ts';
 import { VIEWS } from '../../swarmctl/usage/views.ts';
 
@@ -112,7 +112,11 @@ test('in 80 columns long names lose their middle, and no number is cut', () => {
 });
 
 test('a picture fills the terminal, says what it leaves out and who is away, and has the keys last', () => {
-  const { lines } = picture(readings, { view: 'tasks', sort: 'cpu' }, { columns: 80, rows: 6 });
+  const { lines } = renderScreen(
+    readings,
+    { view: 'tasks', sort: 'cpu' },
+    { columns: 80, rows: 6 },
+  );
   assert.equal(lines.length, 6);
   assert.ok(lines.every(({ length }) => length === 80));
   assert.match(lines[0] ?? '', /^tasks by cpu, the first 2 of 4 /);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Clock, systemClock } from '../../common/clock.ts';
+import { type Clock, systemClock } from '../../common/async/clock.ts';
 import type { Manager, ManagerApi } from '../../manager/index.ts';
 import {
   type NodeRecord,

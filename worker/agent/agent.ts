@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { unlessAborted } from '../../common/abort.ts';
-import { type Clock, sleep, type Timer } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
@@ -20,7 +20,7 @@ import { sweepContainers } from './container/sweep.ts';
 import type { Controller } from './controller.ts';
 import { grantKeyOfAll, hasOtherGrant, lacksGrant } from './grants.ts';
 import { LogPublisher } from './log-publisher.ts';
-import { Patience } from './patience.ts';
+import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
 import { Reporter } from './reporter.ts';
 import { runSession, type SessionHandlers } from './session.ts';
@@ -79,7 +79,7 @@ export class Agent implements AgentApi {
   #redescribe = new AbortController();
   #session: SessionState | undefined;
   #sessionId = '';
-  readonly #patience = new Patience();
+  readonly #patience = new RegistrationTimeout();
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #localFailed = false;

@@ -8,7 +8,7 @@ import type { Config, Secret, Task } from '../../proto/gen/swarm/objects.ts';
 import type { Dependencies } from './container/files.ts';
 
 /** What a message asks of the node's tasks. */
-export interface TaskOrders {
+export interface TaskAssignments {
   readonly run: readonly Task[];
   readonly remove: readonly string[];
   /** `run` is all there is: whatever else is here must go. */
@@ -26,7 +26,7 @@ export class Assigned implements Dependencies {
    * Takes in a message and returns what is left to do for the tasks. Throws when a message before
    * this one is missing, whereupon the stream must be opened again.
    */
-  take(message: AssignmentsMessage): TaskOrders {
+  take(message: AssignmentsMessage): TaskAssignments {
     const complete = message.type === Type.COMPLETE;
     if (!complete && message.appliesTo !== this.#sequence) {
       const { appliesTo } = message;

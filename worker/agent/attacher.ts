@@ -1,5 +1,5 @@
-import { type Clock, sleep, type Timer } from '../../common/clock.ts';
-import { deadline, within } from '../../common/deadline.ts';
+import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import { deadline, within } from '../../common/async/deadline.ts';
 import { type ErrorCode, errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';

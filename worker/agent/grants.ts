@@ -1,4 +1,4 @@
-import { grantKeyOf } from '../../common/grants.ts';
+import { grantKeyOf } from '../../common/crypto/grants.ts';
 import type { NetworkAttachment, Task } from '../../proto/gen/swarm/objects.ts';
 
 /** The task with the grants that the node was given before, where a manager left them out. */

@@ -5,9 +5,9 @@ import type {
   ClientWritableStream,
   ServiceError,
 } from '@grpc/grpc-js';
-import { fromServiceError } from '../../common/grpc-errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc-options.ts';
-import { readStream } from '../../common/grpc-stream.ts';
+import { fromServiceError } from '../../common/grpc/errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
+import { readStream } from '../../common/grpc/stream.ts';
 import { DispatcherClient, ResourceAllocatorClient } from '../../proto/gen/swarm/dispatcher.ts';
 import { LogBrokerClient, type PublishLogsMessage } from '../../proto/gen/swarm/logs.ts';
 import type { Dial, ManagerConnection } from './connection.ts';

@@ -1,4 +1,4 @@
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { PublishLogsMessage, SubscriptionMessage } from '../../proto/gen/swarm/logs.ts';

@@ -1,7 +1,7 @@
-import { type Clock, sleep, type Timer } from '../../common/clock.ts';
+import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import { Trigger } from '../../common/async/trigger.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { Trigger } from '../../common/trigger.ts';
 import type { TaskStatusUpdate } from '../../proto/gen/swarm/dispatcher.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 

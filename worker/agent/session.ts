@@ -1,6 +1,6 @@
-import { type Clock, sleep } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
-import { durationMs } from '../../common/duration.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
+import { durationMs } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type {
   AssignmentsMessage,
@@ -11,7 +11,7 @@ import type {
 } from '../../proto/gen/swarm/dispatcher.ts';
 import type { NodeDescription } from '../../proto/gen/swarm/types.ts';
 import type { ManagerConnection } from './connection.ts';
-import type { Patience } from './patience.ts';
+import type { RegistrationTimeout } from './registration-timeout.ts';
 
 export interface SessionHandlers {
   /** The first message comes before anything else of the session. */
@@ -44,7 +44,7 @@ export async function runSession(
     readonly connection: ManagerConnection;
     readonly clock: Clock;
     /** Lasts longer than a session: the next one knows how slow the managers are. */
-    readonly patience: Patience;
+    readonly patience: RegistrationTimeout;
     readonly handlers: SessionHandlers;
   },
   init: { description: NodeDescription; previousSessionId: string; grantKey: string },

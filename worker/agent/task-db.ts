@@ -1,11 +1,11 @@
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { Level } from 'level';
-import { decodeRecord, encodeRecord } from '../../common/checksum.ts';
-import { isDiskTrouble } from '../../common/damage.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
-import { checkLevelFiles } from '../../common/level-files.ts';
-import { claimLevel } from '../../common/level-version.ts';
 import type { Logger } from '../../common/logger.ts';
+import { decodeRecord, encodeRecord } from '../../common/storage/checksum.ts';
+import { isDiskError } from '../../common/storage/damage.ts';
+import { checkLevelFiles } from '../../common/storage/level-files.ts';
+import { claimLevel } from '../../common/storage/level-version.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskStatus } from '../../proto/gen/swarm/types.ts';
 
@@ -60,7 +60,7 @@ export class LevelTaskDb implements TaskDb {
       if (isSwarmError(error, 'SWM_NEWER_FORMAT')) throw error;
       const cause = (error as { cause?: { code?: string } }).cause ?? error;
       if ((cause as { code?: string }).code === 'LEVEL_LOCKED') throw error;
-      if (isDiskTrouble(errorMessage(cause))) throw error;
+      if (isDiskError(errorMessage(cause))) throw error;
       logger.warn(
         { path, err: errorMessage(cause) },
         'the tasks of this node are damaged, put aside',

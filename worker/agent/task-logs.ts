@@ -1,8 +1,8 @@
-import { unlessAborted } from '../../common/abort.ts';
-import { type Clock, sleep } from '../../common/clock.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { Trigger } from '../../common/async/trigger.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { Trigger } from '../../common/trigger.ts';
 import {
   type LogMessage,
   LogStream,

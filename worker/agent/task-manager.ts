@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, sleep } from '../../common/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { Trigger } from '../../common/async/trigger.ts';
+import { preparingMessage } from '../../common/docker/pull-progress.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { preparingMessage } from '../../common/image-arrival.ts';
 import type { Logger } from '../../common/logger.ts';
-import { Trigger } from '../../common/trigger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { type Controller, TaskExitError, TemporaryError } from './controller.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/clock.ts';
-import { endsWithin } from '../../common/deadline.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { endsWithin } from '../../common/async/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';

@@ -1,16 +1,16 @@
 import { mkdir } from 'node:fs/promises';
 import { Level } from 'level';
-import { checksumOfRecord, decodeRecord, encodeRecord } from '../../common/checksum.ts';
-import { damagedFile, isDiskTrouble } from '../../common/damage.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
-import { checkLevelFiles } from '../../common/level-files.ts';
-import { claimLevel } from '../../common/level-version.ts';
-import type { StoredFormat } from '../../common/stored-format.ts';
-import { WriteMark } from '../../common/write-mark.ts';
-import { isNoRoom } from '../runtime/image/no-room.ts';
+import { checksumOfRecord, decodeRecord, encodeRecord } from '../../common/storage/checksum.ts';
+import { damagedFile, isDiskError } from '../../common/storage/damage.ts';
+import { checkLevelFiles } from '../../common/storage/level-files.ts';
+import { claimLevel } from '../../common/storage/level-version.ts';
+import type { StoredFormat } from '../../common/storage/stored-format.ts';
+import { WriteMark } from '../../common/storage/write-mark.ts';
+import { isDiskFull } from '../runtime/image/disk-full.ts';
+import type { ContainerRecord } from './container/record.ts';
+import { CONTAINER_FORMAT, VOLUME_FORMAT } from './container/record-formats.ts';
 import { Mutex } from './mutex.ts';
-import type { ContainerRecord } from './record.ts';
-import { CONTAINER_FORMAT, VOLUME_FORMAT } from './record-formats.ts';
 import type { VolumeInfo } from './types.ts';
 
 const CONTAINER_PREFIX = 'container/';
@@ -173,7 +173,7 @@ export class EngineDatabase {
   }
 
   #noRoomError(error: Error): SwarmError | undefined {
-    if (!isNoRoom(error.cause ?? error)) return undefined;
+    if (!isDiskFull(error.cause ?? error)) return undefined;
     return new SwarmError('SWM_RESOURCE_EXHAUSTED', `No space left on device for ${this.#path}.`, {
       hint: 'Make room there: "system df" shows what takes it, "rm" and "system prune" give it back.',
       cause: error,
@@ -190,7 +190,7 @@ export class EngineDatabase {
       });
     }
     const message = errorMessage(cause ?? error);
-    if (!isDiskTrouble(message)) return this.#damaged(message, error);
+    if (!isDiskError(message)) return this.#damaged(message, error);
     return new SwarmError('SWM_UNAVAILABLE', `${this.#path} cannot be opened: ${message}`, {
       hint: 'Make room on its disk, or have it mended, and start swarmd again.',
       cause: error,

@@ -1,27 +1,27 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import type { NodeUsage } from '../../common/docker/usage.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { privateFolder } from '../../common/private-folder.ts';
-import type { NodeUsage } from '../../common/usage.ts';
 import { unmountBelow } from '../runtime/rootfs.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { adopt, removeFailedStarts } from './adoption.ts';
-import type { PathStat } from './archive-read.ts';
+import { type Change, containerChanges } from './archive/changes.ts';
+import type { PathStat } from './archive/read.ts';
 import { assemble, type EngineComponents, type EngineInit, type EngineParts } from './assemble.ts';
-import { attach, containerLogs } from './attach.ts';
 import type { Builder } from './build/builder.ts';
-import { type Change, containerChanges } from './changes.ts';
-import { checkTerminalSize } from './check-limits.ts';
-import type { ContainerEntry } from './container.ts';
-import type { Images } from './images.ts';
-import { inspectContainer } from './inspect.ts';
-import { shownLinks } from './links.ts';
-import { logDetails } from './log-details.ts';
-import { type ProcessTable, processesByPs, processTable } from './process-table.ts';
-import { statsSample } from './stats.ts';
+import { adopt, removeFailedStarts } from './container/adoption.ts';
+import { checkTerminalSize } from './container/check-limits.ts';
+import type { ContainerEntry } from './container/container.ts';
+import { inspectContainer } from './container/inspect.ts';
+import { shownLinks } from './container/links.ts';
+import { type ProcessTable, processesByPs, processTable } from './container/process-table.ts';
+import { statsSample } from './container/stats.ts';
+import { attach, containerLogs } from './exec/attach.ts';
+import { logDetails } from './exec/log-details.ts';
+import type { Images } from './image/images.ts';
+import { makePrivateDirectory } from './private-directory.ts';
 import type {
   AttachOptions,
   Container,
@@ -38,7 +38,7 @@ import type {
   SwarmAttacher,
 } from './types.ts';
 import { readUsage } from './usage.ts';
-import type { Volumes } from './volumes.ts';
+import type { Volumes } from './volume/volumes.ts';
 
 export class Engine implements EngineApi {
   readonly images: Images;
@@ -60,8 +60,8 @@ export class Engine implements EngineApi {
     // Each time: they may have been there before, for everybody. Root's group may pass through to what
     // is opened to it, and everybody to the socket, whose mode says who may use it.
     const { dirs, labels, adoption, exits } = this.#parts;
-    await privateFolder(dirs.state, 0o710);
-    await privateFolder(dirs.run, 0o711);
+    await makePrivateDirectory(dirs.state, 0o710);
+    await makePrivateDirectory(dirs.run, 0o711);
     await this.#parts.reserve.start();
     await Promise.all([
       mkdir(dirs.containers, { recursive: true, mode: 0o700 }),

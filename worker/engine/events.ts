@@ -1,6 +1,6 @@
-import type { Clock } from '../../common/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { ContainerRecord } from './record.ts';
+import type { ContainerRecord } from './container/record.ts';
 import type { EngineEvent } from './types.ts';
 
 /** Tells listeners what happens, with the attributes that Docker's events have. */

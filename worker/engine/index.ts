@@ -4,6 +4,6 @@ export { familiarNames, idIn } from '../runtime/image/reference.ts';
 export { LOOPBACK_NETWORKS, registryDomain } from '../runtime/image/registry-host.ts';
 export type { EngineComponents, EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';
-export { endContainers } from './end-containers.ts';
+export { endContainers } from './container/end-containers.ts';
 export { Engine } from './engine.ts';
 export type * from './types.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeUsage } from '../../common/usage.ts';
-import { deviceCounters } from './stats.ts';
+import type { NodeUsage } from '../../common/docker/usage.ts';
+import { deviceCounters } from './container/stats.ts';
 
 const TICKS_PER_SECOND = 100;
 const SECTOR_BYTES = 512;
@@ -16,7 +16,7 @@ export async function machineUsage(
   const { bsize = 0, blocks = 0, bfree = 0, bavail = 0 } = disk ?? {};
   return {
     atSeconds: secondsNow(),
-    ...processors(read('/proc/stat')),
+    ...cpuUsage(read('/proc/stat')),
     ...memory(read('/proc/meminfo')),
     ...transferred(read('/proc/diskstats'), hardware('/sys/block')),
     ...network(read('/proc/net/dev'), hardware('/sys/class/net'), read('/proc/net/route')),
@@ -31,7 +31,7 @@ export function secondsNow(): number {
   return Number(process.hrtime.bigint()) / 1e9;
 }
 
-export function processors(stat: string): { cpus: number; cpuSeconds: number } {
+export function cpuUsage(stat: string): { cpus: number; cpuSeconds: number } {
   // user nice system idle iowait irq softirq steal; what guests use is in user already.
   const [user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = (
     /^cpu +(.*)$/m.exec(stat)?.[1] ?? ''

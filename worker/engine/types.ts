@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { NodeUsage } from '../../common/usage.ts';
+import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
 import type {
   ContainerConfig,
@@ -9,16 +9,16 @@ import type {
 } from '../runtime/config-types.ts';
 import type { LogLine } from '../runtime/io/log-format.ts';
 import type { LogOptions } from '../runtime/io/log-reader.ts';
-import type { BuilderApi } from './build-types.ts';
-import type { ImagesApi } from './image-types.ts';
-import type { ProcessTable } from './process-table.ts';
+import type { BuilderApi } from './build/types.ts';
+import type { ProcessTable } from './container/process-table.ts';
+import type { ImagesApi } from './image/types.ts';
 
 export type * from '../runtime/config-types.ts';
-export type { Arrival, Progress, ProgressMessage, RegistryAuth } from '../runtime/image/types.ts';
+export type { Progress, ProgressMessage, PullState, RegistryAuth } from '../runtime/image/types.ts';
 export type { LogLine } from '../runtime/io/log-format.ts';
 export type { LogOptions } from '../runtime/io/log-reader.ts';
-export type * from './build-types.ts';
-export type * from './image-types.ts';
+export type * from './build/types.ts';
+export type * from './image/types.ts';
 
 /**
  * The containers of one node. Shapes are those of the Docker Engine API wherever it has one.
@@ -82,7 +82,7 @@ export interface MountPoint {
 }
 
 /** A container's place on a network, as GET /containers has it. */
-export interface NetworkPlace {
+export interface NetworkEndpoint {
   readonly IPAMConfig: EndpointSettings['IPAMConfig'] | null;
   readonly Links: readonly string[] | null;
   readonly Aliases: readonly string[] | null;
@@ -112,7 +112,7 @@ export interface Container {
   readonly restartCount: number;
   readonly mounts: readonly MountPoint[];
   /** By the network's name. */
-  readonly networks: Readonly<Record<string, NetworkPlace>>;
+  readonly networks: Readonly<Record<string, NetworkEndpoint>>;
   readonly ports: readonly PortBinding[];
   readonly taskId: string; // '' for standalone containers
 }

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { type Pacing, Slices } from '../../common/slices.ts';
-import type { ContainerUsage, NodeUsage } from '../../common/usage.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import type { ContainerUsage, NodeUsage } from '../../common/docker/usage.ts';
 import { cgroupUsage } from '../runtime/cgroup-stats.ts';
+import { type ContainerRecord, isActive } from './container/record.ts';
+import { deviceCounters } from './container/stats.ts';
 import { machineUsage, secondsNow } from './machine-usage.ts';
-import { sandboxMode } from './network-plan.ts';
-import { type ContainerRecord, isActive } from './record.ts';
-import { deviceCounters } from './stats.ts';
+import { sandboxMode } from './network/plan.ts';
 
 export interface UsageInit {
   readonly cgroupVersion: 1 | 2;
@@ -23,7 +23,7 @@ export async function readUsage(
   init: UsageInit,
 ): Promise<NodeUsage> {
   const machine = await machineUsage(read, init.stateDir);
-  const slices = new Slices(pacing, 'usage of containers');
+  const slices = new TimeSlices(pacing, 'usage of containers');
   const containers: ContainerUsage[] = [];
   for (const record of records) {
     if (!isActive(record)) continue;

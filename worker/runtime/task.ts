@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, sleep } from '../../common/clock.ts';
-import { within } from '../../common/deadline.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Process, Status } from '../../proto/gen/containerd/process.ts';
@@ -13,6 +13,7 @@ import {
   KillRequest,
 } from '../../proto/gen/containerd/tasks.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
+import { killCgroup } from './cgroup.ts';
 import { endAbandonedShim } from './containerd/abandoned-shim.ts';
 import type { ContainerdClient, UnaryMethod } from './containerd/client.ts';
 import {
@@ -26,7 +27,6 @@ import {
 } from './containerd/errors.ts';
 import { labelFilter } from './containerd/filter.ts';
 import { killRuncIfHung } from './containerd/hung-runc.ts';
-import { endControlGroup } from './control-group.ts';
 import type { FifoPaths } from './io/process-io.ts';
 import { specJson } from './oci/spec-json.ts';
 import type { OciProcess, OciResources, OciSpec } from './oci/types.ts';
@@ -39,7 +39,7 @@ const RESOURCES_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/LinuxR
 const RUNC_OPTIONS_TYPE = 'containerd.runc.v1.Options';
 const RETRY_MS = 100;
 /** Longer than it takes to replace a containerd that hangs (`Watchdog`). */
-export const SHIM_PATIENCE_MS = 30_000;
+export const SHIM_TIMEOUT_MS = 30_000;
 
 export interface ProcessExit {
   readonly exitCode: number;
@@ -264,13 +264,13 @@ export class Tasks {
   async clear(id: string, cgroup: string): Promise<void> {
     const { containerdState, namespace, runcRoot } = this.#init;
     await this.delete(id).catch(async () => {
-      await endControlGroup(this.#clock, cgroup);
+      await killCgroup(this.#clock, cgroup);
       await this.wait(id);
       await this.delete(id);
     });
     const bundle = join(containerdState, 'io.containerd.runtime.v2.task', namespace, id);
     await endAbandonedShim(this.#clock, { id, bundle });
-    await endControlGroup(this.#clock, cgroup);
+    await killCgroup(this.#clock, cgroup);
     for (const dir of [bundle, join(runcRoot, namespace, id)].filter(existsSync)) {
       unmountBelow(dir);
       await rm(dir, { recursive: true, force: true });
@@ -283,7 +283,7 @@ export class Tasks {
       new SwarmError('SWM_TIMEOUT', `The containerd-shim of container ${id} does not answer.`, {
         hint: 'Restart the container: it gets a new one.',
       });
-    return within(this.#clock, { ms: SHIM_PATIENCE_MS, late }, () => answer);
+    return within(this.#clock, { ms: SHIM_TIMEOUT_MS, late }, () => answer);
   }
 
   /** For the calls that a shim passes on to runc. */

@@ -7,13 +7,13 @@ import { type Filter, nodes } from './filter.ts';
 export const readyFilter: Filter = {
   name: 'Ready',
   prepare: (task) => ({
-    passes: ({ node }) => takesTask(node, task),
+    passes: ({ node }) => acceptsTask(node, task),
     why: ({ node }) => ({ wanted: 'ready and active', had: describe(node) }),
   }),
   summary: (count) => `${nodes(count)} not available for new tasks`,
 };
 
-export function takesTask({ status, spec }: Node, task: Task): boolean {
+export function acceptsTask({ status, spec }: Node, task: Task): boolean {
   if (status?.state !== NodeState.READY) return false;
   // A container that attaches itself to a network runs already, whatever is planned for its node.
   if (task.spec?.runtime?.$case === 'attachment') return true;

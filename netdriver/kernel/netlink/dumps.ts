@@ -1,4 +1,5 @@
 import type { Link, LinkAddress, PeerEntries, PolicyRule, Route } from '../types.ts';
+import { badSettingsOf } from './bad-link-settings.ts';
 import {
   AF_BRIDGE,
   AF_INET,
@@ -19,7 +20,6 @@ import {
   RTPROT_KERNEL,
   VXLAN,
 } from './constants.ts';
-import { hindrancesOf } from './hindrances.ts';
 import {
   decodeAttributes,
   decodeText,
@@ -63,7 +63,7 @@ export function decodeLink(body: Buffer): Link {
     master: attributes.get(IFLA.MASTER)?.readUInt32LE() ?? 0,
     peer: kind === 'veth' ? attributes.get(IFLA.LINK)?.readUInt32LE() : undefined,
     isolated: port.get(BRPORT.ISOLATED)?.readUInt8() === 1,
-    hindrances: hindrancesOf({ flags, type: body.readUInt16LE(2) }, { bridge, port }),
+    hindrances: badSettingsOf({ flags, type: body.readUInt16LE(2) }, { bridge, port }),
     vni: kind === 'vxlan' ? data.get(VXLAN.ID)?.readUInt32LE() : undefined,
   };
 }

@@ -1,4 +1,5 @@
 import { type LinkOp, LOCAL_TABLE } from '../types.ts';
+import { withoutBadSettings } from './bad-link-settings.ts';
 import {
   ACT_TO_TABLE,
   AF_BRIDGE,
@@ -30,7 +31,6 @@ import {
   VETH_PEER,
   VXLAN,
 } from './constants.ts';
-import { withoutHindrances } from './hindrances.ts';
 import {
   attribute,
   ipBytes,
@@ -127,7 +127,7 @@ export function deleteLinkRequest(index: number): NetlinkRequest {
 
 function* setLink(op: LinkOp & { op: 'set-link' }, lookup: Lookup): Generator<NetlinkRequest> {
   const index = lookup.index(op.name);
-  const without = withoutHindrances(op.hindrances ?? []);
+  const without = withoutBadSettings(op.hindrances ?? []);
   const attributes = [
     ...(op.mac ? [attribute(IFLA.ADDRESS, macBytes(op.mac))] : []),
     ...(op.mtu ? [attribute(IFLA.MTU, u32(op.mtu))] : []),

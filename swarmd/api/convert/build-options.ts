@@ -1,4 +1,4 @@
-import { JsonReader } from '../../../common/json-reader.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { BuildLimits, BuildOptions } from '../../../worker/index.ts';
 import { notImplemented } from '../http/errors.ts';
 import type { Query } from '../http/query.ts';

@@ -1,5 +1,5 @@
-import { durationNs, msToDuration, nsToDuration } from '../../../common/duration.ts';
-import type { JsonReader } from '../../../common/json-reader.ts';
+import { durationNs, msToDuration, nsToDuration } from '../../../common/docker/duration.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { trustBundleOf, wantedIssuer } from '../../../manager/index.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';

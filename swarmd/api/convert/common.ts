@@ -1,5 +1,5 @@
-import { durationNs, nsToDuration } from '../../../common/duration.ts';
-import type { JsonReader } from '../../../common/json-reader.ts';
+import { durationNs, nsToDuration } from '../../../common/docker/duration.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';

@@ -1,8 +1,8 @@
-import { readFields } from '../../../common/json-fields.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { ContainerCreateBody, EndpointSettings, HostConfig } from '../../../worker/index.ts';
 import { badRequest } from '../http/errors.ts';
 import { containerFields, endpointFields, hostFields } from './container-fields.ts';
+import { readFields } from './json-fields.ts';
 
 /** The body of POST /containers/create as our engine takes it. */
 export function containerCreateFromApi(json: JsonReader): ContainerCreateBody {

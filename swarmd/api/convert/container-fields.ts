@@ -1,3 +1,5 @@
+import type { ContainerConfig, EndpointSettings, HostConfig } from '../../../worker/index.ts';
+import { badRequest } from '../http/errors.ts';
 import {
   type Field,
   type Fields,
@@ -12,9 +14,7 @@ import {
   texts,
   unsigned,
   words,
-} from '../../../common/json-fields.ts';
-import type { ContainerConfig, EndpointSettings, HostConfig } from '../../../worker/index.ts';
-import { badRequest } from '../http/errors.ts';
+} from './json-fields.ts';
 
 type Item<T> = NonNullable<T> extends readonly (infer I)[] ? I : never;
 type Mount = Item<HostConfig['Mounts']>;

@@ -1,4 +1,4 @@
-import { isOrdinal } from '../../../common/twin-address.ts';
+import { isOrdinal } from '../../../common/net/dual-stack.ts';
 import type {
   LocalNetwork,
   NetworkConfig,

@@ -1,4 +1,4 @@
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import {
   type BindOptions,
   Mount_MountConsistency as Consistency,

@@ -1,4 +1,4 @@
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { type IPAMConfig, type IPAMOptions, IPFamily } from '../../../proto/gen/swarm/types.ts';

@@ -1,5 +1,5 @@
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { levelOf } from '../../../common/feature-level.ts';
-import type { JsonReader } from '../../../common/json-reader.ts';
 import type { MemberStatus } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import {

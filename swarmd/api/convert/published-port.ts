@@ -1,10 +1,10 @@
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import {
+  bindTargetsOf,
   isAddress,
   isIngressPort,
-  placesOf,
   publishedOn,
-} from '../../../common/published-ports.ts';
+} from '../../../common/net/published-ports.ts';
 import {
   type PortConfig,
   PortConfig_Protocol as Protocol,
@@ -27,7 +27,7 @@ export function portToApi(port: PortConfig) {
     TargetPort: port.targetPort,
     ...nonZero('PublishedPort', port.publishedPort),
     PublishMode: isIngressPort(port) ? 'ingress' : 'host',
-    ...optional('HostAddresses', placesOf(port)),
+    ...optional('HostAddresses', bindTargetsOf(port)),
     ...onlyTrue('PreferLocal', port.preferLocal ?? false),
     ...nonZero('ProxyProtocol', port.proxyProtocol ?? 0),
   };

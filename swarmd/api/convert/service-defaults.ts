@@ -1,4 +1,4 @@
-import { msToDuration } from '../../../common/duration.ts';
+import { msToDuration } from '../../../common/docker/duration.ts';
 import {
   RestartPolicy_RestartCondition as Condition,
   EndpointSpec_ResolutionMode as ResolutionMode,

@@ -1,4 +1,4 @@
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import {

@@ -1,4 +1,8 @@
-import { arrivalIn, arrivalText, type ImageArrival } from '../../../common/image-arrival.ts';
+import {
+  type PullProgress,
+  pullProgressIn,
+  pullProgressText,
+} from '../../../common/docker/pull-progress.ts';
 import type { Commit, ReadTx } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -11,11 +15,11 @@ interface Arrival {
   readonly task: Task;
   /** Of one. */
   readonly share: number;
-  readonly image: ImageArrival;
+  readonly image: PullProgress;
 }
 
 /** Tells how far the images are that the tasks of a service wait for: that of the slowest task. */
-export class ArrivalEvents {
+export class PullEvents {
   /** By service id. */
   readonly #toldAt = new Map<string, number>();
 
@@ -41,7 +45,7 @@ function event(tx: ReadTx, serviceId: string, now: number): ApiEvent[] {
   const attributes = {
     name: serviceAnnotations?.name ?? '',
     node: nameOf(nodeId),
-    progress: arrivalText(slowest.image, nameOf),
+    progress: pullProgressText(slowest.image, nameOf),
     tasks: String(arrivals.length),
   };
   const what = { type: 'service', action: 'prepare', id: serviceId } as const;
@@ -50,6 +54,6 @@ function event(tx: ReadTx, serviceId: string, now: number): ApiEvent[] {
 
 function arrivalOf(task: Task): Arrival | undefined {
   const { message = '', state } = task.status ?? {};
-  const image = state === TaskState.PREPARING ? arrivalIn(message) : undefined;
+  const image = state === TaskState.PREPARING ? pullProgressIn(message) : undefined;
   return image && { task, share: image.current / Math.max(image.total, 1), image };
 }

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../common/clock.ts';
-import type { Startable } from '../../../common/startable.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import type { Startable } from '../../../common/async/startable.ts';
 import type { ManagerApi } from '../../../manager/index.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
-import { ArrivalEvents } from './arrival-events.ts';
+import { PullEvents } from './arrival-events.ts';
 import { clusterEvents } from './cluster-events.ts';
 import type { EventHub } from './event-hub.ts';
 
@@ -46,7 +46,7 @@ export class EventSources implements Startable {
     this.#unsubscribe?.();
     this.#manager = manager;
     const { events, clock } = this.#components;
-    const arrivals = new ArrivalEvents();
+    const arrivals = new PullEvents();
     this.#unsubscribe = manager?.subscribe((commit) => {
       const now = clock.now();
       const coming = manager.readLocal((tx) => arrivals.of(commit, tx, now));

@@ -1,7 +1,7 @@
 import { finished } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
+import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
-import { STREAM_ERROR_TRAILER } from '../../../common/stream-error.ts';
 import { openStream } from '../http/stream-reply.ts';
 
 const { pendingBytes, pendingEvents } = RESPONSE_LIMITS;

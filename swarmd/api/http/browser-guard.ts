@@ -3,7 +3,10 @@ import { isIP } from 'node:net';
 import type { ListenAddress, RequestListener } from '../listener.ts';
 
 /** `route` without the requests that a web page may have made. On a Unix socket there are none. */
-export function withoutPages(route: RequestListener, address: ListenAddress): RequestListener {
+export function rejectBrowserRequests(
+  route: RequestListener,
+  address: ListenAddress,
+): RequestListener {
   if (address.kind !== 'tcp') return route;
   const secure = address.tls !== undefined;
   return (request, response) => {

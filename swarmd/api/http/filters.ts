@@ -1,8 +1,8 @@
 import type { FastifyRequest } from 'fastify';
-import { checkJsonLimits } from '../../../common/json-limits.ts';
+import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
+import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { withinPatternLimit } from '../../../common/user-pattern.ts';
 import { badRequest } from './errors.ts';
 import { Query } from './query.ts';
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
-import { checkJsonLimits } from '../../../common/json-limits.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
+import { nextTurn } from '../../../common/async/yield-turn.ts';
+import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
-import { nextTurn } from '../../../common/turns.ts';
 import { badRequest } from './errors.ts';
 import { findJsonFault } from './json-syntax.ts';
 import { upgradeBody } from './upgrade.ts';

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
-import { type Pacing, Slices } from '../../../common/slices.ts';
+import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 
 /** Characters; the list goes out in pieces of at least so many. */
 const PIECE = 64 * 1024;
@@ -58,7 +58,7 @@ async function* jsonPieces<T>(
   items: Iterable<T>,
   convert: (item: T) => unknown,
 ): AsyncGenerator<string, undefined> {
-  const slices = new Slices(pacing, 'api: list');
+  const slices = new TimeSlices(pacing, 'api: list');
   let text = '[';
   let separator = '';
   for (const item of items) {

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { checkJsonLimits } from '../../../common/json-limits.ts';
+import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { type RegistryAuth, registryDomain } from '../../../worker/index.ts';

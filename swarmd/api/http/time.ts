@@ -1,4 +1,4 @@
-import { parseDurationNs } from '../../../common/duration.ts';
+import { parseDurationNs } from '../../../common/docker/duration.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { badRequest } from './errors.ts';

@@ -1,6 +1,6 @@
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import type { JsonReader } from '../../../common/json-reader.ts';
-import { networkOptionWarnings } from '../../../common/network-options.ts';
 import { routeConflicts } from '../../../manager/index.ts';
 import {
   configured,

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { sleep } from '../../../common/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import type { AttachOptions, LogLine, LogOptions } from '../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';

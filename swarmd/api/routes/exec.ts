@@ -1,4 +1,4 @@
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { ExecConfig } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { badRequest } from '../http/errors.ts';

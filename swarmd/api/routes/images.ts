@@ -1,6 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { readFields } from '../../../common/json-fields.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { ImageDetail } from '../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { containerFields } from '../convert/container-fields.ts';
@@ -11,6 +10,7 @@ import {
   imageSummary,
   legacyImageSize,
 } from '../convert/image.ts';
+import { readFields } from '../convert/json-fields.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { badRequest, notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { ControlApi, ManagerApi, ObjectTypes } from '../../../manager/index.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../components.ts';

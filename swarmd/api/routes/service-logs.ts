@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Clock } from '../../../common/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
 import type { ManagerApi } from '../../../manager/index.ts';
 import {
   type LogMessage,

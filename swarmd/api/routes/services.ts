@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { JsonReader } from '../../../common/json-reader.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { Random } from '../../../common/random.ts';
 import { isFrozen, type ManagerApi, type ReadTx, serviceWarnings } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';

@@ -1,5 +1,5 @@
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import type { JsonReader } from '../../../common/json-reader.ts';
 import {
   NodeSpec_Availability as Availability,
   type ClusterSpec,

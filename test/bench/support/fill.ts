@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path';
 import { ChannelCredentials } from '@grpc/grpc-js';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { newHexId, newId } from '../../../common/ids.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';

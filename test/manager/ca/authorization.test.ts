@@ -5,7 +5,7 @@ import { Metadata } from '@grpc/grpc-js';
 import { authorize, identifyCaller } from '../../../manager/ca/authorization.ts';
 import { findCaller, forwardedBy, forwardingMetadata } from '../../../manager/ca/caller.ts';
 import { METHOD_RULES } from '../../../manager/ca/method-rules.ts';
-import type { Standing } from '../../../manager/ca/standing.ts';
+import type { NodeAccess } from '../../../manager/ca/node-access.ts';
 import type { CertificateIdentity } from '../../../manager/types.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 
@@ -13,7 +13,7 @@ const MANAGER = { nodeId: 'm1', role: NodeRole.MANAGER, clusterId: 'c1' };
 const WORKER = { nodeId: 'w1', role: NodeRole.WORKER, clusterId: 'c1' };
 
 /** What the store says; each id is also that of a caller below. */
-const STORE: Record<string, Standing> = {
+const STORE: Record<string, NodeAccess> = {
   m1: 'manager',
   m2: 'manager',
   w1: 'worker',

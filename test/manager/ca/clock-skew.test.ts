@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Clock, systemClock } from '../../../common/clock.ts';
+import { type Clock, systemClock } from '../../../common/async/clock.ts';
 import {
   formatDifference,
   requireValid,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
-import { type Clock, systemClock } from '../../../common/clock.ts';
+import { type Clock, systemClock } from '../../../common/async/clock.ts';
 import { ExternalCa } from '../../../manager/ca/external-ca.ts';
 import { httpsPost } from '../../../manager/ca/https-post.ts';
 import { identityOfCertificate } from '../../../manager/ca/identity.ts';

@@ -1,16 +1,16 @@
 import type { TestContext } from 'node:test';
 import { Server } from '@grpc/grpc-js';
-import { type Clock, systemClock } from '../../../common/clock.ts';
+import { type Clock, systemClock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
+import { ANONYMOUS_LIMITS, AnonymousRateLimit } from '../../../manager/ca/anonymous-rate-limit.ts';
 import { authorizationInterceptor } from '../../../manager/ca/authorization.ts';
 import { CertificateAuthority, caService, nodeCaService } from '../../../manager/ca/ca-service.ts';
 import { httpsPost } from '../../../manager/ca/https-post.ts';
 import { generateJoinToken } from '../../../manager/ca/join-token.ts';
+import { nodeAccessIn } from '../../../manager/ca/node-access.ts';
 import { OpenCalls } from '../../../manager/ca/open-calls.ts';
 import { SecurityConfig } from '../../../manager/ca/security-config.ts';
-import { standingIn } from '../../../manager/ca/standing.ts';
-import { STRANGER_LIMITS, Strangers } from '../../../manager/ca/strangers.ts';
 import type { MemoryStore } from '../../../manager/store/memory-store.ts';
 import { CAService, NodeCAService } from '../../../proto/gen/swarm/ca.ts';
 import { Cluster, Node } from '../../../proto/gen/swarm/objects.ts';
@@ -53,7 +53,7 @@ export function clusterObject(security: SecurityConfig, tokens: CaCluster['token
 export async function startCaCluster(
   t: TestContext,
   clock: Clock = systemClock,
-  limits = STRANGER_LIMITS,
+  limits = ANONYMOUS_LIMITS,
 ): Promise<CaCluster> {
   let addr = '';
   const remotes = () => [addr];
@@ -84,12 +84,14 @@ export async function startCaCluster(
         identity: () => security.identity,
         standings: {
           of: (nodeId) =>
-            removed.has(nodeId) ? 'removed' : store.view((tx) => standingIn(tx, clusterId, nodeId)),
+            removed.has(nodeId)
+              ? 'removed'
+              : store.view((tx) => nodeAccessIn(tx, clusterId, nodeId)),
           certificateOf: () => '',
           catchUp: async () => undefined,
         },
         openCalls,
-        strangers: new Strangers(systemClock, limits),
+        strangers: new AnonymousRateLimit(systemClock, limits),
       }),
     ],
   });

@@ -3,7 +3,11 @@ import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import { ABANDONED_AFTER_MS, JoinReaper, neverArrived } from '../../../manager/ca/join-reaper.ts';
+import {
+  ABANDONED_AFTER_MS,
+  isAbandonedJoin,
+  JoinReaper,
+} from '../../../manager/ca/join-reaper.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability, NodeSpec_Membership } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
@@ -46,7 +50,7 @@ const cases: [what: string, node: Node, gone: boolean][] = [
 
 for (const [what, node, gone] of cases) {
   test(`${what} ${gone ? 'never arrived' : 'is let be'}`, () => {
-    assert.equal(neverArrived(node, new Set(['m'])), gone);
+    assert.equal(isAbandonedJoin(node, new Set(['m'])), gone);
   });
 }
 

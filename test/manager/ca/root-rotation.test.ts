@@ -5,9 +5,9 @@ import { issuerOfRoot } from '../../../manager/ca/issuer.ts';
 import { createRootCa, type RootCa } from '../../../manager/ca/root-ca.ts';
 import {
   finishedRotation,
+  markedForRotation,
   nextRotationStep,
   type RotationStep,
-  toldToRotate,
 } from '../../../manager/ca/root-rotation.ts';
 import { Node, RootCA } from '../../../proto/gen/swarm/objects.ts';
 import { IssuanceState, NodeState } from '../../../proto/gen/swarm/types.ts';
@@ -149,7 +149,7 @@ test('it ends from any state, and never while a certificate of the old root is i
 /** Every look is that of a new leader, who knows nothing but the objects. */
 function lead(world: World): RotationStep {
   const step = nextRotationStep(world.root, world.nodes.values(), { ...anyTime, limit: 2 });
-  for (const id of step.tell) world.nodes.set(id, toldToRotate(world.nodes.get(id) as Node));
+  for (const id of step.tell) world.nodes.set(id, markedForRotation(world.nodes.get(id) as Node));
   if (step.finished) {
     const wanted = signing(world);
     for (const [id, root] of world.held) assert.equal(root, wanted, `${id} is left behind`);

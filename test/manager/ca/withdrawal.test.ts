@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer, connect as dial, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Clock, systemClock } from '../../../common/clock.ts';
+import { type Clock, systemClock } from '../../../common/async/clock.ts';
 import { CertificateAuthority } from '../../../manager/ca/ca-service.ts';
 import { SecurityConfig } from '../../../manager/ca/security-config.ts';
 import { withdraw } from '../../../manager/ca/withdrawal.ts';

@@ -1,8 +1,8 @@
 import { type Entry, EntryType } from 'raft-ts';
 import { systemRandom } from '../../../common/random.ts';
-import { LogDisk } from '../../../manager/consensus/log-disk.ts';
-import type { LogIdentity, StoredLog } from '../../../manager/consensus/log-records.ts';
-import { type KeyRing, Vault } from '../../../manager/consensus/vault.ts';
+import { LogDisk } from '../../../manager/consensus/log/disk.ts';
+import type { LogIdentity, StoredLog } from '../../../manager/consensus/log/records.ts';
+import { type KeyRing, Vault } from '../../../manager/consensus/log/vault.ts';
 import { KEYS } from './harness.ts';
 
 export const IDENTITY: LogIdentity = { raftId: 7, nodeId: 'n' };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
-import { Membership } from '../../../manager/consensus/membership.ts';
+import { Membership } from '../../../manager/consensus/membership/membership.ts';
 import {
   PeerGate,
   type PeerGateComponents,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, it } from 'node:test';
-import { type LogDb, levelLogDb } from '../../../manager/consensus/log-db.ts';
+import { type LogDb, levelLogDb } from '../../../manager/consensus/log/db.ts';
 import { tempDir } from '../../support/cleanup.ts';
 import { KEYS, keyRing, TestCluster, TestManager, until, write } from './harness.ts';
 

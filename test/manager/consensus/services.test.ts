@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ChannelCredentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { SwarmError } from '../../../common/errors.ts';
-import { fromServiceError } from '../../../common/grpc-errors.ts';
+import { fromServiceError } from '../../../common/grpc/errors.ts';
 import {
   type Consensus,
   createRaftMembershipService,

@@ -4,7 +4,7 @@ import {
   Snapshotter,
   type SnapshotterComponents,
   type SnapshotterInit,
-} from '../../../manager/consensus/snapshotter.ts';
+} from '../../../manager/consensus/snapshot/snapshotter.ts';
 
 test('a log of few large entries is compacted before it fills the memory', () => {
   const isDue = (entries: number) => {

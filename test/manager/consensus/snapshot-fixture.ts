@@ -1,11 +1,11 @@
 import { type Message, MessageType, message } from 'raft-ts';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { systemRandom } from '../../../common/random.ts';
-import { LogDisk } from '../../../manager/consensus/log-disk.ts';
-import type { SnapshotManifest } from '../../../manager/consensus/log-records.ts';
-import { LogTail } from '../../../manager/consensus/log-tail.ts';
-import { SnapshotStore } from '../../../manager/consensus/snapshot-store.ts';
-import { Vault } from '../../../manager/consensus/vault.ts';
+import { LogDisk } from '../../../manager/consensus/log/disk.ts';
+import type { SnapshotManifest } from '../../../manager/consensus/log/records.ts';
+import { LogTail } from '../../../manager/consensus/log/tail.ts';
+import { Vault } from '../../../manager/consensus/log/vault.ts';
+import { SnapshotStore } from '../../../manager/consensus/snapshot/store.ts';
 import { RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 import { LOOPBACK } from '../../support/loopback.ts';
 import { KEYS } from './harness.ts';

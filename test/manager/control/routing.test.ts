@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
-import { errorOfCode, fromServiceError } from '../../../common/grpc-errors.ts';
+import { errorOfCode, fromServiceError } from '../../../common/grpc/errors.ts';
 import { routedControl } from '../../../manager/control/index.ts';
 import type { RequestId } from '../../../manager/store/types.ts';
 import type { ControlApi } from '../../../manager/types.ts';

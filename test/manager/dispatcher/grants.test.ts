@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GrantVerifier } from '../../../common/grants.ts';
+import { GrantVerifier } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import { publishedOn } from '../../../common/published-ports.ts';
+import { publishedOn } from '../../../common/net/published-ports.ts';
 import { GRANT_KEY_PERIOD_MS, GrantKeyKeeper } from '../../../manager/dispatcher/grant-keys.ts';
 import type { AssignmentsMessage, SessionMessage } from '../../../proto/gen/swarm/dispatcher.ts';
 import { Network, Service, type Task } from '../../../proto/gen/swarm/objects.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { privateKeyOf } from '../../../common/ed25519.ts';
-import { peerIdOf, proveGossipIdentity } from '../../../common/gossip-identity.ts';
+import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
+import { peerIdOf, proveGossipIdentity } from '../../../common/crypto/gossip-identity.ts';
 import type { SessionMessage } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NetworkAttachment } from '../../../proto/gen/swarm/objects.ts';
 import { NodeDescription, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';

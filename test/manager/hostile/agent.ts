@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test';
 import { Client, Metadata } from '@grpc/grpc-js';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { callUnary } from '../../../manager/rpc/unary.ts';
 import {
   DispatcherService,

@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { SwarmError } from '../../../common/errors.ts';
-import { unaryHandler } from '../../../common/grpc-stream.ts';
+import { unaryHandler } from '../../../common/grpc/stream.ts';
 import { callUnary } from '../../../manager/rpc/unary.ts';
 import { CAService, type GetRootCACertificateResponse } from '../../../proto/gen/swarm/ca.ts';
 import { onEnd } from '../../support/cleanup.ts';

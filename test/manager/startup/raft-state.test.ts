@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Files } from '../../../common/files.ts';
+import type { Files } from '../../../common/storage/files.ts';
 import type { ManagerComponents, ManagerInit } from '../../../manager/manager-init.ts';
 import { openManagerKeys } from '../../../manager/startup/raft-state.ts';
 import { seededRandom } from '../../support/seeded-random.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { emptyObject, kinds, wrap } from '../../../manager/store/kinds.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { Kind, ObjectTypes, ReadTx, Selector, WriteTx } from '../../../manager/store/types.ts';

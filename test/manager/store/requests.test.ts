@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import { Requests } from '../../../manager/store/requests.ts';
 import type { RequestId, Store, WriteTx } from '../../../manager/store/types.ts';

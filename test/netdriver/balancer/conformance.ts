@@ -4,7 +4,7 @@ import { createServer, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { BalancerEngine } from '../../../netdriver/balancer/engine.ts';
-import { ANSWER_MS, LoadBalancer } from '../../../netdriver/balancer/load-balancer.ts';
+import { DRAIN_REPLY_TIMEOUT_MS, LoadBalancer } from '../../../netdriver/balancer/load-balancer.ts';
 import type { BalancerPlan, PublishedPort } from '../../../netdriver/balancer/types.ts';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
 import { type LinkOp, LOCAL_TABLE } from '../../../netdriver/kernel/types.ts';
@@ -168,7 +168,7 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       const client = new SteadyClient(kernel, 'client', OUTSIDE, 53);
       await client.hears(/^one /);
       await balancer.apply(mesh({ one: 0 }, dns));
-      await clock.advance(ANSWER_MS);
+      await clock.advance(DRAIN_REPLY_TIMEOUT_MS);
       await client.hears(/^ECONNREFUSED$/);
       await balancer.apply(mesh({ one: 0, two: 1 }, dns));
       await client.hears(/^two /);

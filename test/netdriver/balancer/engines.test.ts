@@ -5,7 +5,7 @@ import { clientSlots } from '../../../netdriver/balancer/client-slots.ts';
 import { ipvsChanges, ipvsServices } from '../../../netdriver/balancer/ipvs.ts';
 import { balancerRuleset } from '../../../netdriver/balancer/nftables.ts';
 import type { BalancerPlan } from '../../../netdriver/balancer/types.ts';
-import { renderChanges } from '../../../netdriver/kernel/ruleset.ts';
+import { renderChanges } from '../../../netdriver/kernel/nftables/ruleset.ts';
 import type { IpvsOp, IpvsService } from '../../../netdriver/kernel/types.ts';
 import { NftSimulator } from '../support/nft-simulator.ts';
 

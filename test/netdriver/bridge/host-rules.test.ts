@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { HostFirewall } from '../../../netdriver/bridge/host-firewall.ts';
 import { hostRuleset } from '../../../netdriver/bridge/host-rules.ts';
-import { rule } from '../../../netdriver/kernel/rule-text.ts';
+import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
 
 const bridge = { device: 'swarm0', subnet: '172.17.0.0/16', internal: false, masquerade: true };

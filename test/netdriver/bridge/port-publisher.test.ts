@@ -1,9 +1,9 @@
-import { KernelError } from '../../../netdriver/kernel/types.ts';
-import { lastPortDescriptor } from '../../../netdriver/kernel/descriptor-limit.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HostFirewall } from '../../../netdriver/bridge/host-firewall.ts';
 import { PortPublisher } from '../../../netdriver/bridge/port-publisher.ts';
+import { lastPortDescriptor } from '../../../netdriver/kernel/descriptor-limit.ts';
+import { KernelError } from '../../../netdriver/kernel/types.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
 

@@ -1,14 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
-import { type Crossing, EncryptionWatch } from '../../../netdriver/diagnosis/encryption-watch.ts';
+import {
+  type EncryptedProbe,
+  EncryptionWatch,
+} from '../../../netdriver/diagnosis/encryption-watch.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
 test('it is known since when packets pass to a node, or fail to', async () => {
   const clock = new VirtualClock();
   const start = clock.now();
-  const seconds = (crossing: Crossing) => (watch.since(crossing).getTime() - start) / 1000;
-  const crossing = (passes: boolean, nodeId = 'b'): Crossing => {
+  const seconds = (crossing: EncryptedProbe) => (watch.since(crossing).getTime() - start) / 1000;
+  const crossing = (passes: boolean, nodeId = 'b'): EncryptedProbe => {
     return { encryption: 'esp', nodeId, passes };
   };
   let crossings = [crossing(true), crossing(true, 'c')];

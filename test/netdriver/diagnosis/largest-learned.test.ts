@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { largestLearned } from '../../../netdriver/diagnosis/attempts.ts';
+import { discoverPathMtu } from '../../../netdriver/diagnosis/attempts.ts';
 
 test('packets that only teach the kernels a smaller size are no narrow way', async () => {
   let lessons = 2;
-  assert.equal(await largestLearned(async (bytes) => bytes <= 1350 || lessons-- <= 0, 1450), 1450);
-  assert.ok((await largestLearned(async (bytes) => bytes <= 1350, 1450)) <= 1350);
+  assert.equal(await discoverPathMtu(async (bytes) => bytes <= 1350 || lessons-- <= 0, 1450), 1450);
+  assert.ok((await discoverPathMtu(async (bytes) => bytes <= 1350, 1450)) <= 1350);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import { privateKeyOf } from '../../../common/ed25519.ts';
+import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
 import { selfSigned } from '../../../netdriver/gossip/certificate.ts';
 
 test('the certificate of a key has the key, is signed with it, and never expires', () => {

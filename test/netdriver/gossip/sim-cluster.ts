@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { Timer } from '../../../common/clock.ts';
-import { privateKeyOf } from '../../../common/ed25519.ts';
-import { peerIdOf } from '../../../common/gossip-identity.ts';
+import type { Timer } from '../../../common/async/clock.ts';
+import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
+import { peerIdOf } from '../../../common/crypto/gossip-identity.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { Gossip } from '../../../netdriver/gossip/gossip.ts';
 import type { GossipTable } from '../../../netdriver/gossip/types.ts';

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { openEntry, sealEntry } from '../../../netdriver/gossip/entry.ts';
 import { Keyring } from '../../../netdriver/gossip/keyring.ts';
-import { openRow, sealRow } from '../../../netdriver/gossip/row.ts';
 import { Tables } from '../../../netdriver/gossip/tables.ts';
 import { identityOf } from './sim-cluster.ts';
 
 function tablesOf(nodeId: string): Tables {
   const keyring = new Keyring(identityOf(nodeId));
   const tables = new Tables(
-    { attendance: { validFrom: () => 0 }, seal: (row) => sealRow(keyring, row) },
+    { attendance: { validFrom: () => 0 }, seal: (row) => sealEntry(keyring, row) },
     { selfId: nodeId, startTime: 1 },
   );
   tables.join('net1');
@@ -26,11 +26,11 @@ test('a network that is asked for many times is answered once', () => {
 test('a value that is written anew as it was need not be checked again', () => {
   const [writer, reader] = [tablesOf('n0'), tablesOf('n1')];
   const first = writer.put('net1', 'endpoints', 'e1', Buffer.from('1'));
-  assert.ok(reader.accept(openRow(first.sealed)));
+  assert.ok(reader.accept(openEntry(first.sealed)));
   const shown = () => reader.rows('net1', 'endpoints')[0]?.value;
   const checked = shown();
   const [renewed] = writer.renew('net1');
   assert.ok(renewed);
-  assert.equal(reader.accept(openRow(renewed.sealed)), undefined);
+  assert.equal(reader.accept(openEntry(renewed.sealed)), undefined);
   assert.equal(shown(), checked);
 });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
-import { rule } from '../../../netdriver/kernel/rule-text.ts';
+import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { HOST } from '../../../netdriver/kernel/types.ts';
 import { noRoot } from '../support/hosts.ts';
 

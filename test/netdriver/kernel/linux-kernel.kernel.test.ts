@@ -5,8 +5,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
-import { ProgramRunner } from '../../../netdriver/kernel/programs.ts';
-import { rule } from '../../../netdriver/kernel/rule-text.ts';
+import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
+import { ProgramRunner } from '../../../netdriver/kernel/process/programs.ts';
 import { isKernelError } from '../../../netdriver/kernel/types.ts';
 import { noRoot } from '../support/hosts.ts';
 

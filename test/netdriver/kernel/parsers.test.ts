@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { flowArguments, replySources } from '../../../netdriver/kernel/conntrack.ts';
+import { flowArguments, replySources } from '../../../netdriver/kernel/conntrack/arguments.ts';
 import { parseTrackerDrops } from '../../../netdriver/kernel/drop-counts.ts';
-import { parseDrops } from '../../../netdriver/kernel/legacy-drops.ts';
-import { countConnections, parseListeners } from '../../../netdriver/kernel/listeners.ts';
-import { parseElements } from '../../../netdriver/kernel/nft-json.ts';
-import { inodeOf } from '../../../netdriver/kernel/port-owner.ts';
+import { parseDrops } from '../../../netdriver/kernel/iptables/legacy-drops.ts';
+import { parseElements } from '../../../netdriver/kernel/nftables/nft-json.ts';
+import { countConnections, parseListeners } from '../../../netdriver/kernel/sockets/listeners.ts';
+import { inodeOf } from '../../../netdriver/kernel/sockets/port-owner.ts';
 
 describe('what the kernel and its tools print', () => {
   test('the inode of a socket by its port: of listeners for TCP, of any for UDP', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { overlayMtu } from '../../../common/overlay-mtu.ts';
+import { overlayMtu } from '../../../common/net/overlay-mtu.ts';
 import type { EspState } from '../../../netdriver/kernel/encryption.ts';
 import {
   type EspPlan,

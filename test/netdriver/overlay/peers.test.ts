@@ -10,7 +10,7 @@ import {
   planPeers,
   unionOf,
 } from '../../../netdriver/overlay/peers.ts';
-import type { PeerRow } from '../../../netdriver/records/endpoint.ts';
+import type { PeerEntry } from '../../../netdriver/records/endpoint.ts';
 
 const subnets = [
   { subnet: '10.0.1.0/24', gateway: '10.0.1.1', vni: 4097 },
@@ -79,7 +79,7 @@ describe('peers of an overlay', () => {
     );
   });
 
-  const row = (init: Partial<PeerRow>): PeerRow => ({
+  const row = (init: Partial<PeerEntry>): PeerEntry => ({
     owner: 'a',
     version: 1,
     ip: '10.0.1.9',

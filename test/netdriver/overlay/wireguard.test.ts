@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
-import { overlayMtu } from '../../../common/overlay-mtu.ts';
+import { overlayMtu } from '../../../common/net/overlay-mtu.ts';
 import { WIREGUARD_NETNS } from '../../../netdriver/base/names.ts';
 import { Wireguard } from '../../../netdriver/overlay/wireguard.ts';
 import { keysOf } from '../../../netdriver/overlay/wireguard-plan.ts';

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import type { Logger } from '../../../common/logger.ts';
 import { planBalancer } from '../../../netdriver/balancer/plan.ts';
-import type { GossipTable, GossipTableRow } from '../../../netdriver/gossip/types.ts';
+import type { GossipTable, GossipTableEntry } from '../../../netdriver/gossip/types.ts';
 import { planPeers } from '../../../netdriver/overlay/peers.ts';
 import { Records } from '../../../netdriver/records/records.ts';
 import { buildNameTable } from '../../../netdriver/resolver/name-table.ts';
@@ -33,7 +33,7 @@ const service = {
 
 /** One node's view of rows that a test writes as it likes. */
 class World {
-  readonly rows: (GossipTableRow & { readonly table: GossipTable })[] = [];
+  readonly rows: (GossipTableEntry & { readonly table: GossipTable })[] = [];
   readonly complaints: unknown[] = [];
   readonly dead = new Set<string>();
   readonly clock = new VirtualClock();

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import type { RelayPlan } from '../../../netdriver/balancer/types.ts';
 import { RelayProcess } from '../../../netdriver/relay/relay-process.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Question } from 'dns-packet';
 import { slotOf } from '../../../netdriver/records/endpoint.ts';
-import { resolveQuestion } from '../../../netdriver/resolver/answer.ts';
+import { resolveQuery } from '../../../netdriver/resolver/answer.ts';
 import { buildNameTable, linkTable } from '../../../netdriver/resolver/name-table.ts';
 import { namedEndpoints } from '../../../netdriver/resolver/named-endpoints.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
@@ -54,7 +54,7 @@ test('links are names for one container, before those of everybody', () => {
   const addresses = (name: string) => {
     const init = { tables: [linked, overlay, local], random: seededRandom(1) };
     const question = { name, type: 'A', class: 'IN' } as const;
-    const result = resolveQuestion(question, { ...init, keepSingleLabels: false });
+    const result = resolveQuery(question, { ...init, keepSingleLabels: false });
     if (result.kind === 'forward') return 'forward';
     return result.answers.map((answer) => ('data' in answer ? answer.data : '')).sort();
   };
@@ -65,7 +65,7 @@ test('links are names for one container, before those of everybody', () => {
 });
 
 function ask(name: string, type: Question['type'] = 'A', keepSingleLabels = false) {
-  const result = resolveQuestion(
+  const result = resolveQuery(
     { name, type, class: 'IN' },
     { tables: [overlay, local], random: seededRandom(1), keepSingleLabels },
   );
@@ -156,7 +156,7 @@ test('a name that two networks have is answered by the one with the family', () 
   const four = buildNameTable('four', [{ ip: '10.0.1.7', names: ['tool'] }]);
   const ask = (type: 'A' | 'AAAA', tables: (typeof four)[]) => {
     const init = { tables, random: seededRandom(1), keepSingleLabels: false };
-    const resolution = resolveQuestion({ name: 'tool', type, class: 'IN' }, init);
+    const resolution = resolveQuery({ name: 'tool', type, class: 'IN' }, init);
     assert.equal(resolution.kind, 'answer');
     return resolution.answers.map((answer) => 'data' in answer && answer.data);
   };

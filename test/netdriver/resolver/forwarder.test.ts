@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import packet from 'dns-packet';
 import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
-import { openSocket } from '../../../netdriver/kernel/sockets.ts';
+import { openSocket } from '../../../netdriver/kernel/sockets/sockets.ts';
 import { Forwarder, firstMessage, withLength } from '../../../netdriver/resolver/forwarder.ts';
 import { eventually } from '../../support/eventually.ts';
 import { LOOPBACK } from '../../support/loopback.ts';

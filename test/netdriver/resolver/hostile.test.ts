@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import type { Logger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import { ipBytes } from '../../../netdriver/kernel/netlink/message.ts';
-import { openSocket } from '../../../netdriver/kernel/sockets.ts';
+import { openSocket } from '../../../netdriver/kernel/sockets/sockets.ts';
 import { syscall } from '../../../netdriver/kernel/syscalls.ts';
 import { Forwarder, firstMessage, withLength } from '../../../netdriver/resolver/forwarder.ts';
 import { buildNameTable } from '../../../netdriver/resolver/name-table.ts';

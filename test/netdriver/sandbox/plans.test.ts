@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { overlayMtu } from '../../../common/overlay-mtu.ts';
+import { overlayMtu } from '../../../common/net/overlay-mtu.ts';
+import { ipv6For, meshNetwork } from '../../../netdriver/base/dual-stack.ts';
 import { isOurNetns } from '../../../netdriver/base/names.ts';
-import { meshNetwork, twinOf } from '../../../netdriver/base/twins.ts';
 import { networkConfigOf } from '../../../netdriver/description/network-config.ts';
+import { staleHostLinks } from '../../../netdriver/drift/leftovers.ts';
 import type { PolicyRule, Route } from '../../../netdriver/kernel/types.ts';
 import { bridgeOps, configureOps } from '../../../netdriver/overlay/plan.ts';
 import { clientRouteOps, clientRoutesIn } from '../../../netdriver/sandbox/client-routes.ts';
 import { sandboxRuleset } from '../../../netdriver/sandbox/sandbox-rules.ts';
-import { staleHostLinks } from '../../../netdriver/upkeep/leftovers.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
 import { Network } from '../../../proto/gen/swarm/objects.ts';
 import { attachment, endpointConfig, ingressNetwork, overlayNetwork } from '../support/builders.ts';
@@ -36,7 +36,7 @@ describe('routes back to clients', () => {
             else if (op.op === 'del-route') assert.ok(routes.delete(`${op.to} ${op.table}`));
           }
           assert.deepEqual(clientRoutesIn([...rules.values()]), next);
-          const twins = [...next].map((ip) => twinOf(ingress.network, ip));
+          const twins = [...next].map((ip) => ipv6For(ingress.network, ip));
           const gateways = [...routes.values()].map(({ via }) => via);
           assert.deepEqual(new Set(gateways), new Set([...next, ...twins]));
           assert.equal(rules.size, routes.size);

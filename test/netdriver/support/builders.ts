@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isOrdinal } from '../../../common/twin-address.ts';
+import { isOrdinal } from '../../../common/net/dual-stack.ts';
 import type {
   EndpointConfig,
   EndpointService,

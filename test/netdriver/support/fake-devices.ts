@@ -1,4 +1,4 @@
-import { ipv6SubnetOf } from '../../../common/twin-address.ts';
+import { ipv6SubnetOf } from '../../../common/net/dual-stack.ts';
 import { contains, subnetOf } from '../../../netdriver/base/ipv4.ts';
 import {
   HOST,

@@ -5,7 +5,7 @@ import type {
   WireguardOp,
   WireguardState,
 } from '../../../netdriver/kernel/encryption.ts';
-import type { TableState } from '../../../netdriver/kernel/table-state.ts';
+import type { TableState } from '../../../netdriver/kernel/nftables/table-state.ts';
 import {
   type DropCount,
   HOST,

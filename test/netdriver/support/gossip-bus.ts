@@ -3,14 +3,14 @@ import type {
   GossipChange,
   GossipMember,
   GossipTable,
-  GossipTableRow,
+  GossipTableEntry,
 } from '../../../netdriver/gossip/types.ts';
 import type { SwarmIdentity } from '../../../netdriver/types.ts';
 
 type RowListener = (networkId: string, changes: readonly GossipChange[]) => void;
 type MemberListener = (nodeId: string, alive: boolean) => void;
 
-interface BusRow extends GossipTableRow {
+interface BusRow extends GossipTableEntry {
   readonly networkId: string;
   readonly table: GossipTable;
 }
@@ -153,7 +153,7 @@ class BusGossip implements GossipApi {
     this.#bus.delete({ networkId, table, key, owner: this.#self() });
   }
 
-  rows(networkId: string, table: GossipTable): readonly GossipTableRow[] {
+  rows(networkId: string, table: GossipTable): readonly GossipTableEntry[] {
     if (!this.networks.has(networkId)) return [];
     const rows = this.#bus.rows(networkId, table);
     return this.#bus.isDeaf ? rows.filter((row) => row.owner === this.#self()) : rows;

@@ -1,5 +1,5 @@
-import { GrantSigner } from '../../../common/grants.ts';
-import { ordinalOf } from '../../../common/twin-address.ts';
+import { GrantSigner } from '../../../common/crypto/grants.ts';
+import { ordinalOf } from '../../../common/net/dual-stack.ts';
 import { NetDriver } from '../../../netdriver/net-driver.ts';
 import type { EndpointConfig, EndpointInfo, SwarmIdentity } from '../../../netdriver/types.ts';
 import { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';

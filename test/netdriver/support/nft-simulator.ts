@@ -1,4 +1,4 @@
-import type { TableState } from '../../../netdriver/kernel/table-state.ts';
+import type { TableState } from '../../../netdriver/kernel/nftables/table-state.ts';
 
 /** What nft would hold after running scripts: enough of its language for rendered rulesets. */
 export class NftSimulator {

@@ -1,12 +1,12 @@
-import type { Endpoint, EndpointRow } from '../../../netdriver/records/endpoint.ts';
+import type { Endpoint, EndpointEntry } from '../../../netdriver/records/endpoint.ts';
 
 let version = 0;
 
 /** A row of the table `endpoints`; later calls are later assignments. */
 export function endpointRow(
   init: Partial<Endpoint>,
-  row: Partial<Omit<EndpointRow, 'record'>> = {},
-): EndpointRow {
+  row: Partial<Omit<EndpointEntry, 'record'>> = {},
+): EndpointEntry {
   version += 1;
   const record: Endpoint = {
     taskId: '',

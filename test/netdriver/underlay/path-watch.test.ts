@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
-import type { Way } from '../../../netdriver/types.ts';
+import type { PathCheck } from '../../../netdriver/types.ts';
 import { PathWatch } from '../../../netdriver/underlay/path-watch.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
@@ -33,7 +33,7 @@ function paths(...sizes: (number | undefined)[]) {
       const largest = sizes.length > 1 ? sizes.shift() : sizes[0];
       const replied = largest ? { replyMs: 1, largest, losesTcp: state.losesTcp } : {};
       const ways = [...only].map(
-        (nodeId): Way => ({ nodeId, address: '', isAlive: true, ...replied }),
+        (nodeId): PathCheck => ({ nodeId, address: '', isAlive: true, ...replied }),
       );
       const mtu = state.network.outerMtu - 50;
       return { mtu, overhead: 50, ways };

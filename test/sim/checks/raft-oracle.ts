@@ -1,14 +1,14 @@
 import { crc32 } from 'node:zlib';
 import { type Entry, type HardState, type Message, MessageType } from 'raft-ts';
 import type { Consensus } from '../../../manager/consensus/consensus.ts';
-import { decodePack } from '../../../manager/consensus/entry-pack.ts';
+import { decodePack } from '../../../manager/consensus/log/entry-pack.ts';
 import {
   fromJson,
   HARD_STATE_KEY,
   MANIFEST_KEY,
   PACKS,
-} from '../../../manager/consensus/log-records.ts';
-import { type KeyRing, Vault } from '../../../manager/consensus/vault.ts';
+} from '../../../manager/consensus/log/records.ts';
+import { type KeyRing, Vault } from '../../../manager/consensus/log/vault.ts';
 import type { ManagerLife } from '../cluster/manager-life.ts';
 import type { SimManager } from '../cluster/sim-manager.ts';
 import { Violation, type World } from '../world/world.ts';

@@ -1,4 +1,4 @@
-import { sleep } from '../../../common/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import type { EngineApi } from '../../../worker/engine/types.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { Metadata } from '@grpc/grpc-js';
-import { sleep } from '../../../common/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
-import type { Files } from '../../../common/files.ts';
 import { silentLogger } from '../../../common/logger.ts';
+import type { Files } from '../../../common/storage/files.ts';
 import { claimsForwarding, setCaller } from '../../../manager/ca/caller.ts';
 import { KeyFile } from '../../../manager/ca/index.ts';
 import {

@@ -1,5 +1,5 @@
 import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
-import type { Files } from '../../../common/files.ts';
+import type { Files } from '../../../common/storage/files.ts';
 import type { ManagerSecurity } from '../../../manager/manager-init.ts';
 import type { CertificateIdentity } from '../../../manager/types.ts';
 

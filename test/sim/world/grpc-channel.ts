@@ -1,5 +1,5 @@
 import { type Channel, Metadata, type StatusObject, status } from '@grpc/grpc-js';
-import type { Timer } from '../../../common/clock.ts';
+import type { Timer } from '../../../common/async/clock.ts';
 import type { SimGrpc } from './grpc.ts';
 import type { Line } from './network.ts';
 import type { SimProcess } from './sim-process.ts';

@@ -1,7 +1,7 @@
-import type { Files } from '../../../common/files.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
+import type { Files } from '../../../common/storage/files.ts';
 import type { LogDb, LogOp } from '../../../manager/consensus/index.ts';
-import type { KeyRange } from '../../../manager/consensus/log-db.ts';
+import type { KeyRange } from '../../../manager/consensus/log/db.ts';
 import { isBelow, SimFiles } from './sim-files.ts';
 import type { SimProcess } from './sim-process.ts';
 

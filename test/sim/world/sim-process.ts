@@ -1,4 +1,4 @@
-import { type Clock, type Timer, timerDelay } from '../../../common/clock.ts';
+import { type Clock, type Timer, timerDelay } from '../../../common/async/clock.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import { Violation, type World } from './world.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JsonReader } from '../../../common/json-reader.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { clusterSpecFromApi } from '../../../swarmd/api/convert/cluster.ts';

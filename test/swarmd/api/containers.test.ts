@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JsonReader } from '../../../common/json-reader.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { containerCreateFromApi } from '../../../swarmd/api/convert/container-create.ts';
 import { statusText } from '../../../swarmd/api/convert/container-summary.ts';
 import { humanDuration } from '../../../swarmd/api/convert/human-duration.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
 import { Network, Node, Service } from '../../../proto/gen/swarm/objects.ts';
 import {
   ClusterSpec,

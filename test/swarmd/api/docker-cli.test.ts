@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { LogMessage, LogStream } from '../../../proto/gen/swarm/logs.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, TaskState } from '../../../proto/gen/swarm/types.ts';

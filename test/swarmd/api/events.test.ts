@@ -8,7 +8,7 @@ import {
   TaskState,
   UpdateStatus_UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
-import { ArrivalEvents } from '../../../swarmd/api/events/arrival-events.ts';
+import { PullEvents } from '../../../swarmd/api/events/arrival-events.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
 import { EventHub } from '../../../swarmd/api/events/event-hub.ts';
 import { EventSources } from '../../../swarmd/api/events/event-sources.ts';
@@ -115,7 +115,7 @@ test('an image that comes to many nodes is one event in ten seconds, of the slow
     get: (_kind: string, id: string) => ({ description: { hostname: hosts.get(id) } }),
   } as unknown as ReadTx;
   const changes = tasks.map((object) => ({ type: 'update', kind: 'task', object, old: object }));
-  const arrivals = new ArrivalEvents();
+  const arrivals = new PullEvents();
   const eventsAt = (now: number) => arrivals.of(commit(...(changes as StoreChange[])), tx, now);
   const [event, ...others] = eventsAt(20_000);
   assert.equal(others.length, 0);

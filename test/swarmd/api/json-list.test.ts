@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fastify from 'fastify';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { memoized, sendList } from '../../../swarmd/api/http/json-list.ts';
 
 /** Answers with `count` numbers, each of which takes a millisecond of the clock to convert. */

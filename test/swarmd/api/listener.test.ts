@@ -6,7 +6,7 @@ import http from 'node:http';
 import https from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { createApiServer, type ListenAddress, Listener } from '../../../swarmd/api/index.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { deafServer } from '../../support/loopback.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { numberedSubnet } from '../../../netdriver/base/twins.ts';
+import { numberedSubnet } from '../../../netdriver/base/dual-stack.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { apiBench } from './bench.ts';
 import { localNetwork } from './fake-netdriver.ts';

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import http from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { syscall } from '../../../netdriver/kernel/syscalls.ts';
 import { createApiServer } from '../../../swarmd/api/index.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import { test } from 'node:test';
 import { Endpoint, type Service } from '../../../proto/gen/swarm/objects.ts';
-import { type ImageSummary, mergeImages } from '../../../swarmd/cluster-api/merge-images.ts';
+import { type ImageSummary, mergeImages } from '../../../swarmd/cluster-api/merge/images.ts';
 import { serviceSpec } from '../../manager/control/fixture.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { call, create } from './calls.ts';

@@ -3,13 +3,13 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { MemberLinks } from '../../../netdriver/index.ts';
 import { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
-import { EngineDoor } from '../../../swarmd/cluster-api/engine-door.ts';
 import { type ClusterApi, createClusterApi } from '../../../swarmd/cluster-api/index.ts';
+import { NodeApiServer } from '../../../swarmd/node-rpc/server.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { type ApiBench, addNode, apiBench, NODE_ID } from '../api/bench.ts';
 
@@ -33,7 +33,7 @@ export async function testCluster(t: TestContext, clock = systemClock): Promise<
   const [manager, worker] = [await apiBench(), await apiBench({ swarm: false })];
   await addNode(manager.control, WORKER_ID, 'host2', NodeRole.WORKER);
   await Promise.all([manager.app.ready(), worker.app.ready()]);
-  const door = new EngineDoor({
+  const door = new NodeApiServer({
     node: worker.node,
     logger: silentLogger,
     route: (request, response) => worker.app.routing(request, response),

@@ -1,5 +1,5 @@
-import type { ContainerFacts, ImageFacts, NodeFacts } from '../../../swarmd/cluster-api/facts.ts';
-import type { ClusterNode } from '../../../swarmd/cluster-api/nodes.ts';
+import type { ContainerFacts, ImageFacts, NodeFacts } from '../../../swarmd/node-rpc/facts.ts';
+import type { ClusterNode } from '../../../swarmd/node-rpc/nodes.ts';
 
 export function node(name: string, init: Partial<ClusterNode> = {}): ClusterNode {
   return {

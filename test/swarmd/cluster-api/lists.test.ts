@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { FastifyRequest } from 'fastify';
 import { Filters } from '../../../swarmd/api/http/filters.ts';
 import { EVENT_FILTERS } from '../../../swarmd/api/routes/events.ts';
-import { eventFilters } from '../../../swarmd/cluster-api/merge-events.ts';
+import { eventFilters } from '../../../swarmd/cluster-api/merge/events.ts';
 import { localNetwork } from '../api/fake-netdriver.ts';
 import { call, create } from './calls.ts';
 import { type TestCluster, testCluster } from './cluster.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JsonReader } from '../../../common/json-reader.ts';
-import { readCreateRequest } from '../../../swarmd/cluster-api/create-request.ts';
-import { choose, readReference } from '../../../swarmd/cluster-api/names.ts';
-import { parseRule } from '../../../swarmd/cluster-api/rules.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { readCreateRequest } from '../../../swarmd/cluster-api/placement/create-request.ts';
+import { parseRule } from '../../../swarmd/cluster-api/placement/rules.ts';
+import { choose, readReference } from '../../../swarmd/node-rpc/names.ts';
 import { container, node } from './facts.ts';
 
 const [a, b] = [node('a'), node('b')];

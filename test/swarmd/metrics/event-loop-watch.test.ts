@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pino } from 'pino';
 import {
+  classifyPeriod,
   EventLoopWatch,
-  judge,
   type LoopPeriod,
 } from '../../../swarmd/metrics/event-loop-watch.ts';
 import type { LoopReading } from '../../../swarmd/metrics/loop-probe.ts';
@@ -16,14 +16,14 @@ const reading = (longestMs: number, gcMs = 0, waitedMs = 0): LoopReading => ({
 });
 
 test('a stretch has one cause: the collector, others at the processor, or our own work', () => {
-  const cause = (each: LoopReading) => judge(each).cause;
+  const cause = (each: LoopReading) => classifyPeriod(each).cause;
   assert.equal(cause(reading(50, 50)), undefined);
   assert.equal(cause(reading(51)), 'work');
   assert.equal(cause(reading(90, 45)), 'gc');
   assert.equal(cause(reading(120, 45)), 'work');
   assert.equal(cause(reading(120, 0, 80)), 'processor');
-  assert.equal(judge(reading(120, 0, 80)).workMs, 40);
-  assert.equal(judge(reading(10, 0, 80)).workMs, 0);
+  assert.equal(classifyPeriod(reading(120, 0, 80)).workMs, 40);
+  assert.equal(classifyPeriod(reading(10, 0, 80)).workMs, 0);
 });
 
 function setUp(readings: LoopReading[]) {

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import type { ManagerApi, ManagerStats } from '../../../manager/index.ts';
 import { kinds } from '../../../manager/store/kinds.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readOptions, takeOver } from '../../../swarmd/options/read-options.ts';
+import { planReload, readOptions } from '../../../swarmd/options/read-options.ts';
 import { tempDir } from '../../support/cleanup.ts';
 
 test('the command line takes the place of what the file says, also of a list', async (t) => {
@@ -29,10 +29,10 @@ test('a running daemon takes over some options, and names those that wait', asyn
   const none = join(await tempDir(t), 'none.yaml');
   const before = readOptions(['node', 'swarmd'], none);
   const wanted = { ...before, label: ['a=b'], logLevel: 'debug', gossipPort: 7947 };
-  assert.deepEqual(takeOver(before, wanted), {
+  assert.deepEqual(planReload(before, wanted), {
     running: { ...before, label: ['a=b'], logLevel: 'debug' },
     taken: ['label', 'log-level'],
     waiting: ['gossip-port'],
   });
-  assert.deepEqual(takeOver(before, before), { running: before, taken: [], waiting: [] });
+  assert.deepEqual(planReload(before, before), { running: before, taken: [], waiting: [] });
 });

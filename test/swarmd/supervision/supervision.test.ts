@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { test } from 'node:test';
-import { openSocket } from '../../../netdriver/kernel/sockets.ts';
+import { openSocket } from '../../../netdriver/kernel/sockets/sockets.ts';
 import { syscall } from '../../../netdriver/kernel/syscalls.ts';
 import { onEnd } from '../../support/cleanup.ts';
 

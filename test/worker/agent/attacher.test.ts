@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
-import { sleep } from '../../../common/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';

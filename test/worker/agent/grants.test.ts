@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GrantSigner } from '../../../common/grants.ts';
+import { GrantSigner } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { GRANT_KEY_PERIOD_MS, GrantKeyKeeper } from '../../../manager/dispatcher/grant-keys.ts';
 import { Network } from '../../../proto/gen/swarm/objects.ts';

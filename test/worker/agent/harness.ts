@@ -1,4 +1,4 @@
-import { grantKeyOf } from '../../../common/grants.ts';
+import { grantKeyOf } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../../manager/logbroker/log-broker.ts';

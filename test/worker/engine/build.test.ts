@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { type Header, pack } from 'tar-stream';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { baseImages } from '../../../worker/engine/build/base-images.ts';
 import { buildArguments } from '../../../worker/engine/build/buildah-arguments.ts';
 import { Builder } from '../../../worker/engine/build/builder.ts';

@@ -1,4 +1,4 @@
-import { type ContainerRecord, newState } from '../../../worker/engine/record.ts';
+import { type ContainerRecord, newState } from '../../../worker/engine/container/record.ts';
 
 export function containerRecord(fields: Partial<ContainerRecord> = {}): ContainerRecord {
   return {

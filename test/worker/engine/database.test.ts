@@ -3,7 +3,7 @@ import { cp, readdir, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Level } from 'level';
-import { encodeRecord } from '../../../common/checksum.ts';
+import { encodeRecord } from '../../../common/storage/checksum.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
 import { tempDir } from '../../support/cleanup.ts';
 import { containerRecord } from './container-record.ts';

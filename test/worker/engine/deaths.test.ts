@@ -5,10 +5,10 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { statFields } from '../../../common/process-stat.ts';
+import { statFields } from '../../../common/process/process-stat.ts';
 import type { HostConfig } from '../../../worker/engine/types.ts';
 import { RUNC_ROUND_MS } from '../../../worker/runtime/containerd/hung-runc.ts';
-import { SHIM_PATIENCE_MS } from '../../../worker/runtime/task.ts';
+import { SHIM_TIMEOUT_MS } from '../../../worker/runtime/task.ts';
 import { eventually as untilDone } from '../../support/eventually.ts';
 import { demultiplexed, eventually, Lab, logText, skipReason } from './harness.ts';
 
@@ -90,7 +90,7 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
 
   const timesOut = async (call: Promise<unknown>) => {
     const failed = assert.rejects(call, { code: 'SWM_TIMEOUT' });
-    await eventually(() => lab.clock.expire(SHIM_PATIENCE_MS));
+    await eventually(() => lab.clock.expire(SHIM_TIMEOUT_MS));
     await failed;
   };
 
@@ -215,7 +215,7 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     await eventually(() => lab.clock.isWaitedFor(CHECK_MS));
     await signalShim(id, 'SIGSTOP');
     lab.clock.expire(CHECK_MS);
-    await eventually(() => lab.clock.expire(SHIM_PATIENCE_MS));
+    await eventually(() => lab.clock.expire(SHIM_TIMEOUT_MS));
     await eventually(() => lab.engine.get(id).state.health === 'unhealthy');
     await signalShim(id, 'SIGCONT');
     await lab.engine.remove(id, { force: true, volumes: true });

@@ -4,7 +4,7 @@ import {
   checkIpv6Ports,
   portBindings,
   withDefaultAddress,
-} from '../../../worker/engine/network-plan.ts';
+} from '../../../worker/engine/network/plan.ts';
 
 const ipv4 = { subnet: '172.17.0.0/16', gateway: '172.17.0.1' };
 const bridge = { name: 'bridge', driver: 'bridge', internal: false, subnets: [ipv4] } as const;

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { blockLimits, withoutUnkept } from '../../../worker/engine/block-limits.ts';
-import { parseLink } from '../../../worker/engine/links.ts';
+import { blockLimits, withoutUnsupported } from '../../../worker/engine/container/block-limits.ts';
+import { parseLink } from '../../../worker/engine/container/links.ts';
+import { validate } from '../../../worker/engine/container/validate.ts';
 import type { ContainerCreateBody, HostConfig } from '../../../worker/engine/types.ts';
-import { validate } from '../../../worker/engine/validate.ts';
 import { unmount } from '../../../worker/runtime/libc.ts';
 import { isMounted } from '../../../worker/runtime/mount-table.ts';
 import { FakeAttacher } from './fake-attacher.ts';
@@ -39,11 +39,14 @@ describe('limits of block devices', () => {
   it('that the kernel does not have are discarded, with a warning', () => {
     const features = { weight: false, weightDevice: true, throttle: true };
     const rates = { BlkioDeviceReadBps: [{ Path: '/dev/x', Rate: 1 }] };
-    const { host, warnings } = withoutUnkept({ BlkioWeight: 100, Memory: 1, ...rates }, features);
+    const { host, warnings } = withoutUnsupported(
+      { BlkioWeight: 100, Memory: 1, ...rates },
+      features,
+    );
     assert.deepEqual(host, { Memory: 1, ...rates });
     assert.match(warnings.join(), /BlkioWeight: it was discarded/);
     assert.deepEqual(
-      withoutUnkept({ BlkioWeight: 0, BlkioWeightDevice: [] }, features).warnings,
+      withoutUnsupported({ BlkioWeight: 0, BlkioWeightDevice: [] }, features).warnings,
       [],
     );
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findNetwork } from '../../../worker/engine/network-plan.ts';
+import { findNetwork } from '../../../worker/engine/network/plan.ts';
 import { localNetwork } from './fake-netdriver.ts';
 
 test('a short name is left to the swarm, though the id of a network here begins with it', () => {

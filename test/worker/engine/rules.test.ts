@@ -1,22 +1,26 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { frame } from '../../../worker/engine/attach-stream.ts';
-import { mergeConfig } from '../../../worker/engine/config-merge.ts';
-import { DetachParser, parseDetachKeys } from '../../../worker/engine/detach-keys.ts';
-import { evaluateProbe, healthPlan, probeDelay } from '../../../worker/engine/health-rules.ts';
-import { logDetails } from '../../../worker/engine/log-details.ts';
-import { logSettings } from '../../../worker/engine/logging.ts';
-import { checkName, checkVolumeName, generateName } from '../../../worker/engine/names.ts';
-import { portBindings, requestedNetworks } from '../../../worker/engine/network-plan.ts';
-import { type ContainerRecord, newState } from '../../../worker/engine/record.ts';
+import { mergeConfig } from '../../../worker/engine/container/config-merge.ts';
+import {
+  evaluateProbe,
+  healthPlan,
+  probeDelay,
+} from '../../../worker/engine/container/health-rules.ts';
+import { type ContainerRecord, newState } from '../../../worker/engine/container/record.ts';
 import {
   restartDelay,
   shouldRestart,
   shouldStartAtBoot,
-} from '../../../worker/engine/restart-policy.ts';
+} from '../../../worker/engine/container/restart-policy.ts';
+import { validate } from '../../../worker/engine/container/validate.ts';
+import { frame } from '../../../worker/engine/exec/attach-stream.ts';
+import { DetachParser, parseDetachKeys } from '../../../worker/engine/exec/detach-keys.ts';
+import { logDetails } from '../../../worker/engine/exec/log-details.ts';
+import { logSettings } from '../../../worker/engine/exec/logging.ts';
+import { checkName, checkVolumeName, generateName } from '../../../worker/engine/names.ts';
+import { portBindings, requestedNetworks } from '../../../worker/engine/network/plan.ts';
 import type { EndpointSettings, HostConfig } from '../../../worker/engine/types.ts';
-import { validate } from '../../../worker/engine/validate.ts';
 import { containerRecord } from './container-record.ts';
 
 const CONFIG = { Image: 'x', Cmd: ['sh'] };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { memory, network, processors, transferred } from '../../../worker/engine/machine-usage.ts';
-import { type ContainerRecord, newState } from '../../../worker/engine/record.ts';
+import { type ContainerRecord, newState } from '../../../worker/engine/container/record.ts';
+import { cpuUsage, memory, network, transferred } from '../../../worker/engine/machine-usage.ts';
 import { containerUsage } from '../../../worker/engine/usage.ts';
 
 const DEV = `Inter-|   Receive                                                |  Transmit
@@ -68,7 +68,7 @@ for (const version of [1, 2] as const) {
 
 test('a machine: busy processors, and memory that cannot be had', () => {
   const stat = 'cpu  100 10 50 9999 77 3 2 88 5 0\ncpu0 1 2\ncpu1 1 2\nintr 5\n';
-  assert.deepEqual(processors(stat), { cpus: 2, cpuSeconds: 1.65 });
+  assert.deepEqual(cpuUsage(stat), { cpus: 2, cpuSeconds: 1.65 });
   const meminfo = 'MemTotal:       100 kB\nMemFree:  1 kB\nMemAvailable:     40 kB\n';
   assert.deepEqual(memory(meminfo), { memoryBytes: 60 * 1024, memorySizeBytes: 100 * 1024 });
 });

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import { WriteAction, WriteContentRequest } from '../../../proto/gen/containerd/content.ts';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { Limit } from '../../../common/limit.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
 import { parseChallenge } from '../../../worker/runtime/image/auth.ts';
 import { applyChanges } from '../../../worker/runtime/image/changes.ts';
 import { decompressed, formatOf } from '../../../worker/runtime/image/compression.ts';
@@ -253,7 +253,7 @@ describe('shared work', () => {
 
 describe('a limit', () => {
   it('lets so many run and no more', async () => {
-    const limit = new Limit(2);
+    const limit = new Semaphore(2);
     let running = 0;
     let most = 0;
     const order: number[] = [];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { registryLogin } from '../../../worker/runtime/image/login.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';

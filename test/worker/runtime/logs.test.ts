@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import fc from 'fast-check';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import type { LogLine, LogOptions } from '../../../worker/engine/types.ts';
 import { LogFile } from '../../../worker/runtime/io/log-file.ts';
 import {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { systemClock } from '../../../common/clock.ts';
+import { systemClock } from '../../../common/async/clock.ts';
 import { registryLogin } from '../../../worker/runtime/image/login.ts';
 import { RegistryConnection } from '../../../worker/runtime/image/registry-connection.ts';
 import { selfSigned } from '../../support/tls-files.ts';

@@ -1,4 +1,4 @@
-import type { OciSeccomp } from '../../../common/seccomp-profile.ts';
+import type { OciSeccomp } from '../../../common/docker/seccomp-profile.ts';
 
 export type FilterOf = (granted: readonly string[], arch: string) => OciSeccomp;
 

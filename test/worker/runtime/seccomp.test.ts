@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { parseSeccompProfile } from '../../../common/seccomp-text.ts';
+import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
 import { defaultSeccompProfile } from '../../../worker/runtime/oci/seccomp-default.ts';
 import { compileSeccomp } from '../../../worker/runtime/oci/seccomp-filter.ts';
 import { type FilterOf, verdictLines } from './seccomp-verdicts.ts';

@@ -1,15 +1,15 @@
-import { unlessAborted } from '../../../common/abort.ts';
-import { durationMs } from '../../../common/duration.ts';
+import { unlessAborted } from '../../../common/async/abort.ts';
+import { durationMs } from '../../../common/docker/duration.ts';
+import { pullProgressText } from '../../../common/docker/pull-progress.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
-import { arrivalText } from '../../../common/image-arrival.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types.ts';
-import type { Arrival, Container, EngineApi } from '../../engine/types.ts';
+import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import { type Controller, TaskExitError, TemporaryError } from '../controller.ts';
 import { createBody } from './create-body.ts';
 import { taskEndpoints } from './endpoints.ts';
@@ -56,7 +56,7 @@ export class ContainerController implements Controller {
     const body = createBody(this.#task, this.#spec, scope);
     const files = injectedFiles(this.#spec, dependencies, scope);
     const auth = this.#spec.pullOptions?.registryAuth ?? '';
-    const onArrival = (arrival: Arrival) => tell(arrivalText(arrival));
+    const onArrival = (arrival: PullState) => tell(pullProgressText(arrival));
     await puller.ensure(this.#spec.image, auth, { signal, onArrival });
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
     await retryable(

@@ -1,6 +1,6 @@
-import { durationNs } from '../../../common/duration.ts';
-import { isIngressPort, placesOf } from '../../../common/published-ports.ts';
-import { expandTemplate, type TemplateScope } from '../../../common/task-template.ts';
+import { durationNs } from '../../../common/docker/duration.ts';
+import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
+import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -142,7 +142,7 @@ function portBindings(task: Task): NonNullable<HostConfig['PortBindings']> {
     if (isIngressPort(port)) continue;
     const HostPort = port.publishedPort ? `${port.publishedPort}` : '';
     const key = portKey(port);
-    const places = placesOf(port)?.map((HostIp) => ({ HostIp, HostPort, IfPresent: true }));
+    const places = bindTargetsOf(port)?.map((HostIp) => ({ HostIp, HostPort, IfPresent: true }));
     bindings[key] ??= [];
     bindings[key].push(...(places ?? [{ HostPort }]));
   }

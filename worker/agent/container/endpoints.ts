@@ -1,5 +1,5 @@
-import { deviceWishes } from '../../../common/endpoint-options.ts';
-import { isIngressPort, toGossipPort } from '../../../common/published-ports.ts';
+import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
+import { isIngressPort, toGossipPort } from '../../../common/net/published-ports.ts';
 import { driverOf, type EndpointConfig, networkConfigOf } from '../../../netdriver/index.ts';
 import type { NetworkAttachment, Task } from '../../../proto/gen/swarm/objects.ts';
 
@@ -18,7 +18,7 @@ export function taskEndpoints(task: Task, newEndpointId: () => string): Endpoint
       endpointId: newEndpointId(),
       ...attachmentEndpoint(attachment),
       ...serviceOn(task, attachment),
-      ...deviceWishes(attachment.driverAttachmentOpts),
+      ...deviceSettings(attachment.driverAttachmentOpts),
       taskId: task.id,
     }));
 }

@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
-import { SwarmError } from '../../../common/errors.ts';
 import {
   expandTemplate,
   type TemplateFunction,
   type TemplateScope,
-} from '../../../common/task-template.ts';
+} from '../../../common/docker/task-template.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, FileTarget } from '../../../proto/gen/swarm/specs.ts';
 import type { InjectedFile } from '../../engine/types.ts';

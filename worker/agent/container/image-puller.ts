@@ -1,9 +1,9 @@
-import { unlessAborted } from '../../../common/abort.ts';
-import type { Clock } from '../../../common/clock.ts';
-import { within } from '../../../common/deadline.ts';
+import { unlessAborted } from '../../../common/async/abort.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import type { Arrival, ImageDetail, ImagesApi, RegistryAuth } from '../../engine/types.ts';
+import type { ImageDetail, ImagesApi, PullState, RegistryAuth } from '../../engine/types.ts';
 
 export interface ImagePullerComponents {
   readonly images: ImagesApi;
@@ -11,7 +11,7 @@ export interface ImagePullerComponents {
   readonly logger: Logger;
 }
 
-type Listener = (arrival: Arrival) => void;
+type Listener = (arrival: PullState) => void;
 
 interface Pull {
   readonly done: Promise<void>;

@@ -1,5 +1,5 @@
+import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { expandTemplate, type TemplateScope } from '../../../common/task-template.ts';
 import {
   type Mount,
   Mount_MountType as MountType,

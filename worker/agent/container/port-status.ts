@@ -1,4 +1,4 @@
-import { isIngressPort } from '../../../common/published-ports.ts';
+import { isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import {
   type PortConfig,

@@ -1,4 +1,8 @@
-import { Budget, type TaskFacts, type TemplateScope } from '../../../common/task-template.ts';
+import {
+  Budget,
+  type TaskFacts,
+  type TemplateScope,
+} from '../../../common/docker/task-template.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../../proto/gen/swarm/types.ts';
 

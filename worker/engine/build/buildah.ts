@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { onAbort } from '../../../common/abort.ts';
-import type { Clock } from '../../../common/clock.ts';
+import { onAbort } from '../../../common/async/abort.ts';
+import type { Clock } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { atNormalPriority } from '../../../common/priority.ts';
+import { atNormalPriority } from '../../../common/process/priority.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { FailedStep } from './failed-step.ts';
 

@@ -2,11 +2,11 @@ import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
-import { checkTakesContainers } from '../network-plan.ts';
-import { isActive } from '../record.ts';
-import { type Sandboxes, UNPRIVILEGED_SYSCTLS } from '../sandboxes.ts';
-import { sharedWith } from '../shared-namespaces.ts';
-import type { ContainerTable } from '../table.ts';
+import { isActive } from '../container/record.ts';
+import { sharedWith } from '../container/shared-namespaces.ts';
+import type { ContainerTable } from '../container/table.ts';
+import { checkAcceptsContainers } from '../network/plan.ts';
+import { type Sandboxes, UNPRIVILEGED_SYSCTLS } from '../network/sandboxes.ts';
 
 export interface StepNetworksComponents {
   readonly netdriver: NetDriverApi;
@@ -54,7 +54,7 @@ export class StepNetworks {
         hint: 'They can use the networks of one node, "host" and "none", but none of the swarm.',
       });
     }
-    checkTakesContainers(network);
+    checkAcceptsContainers(network);
     const containerId = newHexId(random);
     const close = () => netdriver.removeSandbox(containerId);
     try {

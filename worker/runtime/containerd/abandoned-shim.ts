@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { type Clock, sleep } from '../../../common/clock.ts';
-import { kill } from '../control-group.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { kill } from '../cgroup.ts';
 import { processesWith } from './processes.ts';
 
 const POLL_MS = 50;

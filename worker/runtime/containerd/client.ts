@@ -8,9 +8,9 @@ import {
   Metadata,
   type ServiceError,
 } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../common/clock.ts';
-import { fromServiceError, neverConnected } from '../../../common/grpc-errors.ts';
-import { GRPC_OPTIONS } from '../../../common/grpc-options.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
+import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
 import { ContainersClient } from '../../../proto/gen/containerd/containers.ts';
 import { ContentClient } from '../../../proto/gen/containerd/content.ts';
 import { DiffClient } from '../../../proto/gen/containerd/diff.ts';

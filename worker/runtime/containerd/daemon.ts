@@ -3,12 +3,12 @@ import { closeSync, openSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 // Not the clock's `sleep`: its timers are unreferenced, and Node would exit while only this waits.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Clock } from '../../../common/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { pollInterval } from '../../../common/async/poll-interval.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { pauseAfter } from '../../../common/pace.ts';
-import { atNormalPriority } from '../../../common/priority.ts';
-import { socketAnswers } from '../../../common/socket-answers.ts';
+import { isSocketListening } from '../../../common/net/socket-probe.ts';
+import { atNormalPriority } from '../../../common/process/priority.ts';
 import { type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
 
 /** An administrator wants to know then what the daemon waits for. */
@@ -43,7 +43,7 @@ export class PrivateContainerd {
 
   /** Resolves when it answers on its socket; returns at once when it does already. */
   async ensure(): Promise<void> {
-    if (await socketAnswers(this.paths.socket)) return;
+    if (await isSocketListening(this.paths.socket)) return;
     if ((await this.#runningPid()) !== undefined) {
       if (await this.#answersInTime()) return;
       // It may be starting still, but also have lost its socket, or hang.
@@ -122,9 +122,9 @@ export class PrivateContainerd {
     const deadline = this.#clock.monotonic() + ms;
     for (;;) {
       const start = this.#clock.monotonic();
-      if (await socketAnswers(this.paths.socket)) return true;
+      if (await isSocketListening(this.paths.socket)) return true;
       if (start > deadline || (await this.#runningPid()) === undefined) return false;
-      await sleep(pauseAfter(this.#clock.monotonic() - start, POLL_MS));
+      await sleep(pollInterval(this.#clock.monotonic() - start, POLL_MS));
     }
   }
 

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../common/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { kill } from '../control-group.ts';
+import { kill } from '../cgroup.ts';
 import { processesWith } from './processes.ts';
 
 /** Each run of it takes a moment, but mounts may be slow, and so may a machine. */

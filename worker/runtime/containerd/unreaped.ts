@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { statFields } from '../../../common/process-stat.ts';
+import { statFields } from '../../../common/process/process-stat.ts';
 import type { UnreapedProcess } from './watchdog.ts';
 
 const FIELD = { parent: 4, flags: 9, threads: 20, exitStatus: 52 } as const;

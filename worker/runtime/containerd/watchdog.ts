@@ -1,4 +1,4 @@
-import { type Clock, type Timer, untilNextBeat } from '../../../common/clock.ts';
+import { type Clock, type Timer, untilNextTick } from '../../../common/async/clock.ts';
 import type { Logger } from '../../../common/logger.ts';
 
 export const ROUND_MS = 3_000;
@@ -56,7 +56,7 @@ export class Watchdog {
 
   start(): void {
     const { clock } = this.#components;
-    this.#timer = clock.setTimer(untilNextBeat(clock, ROUND_MS), () => {
+    this.#timer = clock.setTimer(untilNextTick(clock, ROUND_MS), () => {
       this.start();
       this.#lookAtContainerd();
       for (const [id, watched] of this.#watched) this.#lookAtShim(id, watched);

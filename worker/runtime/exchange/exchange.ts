@@ -1,6 +1,6 @@
-import { onAbort } from '../../../common/abort.ts';
-import type { Clock, Timer } from '../../../common/clock.ts';
-import { within } from '../../../common/deadline.ts';
+import { onAbort } from '../../../common/async/abort.ts';
+import type { Clock, Timer } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { type Random, shuffled } from '../../../common/random.ts';
@@ -10,13 +10,13 @@ import { readDocument } from '../image/documents.ts';
 import type { Repository } from '../image/registry.ts';
 import type { ImageStore } from '../image/store.ts';
 import type { Descriptor } from '../image/types.ts';
+import { BlobSource } from './blob-source.ts';
 import { type Download, Downloads } from './downloads.ts';
 import { MemberClient } from './member-client.ts';
 import { MemberServer } from './member-server.ts';
 import type { Members } from './members.ts';
 import { keyOf } from './proof.ts';
-import { Route, TURN_MS } from './route.ts';
-import { Shelf } from './shelf.ts';
+import { REPORT_INTERVAL_MS, Route } from './route.ts';
 import { Survey } from './survey.ts';
 import { REGISTRY, Tracker } from './tracker.ts';
 
@@ -50,14 +50,14 @@ export class Exchange {
   readonly #downloads = new Downloads();
   readonly #client: MemberClient;
   readonly #tracker: Tracker;
-  readonly #shelf: Shelf;
+  readonly #shelf: BlobSource;
 
   constructor(components: ExchangeComponents) {
     const { members } = components;
     this.#parts = components;
     this.#client = new MemberClient({ members });
     this.#tracker = new Tracker(components);
-    this.#shelf = new Shelf({ ...components, downloads: this.#downloads });
+    this.#shelf = new BlobSource({ ...components, downloads: this.#downloads });
     new MemberServer({ ...components, shelf: this.#shelf, tracker: this.#tracker });
   }
 
@@ -158,7 +158,7 @@ export class Exchange {
     try {
       while (!route.isBetterElsewhere) {
         const askedAt = clock.monotonic();
-        turn ??= clock.setTimer(TURN_MS, onTurn);
+        turn ??= clock.setTimer(REPORT_INTERVAL_MS, onTurn);
         const result = await new Promise<Awaited<typeof next> | undefined>((resolve, reject) => {
           wake = () => resolve(undefined);
           next.then(resolve, reject);

@@ -1,8 +1,8 @@
 import type { Agent, Dispatcher } from 'undici';
-import { readAtMost } from '../../../common/read-at-most.ts';
+import { readAtMost } from '../../../common/async/read-at-most.ts';
 import type { Members } from './members.ts';
 import { keyOf, proofOf } from './proof.ts';
-import type { Turn } from './tracker.ts';
+import type { DownloadReport } from './tracker.ts';
 
 const ANSWER_MS = 4_000;
 /** What does not come is looked for elsewhere long before. */
@@ -43,7 +43,7 @@ export class MemberClient {
   }
 
   /** Where the tracker `nodeId` sends this node for a blob. */
-  async turn(nodeId: string, turn: Turn): Promise<string | undefined> {
+  async turn(nodeId: string, turn: DownloadReport): Promise<string | undefined> {
     const { from } = (await this.#post(nodeId, '/turns', turn)) as { from?: string };
     return from;
   }

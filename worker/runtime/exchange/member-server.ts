@@ -1,14 +1,14 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { pipeline } from 'node:stream/promises';
+import { readAtMost } from '../../../common/async/read-at-most.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { errorMessage } from '../../../common/errors.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { readAtMost } from '../../../common/read-at-most.ts';
+import type { BlobSource } from './blob-source.ts';
 import type { Members } from './members.ts';
 import { isProof } from './proof.ts';
-import type { Shelf } from './shelf.ts';
-import type { Tracker, Turn } from './tracker.ts';
+import type { DownloadReport, Tracker } from './tracker.ts';
 
 /** Services share the network with this: more than these are sent elsewhere. */
 const STREAMS_MAX = 16;
@@ -16,7 +16,7 @@ const REQUEST_BYTES_MAX = 256 * 1024;
 
 export interface MemberServerComponents {
   readonly members: Members;
-  readonly shelf: Shelf;
+  readonly shelf: BlobSource;
   readonly tracker: Tracker;
   readonly logger: Logger;
 }
@@ -88,7 +88,7 @@ export class MemberServer {
   }
 }
 
-function turnOf(json: JsonReader): Turn {
+function turnOf(json: JsonReader): DownloadReport {
   return {
     key: json.string('key'),
     at: json.count('at'),

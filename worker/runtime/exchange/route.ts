@@ -1,5 +1,5 @@
-import type { Clock } from '../../../common/clock.ts';
-import { within } from '../../../common/deadline.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
 import type { MemberClient } from './member-client.ts';
 import type { Members } from './members.ts';
 import { keyOf, trackersOf } from './proof.ts';
@@ -8,7 +8,7 @@ import { REGISTRY, type Tracker } from './tracker.ts';
 
 const TRACKERS_ASKED = 3;
 const TRACKER_PATIENCE_MS = 1_500;
-export const TURN_MS = 1_000;
+export const REPORT_INTERVAL_MS = 1_000;
 /** After so long one can say what a source gives: it may take its time to begin. */
 const TRIAL_MS = 500;
 /** So often in a row nothing came from where the tracker sent us. */
@@ -78,7 +78,7 @@ export class Route {
       this.#movedAt = now;
     }
     this.#at = at;
-    if (now - this.#askedAt < TURN_MS) return;
+    if (now - this.#askedAt < REPORT_INTERVAL_MS) return;
     // Others may have had it before their tracker kept track. They are no faster than a fast registry.
     if (this.#from === REGISTRY && (this.#beganAt === undefined || this.#waits(now))) {
       const { digest, survey } = this.#init;

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../common/clock.ts';
-import { within } from '../../../common/deadline.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
 import { type Random, shuffled } from '../../../common/random.ts';
 import type { MemberClient } from './member-client.ts';
 import type { Members } from './members.ts';

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../common/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
 
 /** Where a node is to take a blob from that is no member. */
 export const REGISTRY = 'registry';
 
 /** What a node tells of its download of a blob. */
-export interface Turn {
+export interface DownloadReport {
   /** `keyOf` the blob. */
   readonly key: string;
   /** All before this byte is there. */
@@ -67,7 +67,7 @@ export class Tracker {
   }
 
   /** A node id, `REGISTRY`, or undefined when nobody is known to have it. */
-  turn(nodeId: string, turn: Turn): string | undefined {
+  turn(nodeId: string, turn: DownloadReport): string | undefined {
     const now = this.#clock.monotonic();
     const loaders = this.#loadersOf(turn.key, now);
     for (const holder of turn.holders) {
@@ -87,7 +87,7 @@ export class Tracker {
     return from;
   }
 
-  #choose(nodeId: string, turn: Turn, loaders: Loaders): string | undefined {
+  #choose(nodeId: string, turn: DownloadReport, loaders: Loaders): string | undefined {
     const before = loaders.get(nodeId)?.from;
     const now = this.#clock.monotonic();
     if (isQuick(nodeId, turn, loaders)) return REGISTRY;
@@ -131,7 +131,11 @@ export class Tracker {
  * busier with what comes than it waits for it. Who begins finds out, unless those that ask the registry now
  * find it slow, or nobody knows and a node has all of it.
  */
-function isQuick(nodeId: string, { at, left, registry }: Turn, loaders: Loaders): boolean {
+function isQuick(
+  nodeId: string,
+  { at, left, registry }: DownloadReport,
+  loaders: Loaders,
+): boolean {
   if (!registry) return false;
   const isInTime = (loader: Loader) => {
     const { speed, waits } = loader;

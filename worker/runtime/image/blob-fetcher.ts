@@ -1,10 +1,10 @@
-import { type Clock, sleep } from '../../../common/clock.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isLocked } from '../containerd/errors.ts';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { Survey } from '../exchange/survey.ts';
-import type { Arrivals } from './arrivals.ts';
+import type { ActivePulls } from './active-pulls.ts';
 import type { ContentStore, WriteOptions } from './content.ts';
 import type { LayerProgress } from './layer-progress.ts';
 import type { Repository } from './registry.ts';
@@ -26,7 +26,7 @@ export interface FetchInit {
   readonly survey?: Survey | undefined;
   readonly lease: string;
   readonly line?: LayerProgress;
-  readonly arrivals?: Arrivals;
+  readonly arrivals?: ActivePulls;
   readonly signal?: AbortSignal;
 }
 

@@ -4,7 +4,7 @@ import { Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { SwarmError } from '../../../common/errors.ts';
-import { atNormalPriority } from '../../../common/priority.ts';
+import { atNormalPriority } from '../../../common/process/priority.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { MediaType } from './types.ts';
 

@@ -1,9 +1,9 @@
 import type { Response } from 'undici';
+import { readAtMost } from '../../../common/async/read-at-most.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
-import { readAtMost } from '../../../common/read-at-most.ts';
 import { checkDocumentLimits } from './image-limits.ts';
 import type { Descriptor, ImageConfig, Index, Manifest } from './types.ts';
 

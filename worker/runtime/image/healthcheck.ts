@@ -1,4 +1,4 @@
-import { parseDurationNs } from '../../../common/duration.ts';
+import { parseDurationNs } from '../../../common/docker/duration.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { HealthcheckConfig } from '../config-types.ts';
 

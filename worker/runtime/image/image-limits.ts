@@ -1,5 +1,5 @@
-import { checkConfigSize, type EntryLimits } from '../../../common/config-size.ts';
-import { checkJsonLimits } from '../../../common/json-limits.ts';
+import { checkConfigSize, type EntryLimits } from '../../../common/docker/config-size.ts';
+import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';

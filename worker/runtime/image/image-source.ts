@@ -1,8 +1,8 @@
-import type { Clock } from '../../../common/clock.ts';
-import { endsWithin } from '../../../common/deadline.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { endsWithin } from '../../../common/async/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { PRIVATE_LABEL } from '../exchange/blob-source.ts';
 import type { Exchange } from '../exchange/exchange.ts';
-import { PRIVATE_LABEL } from '../exchange/shelf.ts';
 import type { ContentStore } from './content.ts';
 import { parseManifest } from './documents.ts';
 import type { Reference } from './reference.ts';

@@ -1,5 +1,5 @@
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { JsonReader } from '../../../common/json-reader.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
@@ -7,8 +7,8 @@ import { withLease } from '../containerd/lease.ts';
 import { type ArchiveContent, readArchive } from './archive-reader.ts';
 import type { Assembler } from './assemble.ts';
 import type { ContentStore } from './content.ts';
+import { diskFullFor } from './disk-full.ts';
 import { parseDocument, parseIndex } from './documents.ts';
-import { noRoomFor } from './no-room.ts';
 import { selectManifest } from './platform.ts';
 import { canonicalName, familiarReference, parseReference } from './reference.ts';
 import type { ImageStore, StoredImage } from './store.ts';
@@ -60,7 +60,7 @@ export async function loadArchive(
       hint: 'Make it with docker save; the tar of a root file system is for import.',
     });
   });
-  return loading.catch((error: unknown) => Promise.reject(noRoomFor('the archive', error)));
+  return loading.catch((error: unknown) => Promise.reject(diskFullFor('the archive', error)));
 }
 
 class Loader {

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../common/clock.ts';
-import { within } from '../../../common/deadline.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { basicAuthorization, fetchToken, parseChallenge } from './auth.ts';
 import { isDomain } from './reference.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../common/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { createLease, deleteLease } from '../containerd/lease.ts';
-import { isNoRoom } from './no-room.ts';
+import { isDiskFull } from './disk-full.ts';
 import { isFinal } from './retries.ts';
 
 /** A rejected task is replaced within seconds, and a person tries again within minutes. */
@@ -33,7 +33,7 @@ export class PullLeases {
       return await pull(lease);
     } catch (error) {
       isOver = isFinal(error);
-      if (isNoRoom(error)) await this.releaseAll();
+      if (isDiskFull(error)) await this.releaseAll();
       throw error;
     } finally {
       this.#kept.set(lease, digest);

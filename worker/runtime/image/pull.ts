@@ -1,21 +1,21 @@
-import type { Clock } from '../../../common/clock.ts';
-import { within } from '../../../common/deadline.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { Limit } from '../../../common/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
+import { LOCAL_ONLY_LABEL, PRIVATE_LABEL } from '../exchange/blob-source.ts';
 import type { Exchange } from '../exchange/exchange.ts';
-import { HOMEMADE_LABEL, PRIVATE_LABEL } from '../exchange/shelf.ts';
-import { Arrivals } from './arrivals.ts';
+import { ActivePulls } from './active-pulls.ts';
 import type { Assembler } from './assemble.ts';
 import { BlobFetcher } from './blob-fetcher.ts';
 import { type ContentStore, sha256 } from './content.ts';
+import { diskFullFor } from './disk-full.ts';
 import { parseIndex, parseManifest } from './documents.ts';
 import { CONTENT_REFERENCE } from './gc-labels.ts';
 import { checkDocumentLimits, checkManifestLimits } from './image-limits.ts';
 import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
-import { noRoomFor } from './no-room.ts';
 import { platformText, selectManifest } from './platform.ts';
 import { PullLeases } from './pull-leases.ts';
 import {
@@ -31,7 +31,7 @@ import { documentType, type FetchedManifest, Repository } from './registry.ts';
 import type { RegistryHostInit } from './registry-host.ts';
 import { SharedWork } from './shared-work.ts';
 import type { ImageStore, StoredImage } from './store.ts';
-import type { Arrival, Progress, ProgressMessage, RegistryAuth } from './types.ts';
+import type { Progress, ProgressMessage, PullState, RegistryAuth } from './types.ts';
 import { type Descriptor, type ImageConfig, isIndexType, type Platform } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
 
@@ -63,11 +63,11 @@ export interface PullOptions {
   readonly platform: Platform;
   readonly auth?: RegistryAuth | undefined;
   readonly progress?: Progress | undefined;
-  readonly onArrival?: ((arrival: Arrival) => void) | undefined;
+  readonly onArrival?: ((arrival: PullState) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-type News = ProgressMessage | { readonly arrival: Arrival };
+type News = ProgressMessage | { readonly arrival: PullState };
 
 /** Brings images from registries. Pulls of the same image at the same time are one. */
 export class Puller {
@@ -96,7 +96,7 @@ export class Puller {
     return this.#shared.join(
       key,
       (tell, shared) => {
-        const onArrival = (arrival: Arrival) => tell({ arrival });
+        const onArrival = (arrival: PullState) => tell({ arrival });
         const work = { auth, platform, progress: tell, onArrival, signal: shared };
         return this.#pull(reference, work);
       },
@@ -168,7 +168,7 @@ export class Puller {
       return stored;
     });
     const image = await pulled.catch((error: unknown) => {
-      throw noRoomFor(familiarName(reference), error);
+      throw diskFullFor(familiarName(reference), error);
     });
     const same = before?.target.digest === image.manifestDescriptor.digest;
     const familiar = familiarReference(reference);
@@ -215,7 +215,7 @@ export class Puller {
     checkDocumentLimits(fetched.data, 'manifest');
     const manifest = parseManifest(fetched.data);
     checkManifestLimits(manifest);
-    const arrivals = new Arrivals(manifest.layers, context.onArrival);
+    const arrivals = new ActivePulls(manifest.layers, context.onArrival);
     const digests = [manifest.config, ...manifest.layers].map(({ digest }) => digest);
     const init = { lease, repository, signal, survey: exchange?.survey(digests, origin) };
     const lines = manifest.layers.map(
@@ -227,7 +227,7 @@ export class Puller {
     await content.writeBuffer(fetched.data, fetched.descriptor.mediaType, { labels, lease });
     const image = await assembler.admit(fetched.descriptor);
     const chain = chainIds(image.config.rootfs.diff_ids);
-    const limit = new Limit(PARALLEL_DOWNLOADS);
+    const limit = new Semaphore(PARALLEL_DOWNLOADS);
     const downloads = manifest.layers.map((layer, index) =>
       limit.run(async () => {
         const line = lines[index] as LayerProgress;
@@ -258,7 +258,7 @@ interface FetchContext {
   readonly labels: Record<string, string>;
   readonly lease: string;
   readonly progress: Progress;
-  readonly onArrival: (arrival: Arrival) => void;
+  readonly onArrival: (arrival: PullState) => void;
   readonly signal: AbortSignal;
 }
 
@@ -288,7 +288,7 @@ function originLabels(
   auth: RegistryAuth | undefined,
 ): Record<string, string> {
   const isPrivate = repository && hasCredentials(auth);
-  return { [PRIVATE_LABEL]: isPrivate ? 'yes' : '', [HOMEMADE_LABEL]: repository ? '' : 'yes' };
+  return { [PRIVATE_LABEL]: isPrivate ? 'yes' : '', [LOCAL_ONLY_LABEL]: repository ? '' : 'yes' };
 }
 
 const hasCredentials = (auth: RegistryAuth | undefined): boolean =>

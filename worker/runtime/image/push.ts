@@ -1,7 +1,7 @@
-import { onAbort } from '../../../common/abort.ts';
-import type { Clock } from '../../../common/clock.ts';
+import { onAbort } from '../../../common/async/abort.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { Limit } from '../../../common/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContentStore } from './content.ts';
 import { LayerProgress } from './layer-progress.ts';
@@ -107,7 +107,7 @@ export class Pusher {
     const uploads = [...new Map(layers).values()];
     for (const { line } of uploads) line.status('Preparing');
     for (const { line } of uploads.slice(PARALLEL_UPLOADS)) line.status('Waiting');
-    const limit = new Limit(PARALLEL_UPLOADS);
+    const limit = new Semaphore(PARALLEL_UPLOADS);
     await Promise.all(
       uploads.map(({ layer, line }) => limit.run(() => this.#pushBlob(layer, context, line))),
     );

@@ -1,8 +1,8 @@
-import { type Clock, sleep } from '../../../common/clock.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { isDiskFull } from './disk-full.ts';
 import type { LayerProgress } from './layer-progress.ts';
-import { isNoRoom } from './no-room.ts';
 
 const ATTEMPTS = 5;
 export const RETRY_STEP_MS = 1000;
@@ -15,7 +15,7 @@ const FINAL = [
 
 /** Whether another attempt would fail as well. */
 export function isFinal(error: unknown): boolean {
-  return isSwarmError(error, ...FINAL) || isNoRoom(error);
+  return isSwarmError(error, ...FINAL) || isDiskFull(error);
 }
 
 /** Sends or fetches a blob again when that breaks off, and says so on its line. */

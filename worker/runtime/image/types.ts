@@ -87,7 +87,7 @@ export interface RegistryAuth {
 export type Progress = (message: ProgressMessage) => void;
 
 /** How much of an image is here, in bytes as they are transferred. */
-export interface Arrival {
+export interface PullState {
   readonly current: number;
   readonly total: number;
   /** The member that the last of it came from; undefined for the registry. */

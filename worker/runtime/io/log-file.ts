@@ -8,7 +8,7 @@ import {
   write,
   writeSync,
 } from 'node:fs';
-import type { Clock } from '../../../common/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
 import { encodeRecord, LineSplitter, type LogStream, type Stamper } from './log-format.ts';
 
 /** Above this the container's output is read no further until the disk has caught up. */

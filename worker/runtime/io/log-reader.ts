@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, read } from 'node:fs';
 import { promisify } from 'node:util';
-import { unlessAborted } from '../../../common/abort.ts';
+import { unlessAborted } from '../../../common/async/abort.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import type { LogFile } from './log-file.ts';
 import type { LogLine } from './log-format.ts';

@@ -1,4 +1,4 @@
-import type { SeccompProfile, SeccompRule } from '../../../common/seccomp-profile.ts';
+import type { SeccompProfile, SeccompRule } from '../../../common/docker/seccomp-profile.ts';
 
 /**
  * What a container may call unless told otherwise: the calls that Docker's default profile allows

@@ -1,4 +1,8 @@
-import type { OciSeccomp, SeccompProfile, SeccompRule } from '../../../common/seccomp-profile.ts';
+import type {
+  OciSeccomp,
+  SeccompProfile,
+  SeccompRule,
+} from '../../../common/docker/seccomp-profile.ts';
 
 export interface SeccompMachine {
   /** As Node names it: x64, arm64, … */

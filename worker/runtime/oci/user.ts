@@ -1,6 +1,6 @@
+import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { SwarmError } from '../../../common/errors.ts';
 import type { OciUser } from './types.ts';
 
 /** The text of /etc/passwd and /etc/group, '' for one that is missing. */
@@ -24,7 +24,9 @@ export function resolveUser(
   const [userPart = '', groupPart] = (user || '0').split(':');
   const entry = findUser(userPart || '0', parseUsers(files.passwd));
   const gid = groupPart ? findGroup(groupPart, gids) : entry.gid;
-  const member = groups.filter(({ members }) => entry.name && `,${members},`.includes(`,${entry.name},`));
+  const member = groups.filter(
+    ({ members }) => entry.name && `,${members},`.includes(`,${entry.name},`),
+  );
   // A group given with the user replaces the user's own groups.
   const own = groupPart ? [] : member.map((group) => group.gid);
   const more = extraGroups.map((name) => findGroup(name, gids));

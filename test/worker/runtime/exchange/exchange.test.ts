@@ -6,11 +6,11 @@ import { type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import { type Clock, systemClock } from '../../../../common/clock.ts';
+import { type Clock, systemClock } from '../../../../common/async/clock.ts';
 import { silentLogger } from '../../../../common/logger.ts';
 import { systemRandom } from '../../../../common/random.ts';
+import { LOCAL_ONLY_LABEL } from '../../../../worker/runtime/exchange/blob-source.ts';
 import { keyOf, proofOf } from '../../../../worker/runtime/exchange/proof.ts';
-import { HOMEMADE_LABEL } from '../../../../worker/runtime/exchange/shelf.ts';
 import { sha256 } from '../../../../worker/runtime/image/content.ts';
 import { ImageSource } from '../../../../worker/runtime/image/image-source.ts';
 import { importRootfs } from '../../../../worker/runtime/image/import.ts';
@@ -129,7 +129,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     const auth = { username: 'me', password: 'secret' };
     assert.equal((await pull(b, reference, { auth })).id, image.id);
     const { digest } = image.manifestDescriptor;
-    assert.equal((await b.content.info(digest))?.labels[HOMEMADE_LABEL], 'yes');
+    assert.equal((await b.content.info(digest))?.labels[LOCAL_ONLY_LABEL], 'yes');
     assert.deepEqual(await b.exchange?.holders(digest, ['a', 'b', 'c', 'lost']), ['a', 'b']);
     await assert.rejects(pull(b, `127.0.0.1:1/mine@sha256:${'0'.repeat(64)}`), {
       code: 'SWM_UNAVAILABLE',

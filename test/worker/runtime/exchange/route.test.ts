@@ -4,14 +4,18 @@ import type { MemberClient } from '../../../../worker/runtime/exchange/member-cl
 import type { Members } from '../../../../worker/runtime/exchange/members.ts';
 import { Route } from '../../../../worker/runtime/exchange/route.ts';
 import type { Survey } from '../../../../worker/runtime/exchange/survey.ts';
-import { REGISTRY, Tracker, type Turn } from '../../../../worker/runtime/exchange/tracker.ts';
+import {
+  type DownloadReport,
+  REGISTRY,
+  Tracker,
+} from '../../../../worker/runtime/exchange/tracker.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
 const SIZE = 1_000_000;
 
 test('the tracker hears whether a node waits for what comes, or is busy with it', async () => {
   const clock = new VirtualClock();
-  const turns: Turn[] = [];
+  const turns: DownloadReport[] = [];
   const tracker = new Tracker({ clock });
   const turn = tracker.turn.bind(tracker);
   tracker.turn = (nodeId, told) => {

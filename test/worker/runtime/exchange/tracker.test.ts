@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { REGISTRY, Tracker, type Turn } from '../../../../worker/runtime/exchange/tracker.ts';
+import {
+  type DownloadReport,
+  REGISTRY,
+  Tracker,
+} from '../../../../worker/runtime/exchange/tracker.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
 function setUp() {
   const clock = new VirtualClock();
   const tracker = new Tracker({ clock });
-  const turn = (nodeId: string, at = 0, more: Partial<Turn> = {}) =>
+  const turn = (nodeId: string, at = 0, more: Partial<DownloadReport> = {}) =>
     tracker.turn(nodeId, {
       ...{ key: 'blob', at, left: 1_000_000 - at, waits: true, whole: false, idleMs: 0 },
       ...{ registry: true, holders: [], failed: [] },

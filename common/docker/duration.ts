@@ -1,0 +1,41 @@
+import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
+
+const NANOS_PER_SECOND = 1e9;
+
+/** Milliseconds of a protobuf duration, or `fallback` (milliseconds) when it is not set. */
+export function durationMs(duration: Duration | undefined, fallback: number): number {
+  return duration ? duration.seconds * 1000 + duration.nanos / 1e6 : fallback;
+}
+
+export function msToDuration(ms: number): Duration {
+  const seconds = Math.floor(ms / 1000);
+  return { seconds, nanos: Math.round((ms - seconds * 1000) * 1e6) };
+}
+
+/** From the Docker API's integer nanoseconds. */
+export function nsToDuration(ns: number): Duration {
+  const seconds = Math.floor(ns / NANOS_PER_SECOND);
+  return { seconds, nanos: Math.round(ns - seconds * NANOS_PER_SECOND) };
+}
+
+/** To the Docker API's integer nanoseconds. */
+export function durationNs(duration: Duration): number {
+  return duration.seconds * NANOS_PER_SECOND + duration.nanos;
+}
+
+const UNIT_NS: Readonly<Record<string, number>> = {
+  ns: 1,
+  us: 1e3,
+  µs: 1e3,
+  ms: 1e6,
+  s: 1e9,
+  m: 60e9,
+  h: 3600e9,
+};
+
+/** Go's notation (300ms, 1.5h, 2h45m) in nanoseconds; undefined when `text` is none. */
+export function parseDurationNs(text: string): number | undefined {
+  if (!/^(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)];
+  return parts.reduce((sum, [, n, unit]) => sum + Number(n) * (UNIT_NS[unit as string] ?? 0), 0);
+}

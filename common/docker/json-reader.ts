@@ -1,0 +1,168 @@
+import { SwarmError } from '../errors.ts';
+
+const WITH_STRINGS = 'an object with strings';
+/** The largest double that fits an int64. */
+const INTEGER_MAX = 2n ** 63n - 1024n;
+
+/**
+ * Reads a JSON object that a client sent, field by field and with the type it must have. As for the
+ * engine, `null` is the same as absent and a field's name may be in upper or lower case. Every getter
+ * throws SWM_INVALID_ARGUMENT that names the field.
+ */
+export class JsonReader {
+  readonly #fields: Readonly<Record<string, unknown>>;
+  readonly #path: string;
+  /** From a name in lower case to how the client wrote it, last; undefined in a map. */
+  readonly #spellings: ReadonlyMap<string, string> | undefined;
+
+  /** `isMap`: the names are the user's, and all differ. */
+  constructor(fields: Readonly<Record<string, unknown>>, path = '', { isMap = false } = {}) {
+    this.#fields = fields;
+    this.#path = path;
+    this.#spellings = isMap
+      ? undefined
+      : new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
+  }
+
+  /** As the client wrote them. */
+  get names(): string[] {
+    return Object.keys(this.#fields);
+  }
+
+  has(key: string): boolean {
+    return this.value(key) !== undefined;
+  }
+
+  /** Of whatever type. */
+  value(key: string): unknown {
+    const name = this.#spellings ? (this.#spellings.get(key.toLowerCase()) ?? '') : key;
+    return Object.hasOwn(this.#fields, name) ? (this.#fields[name] ?? undefined) : undefined;
+  }
+
+  string(key: string): string {
+    return this.optionalString(key) ?? '';
+  }
+
+  optionalString(key: string): string | undefined {
+    const value = this.value(key);
+    if (value === undefined || typeof value === 'string') return value;
+    return this.#fail(key, 'a string', value);
+  }
+
+  boolean(key: string): boolean {
+    return this.optionalBoolean(key) ?? false;
+  }
+
+  optionalBoolean(key: string): boolean | undefined {
+    const value = this.value(key);
+    if (value === undefined || typeof value === 'boolean') return value;
+    return this.#fail(key, 'true or false', value);
+  }
+
+  /** An integer, negative ones included. */
+  integer(key: string): number {
+    return this.optionalInteger(key) ?? 0;
+  }
+
+  optionalInteger(key: string): number | undefined {
+    const value = this.value(key);
+    if (value === undefined) return undefined;
+    if (typeof value === 'number' && Math.abs(value) >= 2 ** 63) {
+      return this.#fail(key, `an integer between -${INTEGER_MAX} and ${INTEGER_MAX}`, value);
+    }
+    if (typeof value === 'number' && Number.isInteger(value)) return value + 0; // no negative zero
+    return this.#fail(key, 'an integer', value);
+  }
+
+  /** An integer from 0 up. */
+  count(key: string): number {
+    return this.optionalCount(key) ?? 0;
+  }
+
+  optionalCount(key: string): number | undefined {
+    const value = this.optionalInteger(key);
+    if (value !== undefined && value < 0) return this.#fail(key, 'an integer from 0 up', value);
+    return value;
+  }
+
+  number(key: string): number {
+    const value = this.value(key);
+    if (value === undefined) return 0;
+    if (typeof value !== 'number') return this.#fail(key, 'a number', value);
+    return Number.isFinite(value) ? value : this.#fail(key, 'a finite number', value);
+  }
+
+  strings(key: string): string[] {
+    return this.#list(key).map((item) => {
+      if (typeof item === 'string') return item;
+      return this.#fail(key, 'a list of strings', item);
+    });
+  }
+
+  /** As `strings`, and a single string is a list of one. */
+  words(key: string): string[] {
+    const value = this.value(key);
+    return typeof value === 'string' ? [value] : this.strings(key);
+  }
+
+  stringMap(key: string): Record<string, string> {
+    const map = this.map(key);
+    const pairs = map.names.map((name) => {
+      const value = map.value(name);
+      return [name, typeof value === 'string' ? value : this.#fail(key, WITH_STRINGS, value)];
+    });
+    return Object.fromEntries(pairs);
+  }
+
+  /** An object whose names are the user's, empty when it is absent. */
+  map(key: string): JsonReader {
+    const value = this.value(key) ?? {};
+    return new JsonReader(this.#object(key, value), `${this.#path}${key}.`, { isMap: true });
+  }
+
+  object(key: string): JsonReader | undefined {
+    const value = this.value(key);
+    return value === undefined ? undefined : this.#reader(key, value, key);
+  }
+
+  objects(key: string): JsonReader[] {
+    return this.#list(key).map((item, i) => this.#reader(key, item, `${key}[${i}]`));
+  }
+
+  /** Base 64. */
+  bytes(key: string): Buffer {
+    const text = this.string(key);
+    if (!/^[A-Za-z0-9+/\s]*(={1,2}\s*)?$/.test(text)) this.#fail(key, 'base 64', text);
+    return Buffer.from(text, 'base64');
+  }
+
+  fail(key: string, wanted: string): never {
+    return this.#fail(key, wanted, this.value(key));
+  }
+
+  #reader(key: string, value: unknown, name: string): JsonReader {
+    return new JsonReader(this.#object(key, value), `${this.#path}${name}.`);
+  }
+
+  #object(key: string, value: unknown): Record<string, unknown> {
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+      return this.#fail(key, 'an object', value);
+    }
+    return value as Record<string, unknown>;
+  }
+
+  #list(key: string): unknown[] {
+    const value = this.value(key);
+    if (value === undefined) return [];
+    return Array.isArray(value) ? value : this.#fail(key, 'a list', value);
+  }
+
+  #fail(key: string, wanted: string, found: unknown): never {
+    const text = typeof found === 'number' ? String(found) : JSON.stringify(found);
+    const shown = (text ?? 'nothing').slice(0, 80);
+    throw new SwarmError(
+      'SWM_INVALID_ARGUMENT',
+      `invalid JSON: ${this.#path}${key} must be ${wanted}, found ${shown}`,
+    );
+  }
+}

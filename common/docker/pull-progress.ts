@@ -1,0 +1,35 @@
+/**
+ * How far the image of a task is. It travels in the message of the task's status, where every client of
+ * Docker's API shows it: `preparing (212 of 480 MB, from <node id>)`.
+ */
+export interface PullProgress {
+  /** In bytes; a message has them to the megabyte. */
+  readonly current: number;
+  readonly total: number;
+  /** The id of a node; undefined for the registry. */
+  readonly from?: string | undefined;
+}
+
+const MB = 1e6;
+const REGISTRY = 'the registry';
+
+/** `212 of 480 MB, from worker-2` */
+export function pullProgressText(
+  { current, from, total }: PullProgress,
+  nameOf: (nodeId: string) => string = (nodeId) => nodeId,
+): string {
+  const [here, all] = [current, total].map((bytes) => Math.round(bytes / MB));
+  return `${here} of ${all} MB, from ${from === undefined ? REGISTRY : nameOf(from)}`;
+}
+
+export function preparingMessage(progress: string): string {
+  return `preparing (${progress})`;
+}
+
+/** Undefined for any other message of a task. */
+export function pullProgressIn(message: string): PullProgress | undefined {
+  const [, here, all, from] = /^preparing \((\d+) of (\d+) MB, from (.+)\)$/.exec(message) ?? [];
+  if (from === undefined) return undefined;
+  const sizes = { current: Number(here) * MB, total: Number(all) * MB };
+  return from === REGISTRY ? sizes : { ...sizes, from };
+}

@@ -1,0 +1,13 @@
+import { connect } from 'node:net';
+
+/** Whether a process listens on the Unix socket `path`, also one too busy to accept (EAGAIN). */
+export function isSocketListening(path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(path);
+    socket.once('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EAGAIN'));
+  });
+}

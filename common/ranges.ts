@@ -1,0 +1,13 @@
+/** Neighbours of a sorted list of which each follows the one before it, as in a range of numbers. */
+export function consecutiveRanges<T>(
+  sorted: readonly T[],
+  follows: (last: T, next: T) => boolean,
+): T[][] {
+  const runs: T[][] = [];
+  for (const item of sorted) {
+    const run = runs.at(-1);
+    if (run && follows(run.at(-1) as T, item)) run.push(item);
+    else runs.push([item]);
+  }
+  return runs;
+}

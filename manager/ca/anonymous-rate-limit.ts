@@ -1,0 +1,86 @@
+import type { Clock } from '../../common/async/clock.ts';
+import { networkOf } from '../rpc/caller-network.ts';
+import { RetryLater } from './retry-later.ts';
+
+/** What machines without a certificate may do together that call from one address. */
+export interface AnonymousLimits {
+  /** Calls at once, after a while without any. A machine that joins makes two. */
+  readonly burst: number;
+  readonly perSecond: number;
+  /** Calls under way. */
+  readonly open: number;
+}
+
+/** A hundred machines behind one address join at once, and ten more each second. */
+export const ANONYMOUS_LIMITS: AnonymousLimits = { burst: 250, perSecond: 20, open: 100 };
+
+/** Addresses that are told apart; the others share what one of them may do. */
+const ADDRESSES_MAX = 4096;
+const OTHERS = 'others';
+const PRUNE_MS = 1_000;
+
+interface Account {
+  calls: number;
+  /** When `calls` was right, monotonic milliseconds. */
+  at: number;
+  open: number;
+}
+
+/** Keeps those who are no members from taking up a manager: counts their calls, by address. */
+export class AnonymousRateLimit {
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #limits: AnonymousLimits;
+  readonly #accounts = new Map<string, Account>();
+  #prunedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'monotonic'>, limits = ANONYMOUS_LIMITS) {
+    this.#clock = clock;
+    this.#limits = limits;
+  }
+
+  /**
+   * Lets in a call from the IP address `addr`. Returns what is to be called when it is over. Throws
+   * `RetryLater` above a limit.
+   */
+  enter(addr: string): () => void {
+    const now = this.#clock.monotonic();
+    const account = this.#accountOf(networkOf(addr), now);
+    const { burst, perSecond, open } = this.#limits;
+    account.calls = Math.max(0, account.calls - ((now - account.at) * perSecond) / 1000);
+    account.at = now;
+    if (account.open >= open) throw tooMany(1_000);
+    if (account.calls + 1 > burst) throw tooMany(((account.calls + 1 - burst) / perSecond) * 1000);
+    account.calls++;
+    account.open++;
+    let isOver = false;
+    return () => {
+      if (!isOver) account.open--;
+      isOver = true;
+    };
+  }
+
+  #accountOf(network: string, now: number): Account {
+    const known = this.#accounts.get(network);
+    if (known) return known;
+    if (this.#accounts.size >= ADDRESSES_MAX) this.#prune(now);
+    const key = this.#accounts.size < ADDRESSES_MAX ? network : OTHERS;
+    const account = this.#accounts.get(key) ?? { calls: 0, at: now, open: 0 };
+    this.#accounts.set(key, account);
+    return account;
+  }
+
+  /** Forgets those who could make as many calls as somebody new. */
+  #prune(now: number): void {
+    if (now - this.#prunedAt < PRUNE_MS) return;
+    this.#prunedAt = now;
+    for (const [key, { calls, at, open }] of this.#accounts) {
+      const isIdle = open === 0 && (now - at) * this.#limits.perSecond >= calls * 1000;
+      if (isIdle) this.#accounts.delete(key);
+    }
+  }
+}
+
+function tooMany(retryMs: number): RetryLater {
+  const message = 'too many machines that are no members call from this address';
+  return new RetryLater(message, retryMs);
+}

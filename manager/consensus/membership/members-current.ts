@@ -1,0 +1,31 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import { deadline } from '../../../common/async/deadline.ts';
+import { SwarmError } from '../../../common/errors.ts';
+
+/** Less than a peer waits for its stream to stand. */
+const READ_MS = 1_000;
+
+/**
+ * Resolves with true when the members that are applied here are all that there are now, which a
+ * linearizable `read` makes sure of, and with false when there has been no leader for too long who could
+ * say so. Rejects with SWM_UNAVAILABLE when it cannot tell yet.
+ */
+export async function areMembersCurrent(
+  clock: Clock,
+  world: {
+    readonly read: (signal: AbortSignal) => Promise<unknown>;
+    readonly isLeaderless: () => boolean;
+  },
+): Promise<boolean> {
+  const limit = deadline(clock, READ_MS);
+  try {
+    await world.read(limit.signal);
+    return true;
+  } catch (error) {
+    if (world.isLeaderless()) return false;
+    const message = 'This manager does not know yet who the Raft members are.';
+    throw new SwarmError('SWM_UNAVAILABLE', message, { cause: error });
+  } finally {
+    limit.cancel();
+  }
+}

@@ -1,0 +1,54 @@
+import type {
+  ServerUnaryCall,
+  sendUnaryData,
+  UntypedHandleCall,
+  UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import type { Clock } from '../../common/async/clock.ts';
+import { isSwarmError } from '../../common/errors.ts';
+import { fromServiceError, neverConnected } from '../../common/grpc/errors.ts';
+
+export interface RetryingServiceComponents {
+  readonly clock: Clock;
+  /** Waits for a leader. Rejects when there has been none for long. */
+  readonly ready: () => Promise<void>;
+}
+
+const PATIENCE_MS = 15_000;
+const PAUSE_MS = 100;
+
+type Call = ServerUnaryCall<unknown, unknown>;
+type Callback = sendUnaryData<unknown>;
+
+/**
+ * A service of unary calls that users wait for, and that has them wait for the next leader. What nobody
+ * took is asked again; what an old leader may have done is not.
+ */
+export function retryingService<S extends UntypedServiceImplementation>(
+  { clock, ready }: RetryingServiceComponents,
+  service: S,
+): S {
+  const patient = (handler: UntypedHandleCall) => (call: Call, callback: Callback) => {
+    const handle = handler as (call: Call, callback: Callback) => void;
+    const end = clock.monotonic() + PATIENCE_MS;
+    const answer: Callback = (error, ...rest) => {
+      const isAnswered = !error || !neverTaken(error) || clock.monotonic() >= end;
+      if (isAnswered || call.cancelled) callback(error, ...rest);
+      else clock.setTimer(PAUSE_MS, () => void attempt());
+    };
+    // Without a leader the handler is the one to say so.
+    const attempt = async () => {
+      await ready().catch(() => undefined);
+      // Nobody would know of what is done for a caller who has given up.
+      if (!call.cancelled) handle(call, answer);
+    };
+    handle(call, answer);
+  };
+  const methods = Object.entries(service).map(([name, handler]) => [name, patient(handler)]);
+  return Object.fromEntries(methods) as S;
+}
+
+function neverTaken(failure: unknown): boolean {
+  const error = fromServiceError(failure);
+  return isSwarmError(error, 'SWM_NO_LEADER', 'SWM_NOT_LEADER') || neverConnected(error);
+}

@@ -1,0 +1,129 @@
+import { createHash } from 'node:crypto';
+import {
+  canonicalIpv6,
+  isOrdinal,
+  ordinalOf,
+  ordinalsOf,
+  pairedIpv4Of,
+  pairedIpv6Of,
+} from '../../common/net/dual-stack.ts';
+import type { NetworkConfig, SubnetConfig } from '../types.ts';
+import { contains, ipOf, prefixOf } from './ipv4.ts';
+
+type Subnets = Pick<NetworkConfig, 'subnets'>;
+
+/** The IPv6 address (CIDR) of who has an IPv4 address; undefined where the network has one family. */
+export function ipv6CidrFor({ subnets }: Subnets, ipv4: string): string | undefined {
+  for (const { ipv6, subnet } of subnets) {
+    if (!ipv6 || !contains(subnet, ipv4)) continue;
+    const twin = pairedIpv6Of(ipv4, { ipv4: subnet, ipv6: ipv6.subnet });
+    return `${twin}/${ipv6.subnet.split('/')[1]}`;
+  }
+  return undefined;
+}
+
+/** The same without the prefix. */
+export function ipv6For(network: Subnets, ipv4: string): string | undefined {
+  return ipv6CidrFor(network, ipv4)?.split('/')[0];
+}
+
+/** The IPv4 address of who has an IPv6 address. */
+export function ipv4For({ subnets }: Subnets, ipv6: string): string | undefined {
+  for (const { ipv6: own, subnet } of subnets) {
+    const ipv4 = own && pairedIpv4Of(ipv6, { ipv4: subnet, ipv6: own.subnet });
+    if (ipv4) return ipv4;
+  }
+  return undefined;
+}
+
+/** What the device of an endpoint has, as CIDR, from its IPv4 address or what only numbers it. */
+export function addressesOf(network: Subnets, address: string): string[] {
+  const ipv6 = ipv6CidrFor(network, ipOf(address));
+  return [...(isOrdinal(address) ? [] : [address]), ...(ipv6 ? [ipv6] : [])];
+}
+
+/** How others know an endpoint: by its IPv4 address, or where that only numbers it by the IPv6 one. */
+export function primaryAddressOf(network: Subnets, ipv4: string): string {
+  return isOrdinal(ipv4) ? (ipv6For(network, ipv4) ?? '') : ipv4;
+}
+
+/** What `addressesOf` makes addresses from; undefined for those that the network does not have. */
+export function numberOf(network: Subnets, addresses: readonly string[]): string | undefined {
+  const ipv4 = addresses.find((address) => !address.includes(':'));
+  const [ipv6 = ''] = addresses;
+  if (ipv4 || !ipv6) return ipv4;
+  const found = ipv4For(network, ipOf(ipv6));
+  const subnet = network.subnets.find((one) => found && contains(one.subnet, found));
+  return subnet && `${found}/${prefixOf(subnet.subnet)}`;
+}
+
+/** A subnet of a network with IPv6 alone. */
+export function numberedSubnet(ipv6: NonNullable<SubnetConfig['ipv6']>): SubnetConfig {
+  const { gateway, range, reserved, subnet } = ipv6;
+  const names = Object.entries(reserved ?? {}).flatMap(([name, address]) => {
+    const ordinal = ordinalOf(address, subnet);
+    return ordinal ? [[name, ordinal] as const] : [];
+  });
+  return {
+    subnet: ordinalsOf(subnet),
+    // One that is too far away to be numbered takes the number of nobody.
+    gateway: ordinalOf(gateway, subnet) ?? '0.0.0.0',
+    ipv6: { ...ipv6, gateway: canonicalIpv6(gateway) },
+    ...(range ? { range: `${ordinalOf(ipOf(range), subnet)}/${prefixOf(ordinalsOf(range))}` } : {}),
+    ...(reserved ? { reserved: Object.fromEntries(names) } : {}),
+  };
+}
+
+export function hasIpv6({ subnets }: Subnets): boolean {
+  return subnets.some(({ ipv6 }) => ipv6 !== undefined);
+}
+
+/**
+ * The ingress network as a node has it: of both families where the host is. Managers need not know. A
+ * prefix that they did not choose is a unique local one (RFC 4193) that follows from the network's id.
+ */
+export function meshNetwork<Network extends Pick<NetworkConfig, 'id' | 'ingress' | 'subnets'>>(
+  network: Network,
+  hostHasIpv6: boolean,
+): Network {
+  if (!network.ingress) return network;
+  if (!hostHasIpv6) return { ...network, subnets: ipv4SubnetsOf(network) };
+  const subnets = network.subnets.map((subnet, index) => {
+    return { ipv6: prefixFor(subnet, `${network.id} ${index}`), ...subnet };
+  });
+  return { ...network, subnets };
+}
+
+/** The same subnets with one family. */
+export function ipv4SubnetsOf({ subnets }: Subnets): SubnetConfig[] {
+  return subnets.map(({ ipv6: _, ...subnet }) => subnet);
+}
+
+function prefixFor(
+  { subnet: ipv4, gateway }: SubnetConfig,
+  seed: string,
+): NonNullable<SubnetConfig['ipv6']> {
+  const digest = createHash('sha256').update(seed).digest('hex');
+  const ipv6 = `fd${digest.slice(0, 2)}:${digest.slice(2, 6)}:${digest.slice(6, 10)}::/64`;
+  return { subnet: ipv6, gateway: pairedIpv6Of(ipOf(gateway), { ipv4, ipv6 }) };
+}
+
+/**
+ * Settings of a device that gets an IPv6 address; others have the family switched off. Nobody else can
+ * have its address of the link either: while the kernel asked for that, it would look for no neighbour.
+ */
+export function ipv6Sysctls(device: string): Record<string, string> {
+  return {
+    [`net/ipv6/conf/${device}/accept_ra`]: '0',
+    [`net/ipv6/conf/${device}/accept_dad`]: '0',
+    [`net/ipv6/conf/${device}/disable_ipv6`]: '0',
+  };
+}
+
+/** The address that a device gives itself (RFC 4291, appendix A). */
+export function linkLocalOf(mac: string): string {
+  const [a = 0, b, c, d, e, f] = mac.split(':').map((byte) => Number.parseInt(byte, 16));
+  const bytes = [a ^ 2, b, c, 0xff, 0xfe, d, e, f] as number[];
+  const group = (at: number) => ((bytes[at] ?? 0) * 256 + (bytes[at + 1] ?? 0)).toString(16);
+  return `fe80::${[0, 2, 4, 6].map(group).join(':')}`;
+}

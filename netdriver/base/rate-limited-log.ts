@@ -1,0 +1,47 @@
+import type { Clock } from '../../common/async/clock.ts';
+import type { Logger } from '../../common/logger.ts';
+
+const INTERVAL_MS = 60_000;
+
+interface Noted {
+  readonly since: number;
+  more: number;
+}
+
+/** Of what others send, by the field of the log that names them. */
+const MESSAGES = {
+  nodeId: 'gossip that this node sent was refused',
+  containerId: 'questions of this container to its name server were dropped',
+  server: 'answers of this name server were dropped',
+} as const;
+
+/** Says in the log who sends what this node refuses: a line per source and minute. */
+export class RateLimitedLog {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #kind: keyof typeof MESSAGES;
+  readonly #sources = new Map<string, Noted>();
+
+  constructor(components: { clock: Clock; logger: Logger }, kind: keyof typeof MESSAGES) {
+    this.#clock = components.clock;
+    this.#logger = components.logger;
+    this.#kind = kind;
+  }
+
+  /** `reason` may quote what the source sent: the logger escapes it. */
+  add(source: string, reason: string): void {
+    const now = this.#clock.monotonic();
+    const noted = this.#sources.get(source);
+    if (noted && now - noted.since < INTERVAL_MS) {
+      noted.more += 1;
+      return;
+    }
+    this.#sources.set(source, { since: now, more: 0 });
+    const said = { reason: reason.slice(0, 200), unmentioned: noted?.more ?? 0 };
+    this.#logger.warn({ [this.#kind]: source, ...said }, MESSAGES[this.#kind]);
+  }
+
+  keep(sources: ReadonlySet<string>): void {
+    for (const one of this.#sources.keys()) if (!sources.has(one)) this.#sources.delete(one);
+  }
+}

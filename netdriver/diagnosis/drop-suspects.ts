@@ -1,0 +1,15 @@
+import type { DropCount, Netns, TraceEvent } from '../kernel/types.ts';
+
+/** What dropped more packets than before. */
+export function suspects(
+  netns: Netns,
+  before: readonly DropCount[],
+  after: readonly DropCount[],
+): TraceEvent[] {
+  const key = ({ by: { chain, rule } }: DropCount) => `${chain} ${rule}`;
+  const counts = new Map(before.map((one) => [key(one), one.packets]));
+  const nobody = { source: '', destination: '', mark: undefined, isReply: false };
+  return after
+    .filter((one) => one.packets > (counts.get(key(one)) ?? 0))
+    .map(({ by }) => ({ netns, at: 'suspected', ...nobody, by }));
+}

@@ -1,0 +1,52 @@
+import { HOST, type Kernel, type Netns } from '../kernel/types.ts';
+
+const COUNT = 'net.netfilter.nf_conntrack_count';
+const MOST = 'net.netfilter.nf_conntrack_max';
+const PORTS = 'net.ipv4.ip_local_port_range';
+/** The kernel makes room while it can, so that the count stays just below. */
+const FULL = 0.98;
+
+const MORE_ROOM = `See who has so many (conntrack -L), or raise ${MOST}.`;
+
+/** A table of the kernel without room for more connections. */
+export interface Exhaustion {
+  readonly netns: Netns;
+  /** As in `262144 of 262144`. */
+  readonly used: string;
+}
+
+/** The connection trackers that are full. */
+export function exhaustionsIn(
+  kernel: Pick<Kernel, 'sysctl'>,
+  namespaces: readonly Netns[],
+): Exhaustion[] {
+  return namespaces.flatMap((netns) => {
+    const [count, most] = [COUNT, MOST].map((key) => Number(kernel.sysctl(netns, key) ?? 0));
+    if (!count || !most || count < most * FULL) return [];
+    return [{ netns, used: `${count} of ${most}` }];
+  });
+}
+
+/** False too when it cannot be read, as without a free descriptor: heartbeats ask, and must go on. */
+export function isHostConntrackFull(kernel: Pick<Kernel, 'sysctl'>): boolean {
+  try {
+    return exhaustionsIn(kernel, [HOST]).length > 0;
+  } catch {
+    return false;
+  }
+}
+
+export function exhaustionWarning({ netns, used }: Exhaustion): string {
+  const where = netns === HOST ? '' : ` in the namespace ${netns}`;
+  return `The table of connections is full${where} (${used}), and new ones get lost. ${MORE_ROOM}`;
+}
+
+/** Whether the programs of a namespace have no port left for another connection to an address. */
+export function isOutOfPorts(
+  kernel: Pick<Kernel, 'connectionsTo' | 'sysctl'>,
+  netns: Netns,
+  to: { readonly address: string; readonly port: number },
+): boolean {
+  const [first = 0, last = 0] = (kernel.sysctl(netns, PORTS) ?? '').split(/\s+/).map(Number);
+  return last > 0 && kernel.connectionsTo(netns, to.address, to.port) > last - first;
+}

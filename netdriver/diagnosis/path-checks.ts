@@ -1,0 +1,218 @@
+import { Semaphore } from '../../common/async/semaphore.ts';
+import { encryptionOf } from '../../common/docker/network-options.ts';
+import { primaryAddressOf } from '../base/dual-stack.ts';
+import { ipOf } from '../base/ipv4.ts';
+import type { GossipApi } from '../gossip/types.ts';
+import { balancerName } from '../overlay/balancer-endpoint.ts';
+import type { Overlay } from '../overlay/overlay.ts';
+import type { Overlays } from '../overlay/overlays.ts';
+import type { Wireguard } from '../overlay/wireguard.ts';
+import type { Records } from '../records/records.ts';
+import type { NetworkPaths, PathCheck } from '../types.ts';
+import { connectOut } from './connect.ts';
+import { tracedNetwork } from './destinations.ts';
+import type { EncryptedProbe, EncryptionWatch } from './encryption-watch.ts';
+import { type PingComponents, type PingInit, ping } from './ping.ts';
+
+export const SMALL_PACKET_BYTES = 64;
+/** Of both ends together: a busy node answers late. */
+const TIMEOUT_MS = 500;
+const TRIES = 2;
+/** The kernel asks a second time after one second, and a third time after three. */
+const TCP_TIMEOUT_MS = 3_500;
+/** "tcpmux", which no balancer has, and hardly a task. */
+export const UNUSED_PORT = 1;
+const AT_ONCE = 32;
+/** Packets of which some may get lost, how many are enough, and after how many nobody answers at all. */
+const [PROBES, LOST, SILENT] = [16, 2, 4] as const;
+/** So near to the largest packet that passes. */
+const PRECISION = 8;
+
+export interface PathCheckComponents extends PingComponents {
+  readonly gossip: Pick<GossipApi, 'members'>;
+  readonly overlays: Overlays;
+  readonly records: Records;
+  readonly wireguard: Pick<Wireguard, 'agreements'>;
+}
+
+/**
+ * Sends packets through an overlay, the ingress network without an id, to the balancer of each other node
+ * that has it, or to those in `only`. Undefined where the network is not on this node, or has no balancer here yet.
+ */
+export async function checkPaths(
+  components: PathCheckComponents & { readonly encryptionWatch?: Pick<EncryptionWatch, 'since'> },
+  networkId?: string,
+  only?: ReadonlySet<string>,
+): Promise<NetworkPaths | undefined> {
+  const { encryptionWatch, gossip, overlays, records, wireguard } = components;
+  const overlay = networkId ? overlays.get(networkId) : overlays.ingress;
+  const lines = overlay && linesOf(components, overlay);
+  if (!lines) return undefined;
+  const { network } = overlay;
+  const traced = tracedNetwork(network, overlays);
+  const encryption = encryptionOf(network.options);
+  const peers = new Map(records.peers(network.id).map(({ ip, vtep }) => [ip, vtep]));
+  const source = overlays.identity?.dataPathAddr ?? '';
+  const agreements = encryption === 'wireguard' ? wireguard.agreements() : undefined;
+  const alive = new Set(gossip.members().flatMap((one) => (one.alive ? [one.nodeId] : [])));
+  const limit = new Semaphore(AT_ONCE);
+  const chosen = lines.filter(({ nodeId }) => !only || only.has(nodeId));
+  const checking = chosen.map((line) =>
+    limit.run(async (): Promise<PathCheck> => {
+      const { address, ip, nodeId } = line;
+      const measured = await measure(components, line, traced.mtu);
+      const destination = encryption ? undefined : peers.get(ip);
+      const passes = measured.replyMs !== undefined;
+      const since =
+        encryption && encryptionWatch?.since({ encryption, nodeId, passes }).toISOString();
+      const agreedAt = agreements?.get(nodeId)?.toISOString();
+      return {
+        ...{ nodeId, address, isAlive: alive.has(nodeId), ...measured },
+        ...(destination && { wire: { source, destination } }),
+        ...(since && { [passes ? 'encryptedSince' : 'failingSince']: since }),
+        ...(agreedAt && { agreedAt }),
+      };
+    }),
+  );
+  const balancer = overlay.balancer?.sandbox.netns ?? '';
+  return { ...traced, balancer, ways: await Promise.all(checking) };
+}
+
+/** Whether packets come back from each node that shares an encrypted network with this one. */
+export async function tryEncryption(components: LinesComponents): Promise<EncryptedProbe[]> {
+  const lines = new Map<string, Line & Pick<EncryptedProbe, 'encryption'>>();
+  for (const overlay of components.overlays.list()) {
+    const encryption = encryptionOf(overlay.network.options);
+    if (!encryption) continue;
+    for (const line of linesOf(components, overlay) ?? []) {
+      lines.set(`${encryption} ${line.nodeId}`, { ...line, encryption });
+    }
+  }
+  const limit = new Semaphore(AT_ONCE);
+  const trying = [...lines.values()].map(({ encryption, ...line }) =>
+    limit.run(async () => {
+      const tookMs =
+        (await pingPatiently(components, line, SMALL_PACKET_BYTES)) ??
+        (await refusalMs(components, line));
+      const passes = tookMs !== undefined;
+      return { encryption, nodeId: line.nodeId, passes };
+    }),
+  );
+  return Promise.all(trying);
+}
+
+/** From the balancer of an overlay on this node to that on another one. */
+interface Line extends Pick<PingInit, 'netns' | 'source' | 'address'> {
+  readonly nodeId: string;
+  /** As gossip has it. */
+  readonly ip: string;
+}
+
+type LinesComponents = PingComponents & Pick<PathCheckComponents, 'overlays' | 'records'>;
+
+/** Undefined while there is no balancer here. */
+function linesOf(
+  { overlays, records }: LinesComponents,
+  { balancer, network }: Overlay,
+): Line[] | undefined {
+  if (!balancer) return undefined;
+  const { netns } = balancer.sandbox;
+  // By IPv6 the kernel would choose the virtual address of a service, which others have as well.
+  const source = primaryAddressOf(network, ipOf(balancer.endpoint.address));
+  const name = balancerName(network);
+  return records
+    .lingeringEndpoints(network.id)
+    .filter(({ owner, record }) => {
+      return owner !== overlays.identity?.nodeId && !record.taskId && record.name === name;
+    })
+    .map(({ owner, record }) => {
+      const ip = record.endpointIp;
+      return { nodeId: owner, ip, netns, source, address: primaryAddressOf(network, ip) };
+    });
+}
+
+async function measure(
+  components: PingComponents,
+  line: Line,
+  mtu: number,
+): Promise<Pick<PathCheck, 'replyMs' | 'largest' | 'lost' | 'losesTcp'>> {
+  let replyMs = await pingPatiently(components, line, SMALL_PACKET_BYTES);
+  if (replyMs === undefined) {
+    replyMs = await refusalMs(components, line);
+    if (replyMs === undefined) return {};
+    // On a way that loses many packets, the first pings may have been among them.
+    if ((await pingPatiently(components, line, SMALL_PACKET_BYTES)) === undefined)
+      return { replyMs };
+  }
+  const passes = async (bytes: number) =>
+    (await pingPatiently(components, line, bytes)) !== undefined;
+  const largest = await largestPacket(passes, mtu);
+  const lost = await lossOf(async () => {
+    const { address, netns, source } = line;
+    const init = { netns, address, bytes: SMALL_PACKET_BYTES, timeoutMs: 2 * TIMEOUT_MS };
+    return (await ping(components, { ...init, ...(source && { source }) })) !== undefined;
+  });
+  // That takes seconds, in which the whole way may have broken.
+  const losesTcp = (await isTcpLost(components, line)) && (await passes(SMALL_PACKET_BYTES));
+  return { replyMs, largest, ...(lost && { lost }), ...(losesTcp ? { losesTcp } : {}) };
+}
+
+/**
+ * Whether nobody refuses a connection to a port that nobody has. The checksums of pings are computed by the
+ * kernel, those of TCP by a network card that says it can, also inside packets of VXLAN.
+ */
+async function isTcpLost(components: PingComponents, line: Line): Promise<boolean> {
+  for (let tries = 0; tries < TRIES; tries++) {
+    if ((await knock(components, line, TCP_TIMEOUT_MS)).kind !== 'silent') return false;
+  }
+  return true;
+}
+
+function knock(components: PingComponents, { address, netns, source }: Line, timeoutMs: number) {
+  return connectOut(components, netns, { address, source, port: UNUSED_PORT, mark: 0, timeoutMs });
+}
+
+/** How long a refusal takes: it shows the way to a balancer that ignores pings. */
+async function refusalMs(components: PingComponents, line: Line): Promise<number | undefined> {
+  const start = components.clock.monotonic();
+  const { kind } = await knock(components, line, TIMEOUT_MS);
+  return kind === 'refused' ? components.clock.monotonic() - start : undefined;
+}
+
+async function pingPatiently(
+  components: PingComponents,
+  { address, netns, source }: Line,
+  bytes: number,
+): Promise<number | undefined> {
+  const init = { netns, address, bytes, timeoutMs: TIMEOUT_MS, ...(source && { source }) };
+  for (let tries = 0; tries < TRIES; tries++) {
+    const tookMs = await ping(components, init);
+    if (tookMs !== undefined) return tookMs;
+  }
+  return undefined;
+}
+
+/** How many of the same packets got lost, as `2 of 7`; undefined where all or none do. */
+export async function lossOf(passes: () => Promise<boolean>): Promise<string | undefined> {
+  let lost = 0;
+  for (let sent = 1; sent <= PROBES && lost < SILENT; sent++) {
+    if (!(await passes())) lost++;
+    if (lost >= LOST && lost < sent) return `${lost} of ${sent}`;
+  }
+  return undefined;
+}
+
+/** The size in bytes, from `SMALL_PACKET_BYTES` to `most`, of the largest packet that passes. */
+export async function largestPacket(
+  passes: (bytes: number) => Promise<boolean>,
+  most: number,
+): Promise<number> {
+  if (await passes(most)) return most;
+  let [fits, lost] = [SMALL_PACKET_BYTES, most];
+  while (lost - fits > PRECISION) {
+    const middle = Math.floor((fits + lost) / 2);
+    if (await passes(middle)) fits = middle;
+    else lost = middle;
+  }
+  return fits;
+}

@@ -1,0 +1,53 @@
+import { closeSync, openSync, readSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { parseResolvConf, RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
+import type { SandboxInfo } from '../types.ts';
+import type { TracedFamily } from './types.ts';
+
+/** Programs may write as much as they like. */
+const READ_BYTES = 64 * 1024;
+
+export type ResolverFiles = Pick<SandboxInfo, 'hosts' | 'resolvConf'>;
+
+/** The files as the programs of a container have them by now; `made` is what swarmd wrote. */
+export function resolverFilesIn(filesDir: string | undefined, made: ResolverFiles): ResolverFiles {
+  if (!filesDir) return made;
+  return {
+    hosts: beginningOf(join(filesDir, 'hosts')) ?? made.hosts,
+    resolvConf: beginningOf(join(filesDir, 'resolv.conf')) ?? made.resolvConf,
+  };
+}
+
+/** The address that /etc/hosts has for a name: nobody else is asked then. */
+export function hostsFileAddress(
+  hosts: string,
+  { family, name }: { readonly name: string; readonly family: TracedFamily },
+): string | undefined {
+  const lines = hosts.split('\n').map((line) => line.replace(/#.*/, '').trim().split(/\s+/));
+  const found = lines.find(
+    ([address = '', ...names]) => isIP(address) === family && names.includes(name),
+  );
+  return found?.[0];
+}
+
+/** The name server that programs ask instead of the one of the container; 'none' without any. */
+export function foreignNameserver(resolvConf: string): string | undefined {
+  const [first = 'none'] = parseResolvConf(resolvConf).nameservers;
+  return first === RESOLVER_ADDRESS ? undefined : first;
+}
+
+function beginningOf(path: string): string | undefined {
+  let fd: number;
+  try {
+    fd = openSync(path, 'r');
+  } catch {
+    return undefined; // The container is about to go.
+  }
+  try {
+    const buffer = Buffer.alloc(READ_BYTES);
+    return buffer.toString('utf8', 0, readSync(fd, buffer));
+  } finally {
+    closeSync(fd);
+  }
+}

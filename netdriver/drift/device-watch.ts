@@ -1,0 +1,83 @@
+import { encryptionOf } from '../../common/docker/network-options.ts';
+import type { Bridges } from '../bridge/bridges.ts';
+import type { HostFirewall } from '../bridge/host-firewall.ts';
+import type { LocalNetworks } from '../bridge/local-networks.ts';
+import type { IngressGate } from '../ingress/ingress-gate.ts';
+import { HOST, type Kernel } from '../kernel/types.ts';
+import type { Overlays } from '../overlay/overlays.ts';
+import { vxlanNetns } from '../overlay/plan.ts';
+import {
+  NamespaceWatch,
+  type NamespaceWatchComponents,
+  type Reconciled,
+} from '../reconcile/namespace-watch.ts';
+import type { Sandbox } from '../sandbox/sandbox.ts';
+import type { Wiring } from '../sandbox/wiring.ts';
+import type { PathRoutes } from '../underlay/path-routes.ts';
+import type { RouteReport } from './route-report.ts';
+
+interface Components extends NamespaceWatchComponents {
+  readonly kernel: Kernel;
+  readonly networks: LocalNetworks;
+  readonly bridges: Bridges;
+  readonly overlays: Overlays;
+  readonly firewall: HostFirewall;
+  readonly gate: IngressGate;
+  readonly wiring: Wiring;
+  readonly routeReport: RouteReport;
+  readonly pathRoutes: PathRoutes;
+  readonly sandboxes: () => Iterable<Sandbox>;
+}
+
+/**
+ * Keeps devices, addresses, routes, neighbours and settings in every namespace of ours. What
+ * makes devices comes before what leads routes over them.
+ */
+export function deviceWatch(components: Components): NamespaceWatch {
+  const { kernel, networks, bridges, overlays, firewall, gate, wiring, sandboxes } = components;
+  const { pathRoutes, routeReport } = components;
+  /** Without its name a namespace lives on, but cannot be entered. */
+  const named = ({ namespaces, repair }: Reconciled): Reconciled => ({
+    namespaces,
+    repair: async (earlier) => {
+      const restored = namespaces.filter((netns) => kernel.restoreNetns(netns));
+      const repairs = restored.map((netns) => ({ kind: 'namespace', netns, what: 'its name' }));
+      return [...repairs, ...(await repair(earlier))];
+    },
+  });
+  return new NamespaceWatch(components, {
+    changes: (namespaces) => kernel.deviceChanges(namespaces),
+    guarded: () =>
+      [
+        ...networks.list().map((network): Reconciled => {
+          return { namespaces: [HOST], repair: () => bridges.repair(network) };
+        }),
+        {
+          namespaces: [HOST],
+          repair: async () => {
+            routeReport.follow();
+            await pathRoutes.follow();
+            await firewall.follow();
+            return gate.repair();
+          },
+        },
+        ...overlays.list().map(({ network, devices, balancer }): Reconciled => {
+          const namespaces = [
+            devices.netns,
+            ...(balancer ? [balancer.sandbox.netns] : []),
+            // There are the policies of IPsec, or the device of WireGuard.
+            ...(encryptionOf(network.options) ? [vxlanNetns(network)] : []),
+          ];
+          return { namespaces, repair: () => overlays.repair(network.id) };
+        }),
+        ...[...sandboxes()].map((sandbox): Reconciled => {
+          const { netns } = sandbox;
+          return {
+            namespaces: [netns],
+            repair: (earlier) =>
+              wiring.repair(sandbox, { isNew: earlier.some((repair) => repair.netns === netns) }),
+          };
+        }),
+      ].map(named),
+  });
+}

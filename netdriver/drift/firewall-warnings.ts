@@ -1,0 +1,134 @@
+import { ordinalsOf, pairedIpv6Of } from '../../common/net/dual-stack.ts';
+import { formatIp, ipOf, parseIp } from '../base/ipv4.ts';
+import type { HostBridge } from '../bridge/host-rules.ts';
+import type { Device } from '../kernel/nftables/packet.ts';
+import type { HookedPacket, Link, Route } from '../kernel/types.ts';
+
+/** Traffic that chains of others must let pass, and how a rule tells it from other traffic. */
+export interface RequiredTraffic extends HookedPacket {
+  readonly what: 'containers' | 'nodes';
+  /** As in `iifname "swarm0"`. */
+  readonly key: string;
+  readonly value: string;
+}
+
+export interface HostFacts {
+  readonly bridges: readonly HostBridge[];
+  readonly links: readonly Link[];
+  readonly routes: readonly Route[];
+  readonly ipv6: { readonly routes: readonly Route[] };
+  /** Ports on which the other nodes send; absent while there are none. */
+  readonly swarm?: {
+    readonly gossip: number;
+    readonly dataPath: number;
+    /** Where packets of networks encrypted by each arrive, if there is one here. */
+    readonly esp?: number;
+    readonly wireguard?: number;
+    /** The nodes reach each other by IPv6. */
+    readonly isIpv6?: boolean;
+  };
+}
+
+/** Any port that a firewall does not know by name. */
+const SOME_PORT = 50_000;
+
+/** The first packets of the connections that must be possible, through the way out of the host. */
+export function requiredTraffic({
+  bridges,
+  links,
+  routes,
+  ipv6,
+  swarm,
+}: HostFacts): RequiredTraffic[] {
+  const named = (name: string | undefined): { device?: Device } => {
+    const link = links.find((entry) => entry.name === name);
+    return link ? { device: { name: link.name, index: link.index } } : {};
+  };
+  const { device: outside } = named(routes.find(({ to }) => to === '0.0.0.0/0')?.dev);
+  const common = { protocol: 'tcp', isTranslated: false } as const;
+  const { device: outsideByIpv6 } = named(ipv6WayOf(ipv6.routes, bridges));
+  const crossingsOf = (
+    bridge: HostBridge,
+    subnet: string,
+    way: Device | undefined,
+  ): RequiredTraffic[] => {
+    const { device } = named(bridge.device);
+    if (!device || bridge.internal) return [];
+    const container = firstContainerIn(subnet);
+    const need = { what: 'containers', hook: 'forward', value: `"${bridge.device}"` } as const;
+    const family = subnet.includes(':') ? { isIpv6: true } : {};
+    const crossing = { ...common, ...family, destinationPort: SOME_PORT };
+    const sent = { ...crossing, source: container, input: device };
+    const received = { ...crossing, destination: container, output: device, isTranslated: true };
+    return [
+      { ...need, key: 'iifname', packet: { ...sent, ...(way ? { output: way } : {}) } },
+      { ...need, key: 'oifname', packet: { ...received, ...(way ? { input: way } : {}) } },
+    ];
+  };
+  const crossings = bridges.flatMap((bridge) => [
+    ...(bridge.subnet ? crossingsOf(bridge, bridge.subnet, outside) : []),
+    // The gateway bridge has IPv6 on most hosts. One that is on no such network may well drop all of it.
+    ...(bridge.ipv6 && outsideByIpv6 ? crossingsOf(bridge, bridge.ipv6, outsideByIpv6) : []),
+  ]);
+  if (!swarm) return crossings;
+  const { isIpv6 = false } = swarm;
+  const way = isIpv6 ? named(ipv6.routes.find(({ to }) => to === '::/0')?.dev).device : outside;
+  const arriving = { ...common, ...(isIpv6 ? { isIpv6 } : {}), ...(way ? { input: way } : {}) };
+  const arrival = (protocol: 'tcp' | 'udp', destinationPort: number): RequiredTraffic => ({
+    what: 'nodes',
+    hook: 'input',
+    key: `${protocol} dport`,
+    value: String(destinationPort),
+    packet: { ...arriving, protocol, destinationPort },
+  });
+  const arrivals = [
+    arrival('tcp', swarm.gossip),
+    arrival('udp', swarm.dataPath),
+    ...(swarm.wireguard === undefined ? [] : [arrival('udp', swarm.wireguard)]),
+  ];
+  if (swarm.esp === undefined) return [...crossings, ...arrivals];
+  // They pass twice: encrypted, and as what was in them.
+  const packet = { ...arriving, protocol: 'esp' } as const;
+  const esp = { what: 'nodes', hook: 'input', key: 'meta l4proto', value: 'esp', packet } as const;
+  return [...crossings, ...arrivals, arrival('udp', swarm.esp), esp];
+}
+
+/** The device of the default route, or of any network beside ours. */
+function ipv6WayOf(routes: readonly Route[], bridges: readonly HostBridge[]): string | undefined {
+  const ours = ['lo', ...bridges.map(({ device }) => device)];
+  const others = routes.filter(({ dev }) => !ours.includes(dev));
+  return (others.find(({ to }) => to === '::/0') ?? others[0])?.dev;
+}
+
+function firstContainerIn(subnet: string): string {
+  if (!subnet.includes(':')) return formatIp(parseIp(ipOf(subnet)) + 2);
+  return pairedIpv6Of('0.0.0.2', { ipv4: ordinalsOf(subnet), ipv6: subnet });
+}
+
+/**
+ * One warning for each chain, with the commands that let pass what it drops. `blockades` has the chains
+ * that drop each of the needs.
+ */
+export function firewallWarnings(
+  needs: readonly RequiredTraffic[],
+  blockades: readonly (readonly string[])[],
+): string[] {
+  const dropped = new Map<string, RequiredTraffic[]>();
+  for (const [index, need] of needs.entries()) {
+    for (const chain of blockades[index] ?? [])
+      dropped.set(chain, [...(dropped.get(chain) ?? []), need]);
+  }
+  return [...dropped].map(([chain, missing]) => {
+    const [family, table, name] = chain.split(' ');
+    const keys = [...new Set(missing.map(({ key }) => key))];
+    const commands = keys.map((key) => {
+      const values = missing.filter((need) => need.key === key).map(({ value }) => value);
+      return `nft insert rule ${chain} ${key} '{ ${[...new Set(values)].join(', ')} }' accept`;
+    });
+    const whose = missing[0]?.what === 'nodes' ? 'what other nodes send' : 'packets of containers';
+    return (
+      `Chain ${name} of the nftables table ${family} ${table} drops ${whose}. ` +
+      `Let them pass: ${commands.join('; ')}`
+    );
+  });
+}

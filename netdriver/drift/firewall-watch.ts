@@ -1,0 +1,115 @@
+import type { HostFirewall } from '../bridge/host-firewall.ts';
+import type { GossipApi } from '../gossip/types.ts';
+import { HOST, isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
+import type { Esp } from '../overlay/esp.ts';
+import type { Overlays } from '../overlay/overlays.ts';
+import { outerPort } from '../overlay/plan.ts';
+import {
+  NamespaceWatch,
+  type NamespaceWatchComponents,
+  type Reconciled,
+} from '../reconcile/namespace-watch.ts';
+import type { Sandbox } from '../sandbox/sandbox.ts';
+import { firewallWarnings, requiredTraffic } from './firewall-warnings.ts';
+
+interface Components extends NamespaceWatchComponents {
+  readonly kernel: Kernel;
+  readonly gossip: GossipApi;
+  readonly firewall: HostFirewall;
+  readonly overlays: Overlays;
+  readonly esp: Esp;
+  readonly sandboxes: () => Iterable<Sandbox>;
+}
+
+/**
+ * Keeps our rules as they were written, in every namespace that has some. Firewalls are loaded after
+ * us, and replace everything or forbid what is forwarded.
+ */
+export class FirewallWatch extends NamespaceWatch {
+  readonly #components: Components;
+  #warnings: readonly string[] = [];
+
+  constructor(components: Components) {
+    super(components, {
+      changes: (namespaces) => components.kernel.firewallChanges(namespaces),
+      guarded: () => this.#guarded(),
+    });
+    this.#components = components;
+  }
+
+  /** What chains of others drop, and the rules to add to them. */
+  get warnings(): readonly string[] {
+    return this.#warnings;
+  }
+
+  #guarded(): Reconciled[] {
+    const { esp, firewall, overlays, sandboxes } = this.#components;
+    const host = async () => {
+      const repairs = await firewall.repair();
+      this.#judgeOthers();
+      return repairs;
+    };
+    return [
+      { namespaces: [HOST], repair: host },
+      table(HOST, () => esp.repairRules()),
+      ...overlays
+        .list()
+        .flatMap(({ balancer, devices }) => [
+          table(devices.netns, () => devices.repairRules()),
+          ...(balancer
+            ? [table(balancer.sandbox.netns, () => balancer.sandbox.repairRules())]
+            : []),
+        ]),
+      ...[...sandboxes()].flatMap((sandbox) => {
+        const { rules, netns, config } = sandbox;
+        // Who may change rules there may also make so many that to read them would stop this program.
+        if (!rules || config.configuresNetwork) return [];
+        const repair = async () => {
+          const damage = await rules.repair();
+          if (damage) await this.#components.kernel.forgetStrays(netns);
+          return damage;
+        };
+        return [table(netns, repair)];
+      }),
+    ];
+  }
+
+  #judgeOthers(): void {
+    const { kernel, gossip, firewall, overlays, logger } = this.#components;
+    const { identity } = overlays;
+    const dataPath = overlays.dataPathPort;
+    const ports = identity && {
+      gossip: Number(identity.gossipListen.split(':').at(-1)),
+      dataPath,
+      isIpv6: identity.dataPathAddr.includes(':'),
+      ...(overlays.hasEncrypted('esp') ? { esp: outerPort('esp', dataPath) } : {}),
+      ...(overlays.hasEncrypted('wireguard')
+        ? { wireguard: outerPort('wireguard', dataPath) }
+        : {}),
+    };
+    const needs = requiredTraffic({
+      ...kernel.state(HOST),
+      bridges: firewall.bridges,
+      ...(ports && gossip.members().length > 1 ? { swarm: ports } : {}),
+    });
+    const warnings = firewallWarnings(needs, kernel.blockades(HOST, needs));
+    for (const warning of warnings) if (!this.#warnings.includes(warning)) logger.warn(warning);
+    this.#warnings = warnings;
+  }
+}
+
+function table(netns: Netns, repair: () => Promise<string | undefined>): Reconciled {
+  return {
+    namespaces: [netns],
+    repair: async () => {
+      try {
+        const what = await repair();
+        return what ? [{ kind: 'nftables', what, netns }] : [];
+      } catch (error) {
+        // A namespace that went meanwhile has nothing to repair.
+        if (isKernelError(error, 'ENOENT')) return [];
+        throw error;
+      }
+    },
+  };
+}

@@ -1,0 +1,78 @@
+import { MemberState } from '../../proto/gen/swarm/gossip.ts';
+import { ANNOUNCEMENT_BYTES_MAX, NETWORKS_MAX } from './constants.ts';
+import { contentOf, type Keyring } from './keyring.ts';
+
+/** What a node said of itself. */
+export interface Announcement {
+  readonly nodeId: string;
+  readonly version: number;
+  /** The networks that it has, and from which version on its rows there count. */
+  readonly networks: ReadonlyMap<string, number>;
+  /** As it travels: with the signature of the node. */
+  readonly sealed: Buffer;
+}
+
+export function sealAnnouncement(
+  keyring: Keyring,
+  said: Omit<Announcement, 'sealed'>,
+): Announcement {
+  const networks = [...said.networks].map(([networkId, since]) => ({ networkId, since }));
+  const content = MemberState.encode({ ...said, networks }).finish();
+  return { ...said, sealed: keyring.seal('member', content) };
+}
+
+/** Throws when it is no statement that a node of ours would make. Its signature is not looked at. */
+export function openAnnouncement(sealed: Uint8Array): Announcement {
+  // Everybody passes it on with every exchange.
+  if (sealed.length > ANNOUNCEMENT_BYTES_MAX) throw new Error('a statement is too long');
+  const own = Buffer.from(new Uint8Array(sealed).buffer);
+  const { nodeId, version, networks } = MemberState.decode(contentOf(own));
+  if (networks.length > NETWORKS_MAX) throw new Error(`it has ${networks.length} networks`);
+  const since = new Map(networks.map((network) => [network.networkId, network.since]));
+  return { nodeId, version, networks: since, sealed: own };
+}
+
+/** Which node has which networks: for each node the newest of what it said of itself. */
+export class NetworkMembership {
+  readonly #statements = new Map<string, Announcement>();
+
+  get all(): readonly Announcement[] {
+    return [...this.#statements.values()];
+  }
+
+  get(nodeId: string): Announcement | undefined {
+    return this.#statements.get(nodeId);
+  }
+
+  isNews({ nodeId, version }: Announcement): boolean {
+    return version > (this.#statements.get(nodeId)?.version ?? 0);
+  }
+
+  set(statement: Announcement): void {
+    this.#statements.set(statement.nodeId, statement);
+  }
+
+  /** The nodes that have the network. */
+  of(networkId: string): string[] {
+    return this.all.filter((said) => said.networks.has(networkId)).map((said) => said.nodeId);
+  }
+
+  /**
+   * Rows of the node on the network count from this version on: what it wrote before is void, also when
+   * somebody comes with a genuine copy.
+   */
+  validFrom(nodeId: string, networkId: string): number {
+    const said = this.#statements.get(nodeId);
+    return said?.networks.get(networkId) ?? said?.version ?? 0;
+  }
+
+  /** Forgets every node that is not in `nodeIds`. */
+  keep(nodeIds: ReadonlySet<string>): void {
+    for (const nodeId of this.#statements.keys())
+      if (!nodeIds.has(nodeId)) this.#statements.delete(nodeId);
+  }
+
+  forget(nodeId: string): void {
+    this.#statements.delete(nodeId);
+  }
+}

@@ -1,0 +1,48 @@
+import type { Clock } from '../../common/async/clock.ts';
+
+interface Bucket {
+  left: number;
+  at: number;
+}
+
+export interface Rate {
+  /** What a node may spend at once after it was quiet. */
+  readonly burst: number;
+  readonly perSecond: number;
+}
+
+/** What each of the other nodes may cost this one: a token bucket per node. */
+export class TokenBuckets {
+  readonly #clock: Clock;
+  readonly #rate: Rate;
+  readonly #buckets = new Map<string, Bucket>();
+
+  constructor(clock: Clock, rate: Rate) {
+    this.#clock = clock;
+    this.#rate = rate;
+  }
+
+  has(nodeId: string, cost = 1): boolean {
+    return this.#left(nodeId) >= cost;
+  }
+
+  /** False, and nothing is spent, when the node has used up what it may. */
+  spend(nodeId: string, cost = 1): boolean {
+    const left = this.#left(nodeId);
+    if (left < cost) return false;
+    this.#buckets.set(nodeId, { left: left - cost, at: this.#clock.monotonic() });
+    return true;
+  }
+
+  keep(nodeIds: ReadonlySet<string>): void {
+    for (const nodeId of this.#buckets.keys())
+      if (!nodeIds.has(nodeId)) this.#buckets.delete(nodeId);
+  }
+
+  #left(nodeId: string): number {
+    const bucket = this.#buckets.get(nodeId);
+    if (!bucket) return this.#rate.burst;
+    const seconds = (this.#clock.monotonic() - bucket.at) / 1_000;
+    return Math.min(this.#rate.burst, bucket.left + seconds * this.#rate.perSecond);
+  }
+}

@@ -1,0 +1,192 @@
+import { createHash } from 'node:crypto';
+import type { Namespaces } from '../namespaces.ts';
+import { decodeExpressions, packetsOf } from '../netlink/expressions.ts';
+import {
+  decodeChain,
+  decodeElements,
+  decodeRuleEntry,
+  decodeSet,
+  decodeTable,
+  deleteTable,
+  type Family,
+  generationOf,
+  getGeneration,
+  listChains,
+  listElements,
+  listRules,
+  listSets,
+  listTables,
+  SUBSYSTEM,
+} from '../netlink/nftables.ts';
+import { NETLINK, NetlinkSocket } from '../netlink/socket.ts';
+import { ProgramCrash, type ProgramRunner } from '../process/programs.ts';
+import { HOST, type HookedPacket, isKernelError, type Netns } from '../types.ts';
+import { droppingChains } from './dropping-chains.ts';
+import { parseElements } from './nft-json.ts';
+import { OwnChanges } from './own-changes.ts';
+import type { RuleText } from './rule-text.ts';
+import type { TableState } from './table-state.ts';
+
+interface Components {
+  readonly namespaces: Namespaces;
+  readonly programs: ProgramRunner;
+}
+
+/**
+ * nftables of each namespace. nft translates rules; what can be asked of the kernel without it is,
+ * since nft reads the tables of others too, and fails on some.
+ */
+export class Nft {
+  readonly #components: Components;
+  readonly own = new OwnChanges((netns) => this.#generation(netns));
+
+  constructor(components: Components) {
+    this.#components = components;
+  }
+
+  /** See `Kernel.nft`. */
+  async run(netns: Netns, script: RuleText): Promise<void> {
+    await this.own.make(netns, () => this.#program(netns, ['nft', '-f', '-'], script));
+  }
+
+  /** See `Kernel.nftTables`. */
+  tables(netns: Netns): string[] {
+    return this.#read(netns, (socket) =>
+      socket.dump(listTables, 'listing tables').flatMap((body) => decodeTable(body)?.name ?? []),
+    );
+  }
+
+  /** See `Kernel.nftTable`. */
+  table(netns: Netns, name: string): TableState | undefined {
+    const [family, table] = name.split(' ') as [Family, string];
+    return this.#read(netns, (socket) => {
+      const list = (request: Parameters<NetlinkSocket['dump']>[0]) =>
+        socket.dump(request, `reading table ${name}`);
+      const found = list(listTables).find((body) => decodeTable(body)?.name === name);
+      if (!found) return undefined;
+      const digest = createHash('sha1').update(`${decodeTable(found)?.flags} `);
+      const chains = new Map<string, number>();
+      for (const chain of list(listChains(family)).map(decodeChain)) {
+        if (chain.table !== table) continue;
+        chains.set(chain.name, 0);
+        digest.update(JSON.stringify(chain));
+      }
+      for (const { chain, handle } of list(listRules(family, table)).map(decodeRuleEntry)) {
+        chains.set(chain, (chains.get(chain) ?? 0) + 1);
+        digest.update(`${handle} `);
+      }
+      const maps = new Map<string, number>();
+      for (const { name: map, isAnonymous } of list(listSets(family, table)).map(decodeSet)) {
+        if (isAnonymous) continue;
+        const elements = list(listElements(family, table, map)).flatMap(decodeElements);
+        // The kernel may list an element twice, in any order, while it makes room for more.
+        const distinct = [...new Set(elements.map((element) => element.toString('latin1')))].sort();
+        maps.set(map, distinct.length);
+        digest.update(distinct.join());
+      }
+      return { chains, maps, digest: digest.digest('hex') };
+    });
+  }
+
+  /** See `Kernel.nftCounts`. */
+  counts(netns: Netns, name: string): ReadonlyMap<string, number> {
+    const [family, table] = name.split(' ') as [Family, string];
+    const request = listRules(family, table);
+    const rules = this.#read(netns, (socket) => socket.dump(request, `counting in table ${name}`));
+    const counts = new Map<string, number>();
+    for (const { chain, expressions } of rules.map(decodeRuleEntry)) {
+      const packets = packetsOf(decodeExpressions(expressions));
+      counts.set(chain, (counts.get(chain) ?? 0) + packets);
+    }
+    return counts;
+  }
+
+  /** See `Kernel.blockades`. */
+  blockades(netns: Netns, arrivals: readonly HookedPacket[]): string[][] {
+    return this.#read(netns, (socket) => droppingChains(socket, arrivals));
+  }
+
+  /** See `Kernel.removeNftTable`. */
+  async removeTable(netns: Netns, name: string): Promise<void> {
+    const [family, table] = name.split(' ') as [Family, string];
+    const socket = this.#components.namespaces.inside(
+      netns,
+      () => new NetlinkSocket(NETLINK.NETFILTER),
+    );
+    try {
+      await socket.transaction(SUBSYSTEM, [deleteTable(family, table)], `removing table ${name}`);
+    } catch (error) {
+      if (!isKernelError(error, 'ENOENT')) throw error;
+    } finally {
+      socket.close();
+    }
+  }
+
+  /** See `Kernel.nftElements`. */
+  async elements(netns: Netns, table: string, map: string) {
+    const command = ['nft', '-j', 'list', 'map', ...table.split(' '), map];
+    return parseElements(await this.#program(netns, command));
+  }
+
+  /** A rule as nft prints it; '' for the policy of a chain, and where nft cannot read it. */
+  async ruleText(
+    netns: Netns,
+    {
+      chain,
+      family,
+      handle,
+      table,
+    }: { chain: string; family: Family; handle: bigint; table: string },
+  ): Promise<string> {
+    if (handle === 0n) return '';
+    const command = ['nft', '--handle', 'list', 'chain', family, table, chain];
+    const text = await this.#program(netns, command).catch(() => '');
+    const line = text.split('\n').find((one) => one.endsWith(` # handle ${handle}`)) ?? '';
+    return line.replace(/ # handle \d+$/, '').trim();
+  }
+
+  /** See `Kernel.nftOrdersMarks`. Asked in a namespace of its own, where there is nothing to read. */
+  async ordersMarks(): Promise<boolean> {
+    const script = [
+      'add table ip probe',
+      'add chain ip probe c { type filter hook prerouting priority mangle; }',
+      'add rule ip probe c ct mark set @ll,64,32',
+    ].join('\n');
+    const command = ['unshare', '--net', 'nft', '--debug=netlink', '--check', '-f', '-'];
+    const code = await this.#program(HOST, command, `${script}\n`);
+    return code.includes('byteorder');
+  }
+
+  async #program(netns: Netns, command: readonly string[], input = ''): Promise<string> {
+    const { namespaces, programs } = this.#components;
+    try {
+      return await programs.run(namespaces.path(netns), command, input);
+    } catch (error) {
+      if (!(error instanceof ProgramCrash)) throw error;
+      const where = netns === HOST ? 'of this host' : `of the namespace ${netns}`;
+      throw new ProgramCrash(
+        `${error.message}. It probably cannot read an nftables table ${where} that another version ` +
+          'of nft wrote. Install a newer nftables package, or remove that table with the program ' +
+          'that made it.',
+      );
+    }
+  }
+
+  /** 0 where there is no such namespace (any more). */
+  #generation(netns: Netns): number {
+    if (!this.#components.namespaces.exists(netns)) return 0;
+    const answer = this.#read(netns, (socket) => socket.ask(getGeneration, 'counting changes'));
+    return generationOf(answer) ?? 0;
+  }
+
+  #read<T>(netns: Netns, use: (socket: NetlinkSocket) => T): T {
+    return this.#components.namespaces.inside(netns, () => {
+      const socket = new NetlinkSocket(NETLINK.NETFILTER);
+      try {
+        return use(socket);
+      } finally {
+        socket.close();
+      }
+    });
+  }
+}

@@ -1,0 +1,44 @@
+import { constants } from 'node:os';
+import { Semaphore } from '../../../common/async/semaphore.ts';
+import { KernelError } from '../types.ts';
+import { runProgram } from './spawn.ts';
+
+/** Programs that run at once; more only compete for the processors and for the kernel's locks. */
+const RUNNING_MAX = 6;
+const ERROR_LENGTH_MAX = 3000;
+
+/** A program that was ended by a signal, mostly for a fault of its own. */
+export class ProgramCrash extends KernelError {
+  constructor(message: string) {
+    super('EIO', message);
+  }
+}
+
+/** Runs programs inside namespaces. */
+export class ProgramRunner {
+  readonly #limit = new Semaphore(RUNNING_MAX);
+
+  /**
+   * Resolves with what the program prints, when it ends with 0 or one of `acceptedExits`; rejects
+   * with a KernelError that has what it says is wrong.
+   */
+  async run(
+    netnsPath: string,
+    command: readonly string[],
+    input = '',
+    acceptedExits: readonly number[] = [],
+  ): Promise<string> {
+    const argv = ['nsenter', `--net=${netnsPath}`, '--', ...command];
+    const { status, output, errors } = await this.#limit.run(() => runProgram(argv, input));
+    if (status === 0 || acceptedExits.includes(status)) return output;
+    const why = errors.trim().slice(0, ERROR_LENGTH_MAX);
+    const signal = signalOf(status);
+    if (signal) throw new ProgramCrash(`${command.join(' ')} was ended by ${signal}`);
+    throw new KernelError('EIO', `${command.join(' ')} ended with ${status}: ${why}`);
+  }
+}
+
+/** As shells and `exitOf` tell it: 128 and the signal's number. */
+function signalOf(status: number): string | undefined {
+  return Object.entries(constants.signals).find(([, number]) => status === 128 + number)?.[0];
+}

@@ -1,0 +1,90 @@
+import { closeSync, fstatSync, readSync, writeSync } from 'node:fs';
+import koffi from 'koffi';
+import { errnoError, syscall } from '../syscalls.ts';
+import { KernelError } from '../types.ts';
+import { exitOf } from './exits.ts';
+
+const MFD_CLOEXEC = 1;
+const POSIX_SPAWN_SETSIGDEF = 4;
+const POSIX_SPAWN_SETSIGMASK = 8;
+const SIGNAL_SET_BYTES = 128;
+/** Room for the C library's own structures; the largest has 336 bytes. */
+const STRUCT_BYTES = 512;
+
+const libc = koffi.load(null);
+const spawnp = libc.func(
+  'int posix_spawnp(_Out_ void *pid, str file, void *actions, void *attributes, str *argv, str *envp)',
+);
+const initActions = libc.func('int posix_spawn_file_actions_init(void *actions)');
+const addDup2 = libc.func('int posix_spawn_file_actions_adddup2(void *actions, int fd, int to)');
+const destroyActions = libc.func('int posix_spawn_file_actions_destroy(void *actions)');
+
+export interface Exit {
+  readonly status: number;
+  readonly output: string;
+  readonly errors: string;
+}
+
+/**
+ * Runs a program with exactly these arguments; no shell is involved. Node's own `spawn` copies the
+ * page tables of the daemon and waits for the copy to execute: milliseconds in which nothing else
+ * happens, and the more the larger the daemon is. posix_spawn copies nothing, and waits on a thread
+ * of the pool. Input and output are files in memory, so that nobody has to pump them.
+ */
+export async function runProgram(argv: readonly string[], input: string): Promise<Exit> {
+  if (argv.some((word) => word.includes('\0'))) {
+    throw new KernelError('EINVAL', `an argument has a zero byte: ${JSON.stringify(argv)}`);
+  }
+  const files = [0, 1, 2].map(() => syscall('memfd_create', argv[0], MFD_CLOEXEC));
+  const [stdin = -1, stdout = -1, stderr = -1] = files;
+  try {
+    // At a position, since the program goes on reading where this descriptor stands.
+    if (input) writeSync(stdin, input, 0);
+    const status = await exitOf(await start(argv, files));
+    return { status, output: textOf(stdout), errors: textOf(stderr) };
+  } finally {
+    for (const fd of files) closeSync(fd);
+  }
+}
+
+/** Resolves with the process id; `files` become its descriptors 0, 1 and 2. */
+function start(argv: readonly string[], files: readonly number[]): Promise<number> {
+  const actions = Buffer.alloc(STRUCT_BYTES);
+  initActions(actions);
+  files.forEach((fd, to) => {
+    addDup2(actions, fd, to);
+  });
+  const pid = new Int32Array(1);
+  const environment = [`PATH=${process.env['PATH'] ?? ''}`, 'LC_ALL=C', null];
+  const parameters = [pid, argv[0], actions, attributes, [...argv, null], environment];
+  return new Promise((resolve, reject) => {
+    spawnp.async(...parameters, (error: Error | null, errno: number) => {
+      destroyActions(actions);
+      if (error) reject(error);
+      else if (errno !== 0) reject(errnoError(errno, `starting ${argv[0]}`));
+      else resolve(pid[0] ?? 0);
+    });
+  });
+}
+
+/** Node ignores some signals and its threads block others; neither is for programs to inherit. */
+const attributes = signalsAsUsual();
+
+function signalsAsUsual(): Buffer {
+  const result = Buffer.alloc(STRUCT_BYTES);
+  const [none, all] = [Buffer.alloc(SIGNAL_SET_BYTES), Buffer.alloc(SIGNAL_SET_BYTES, 0xff)];
+  libc.func('int posix_spawnattr_init(void *attributes)')(result);
+  libc.func('int posix_spawnattr_setsigmask(void *attributes, void *set)')(result, none);
+  libc.func('int posix_spawnattr_setsigdefault(void *attributes, void *set)')(result, all);
+  const flags = POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK;
+  libc.func('int posix_spawnattr_setflags(void *attributes, short flags)')(result, flags);
+  return result;
+}
+
+function textOf(fd: number): string {
+  const { size } = fstatSync(fd);
+  if (size === 0) return '';
+  const bytes = Buffer.alloc(size);
+  readSync(fd, bytes, 0, size, 0);
+  return bytes.toString('utf8');
+}

@@ -1,0 +1,66 @@
+import { readFileSync } from 'node:fs';
+import { ipBytes, ipText } from '../netlink/message.ts';
+import type { Listener } from '../types.ts';
+
+const TABLES = ['tcp', 'tcp6', 'udp', 'udp6'] as const;
+/** States as /proc/net has them: of TCP, one that listens; of UDP, one that has no single peer. */
+const WAITING = { tcp: '0A', udp: '07' } as const;
+
+/** Before an IPv4 address in one of IPv6, in words of 4 bytes. */
+const MAPPED = 'FFFF0000';
+
+/** Of the namespace that the thread is in. */
+export function listeners(): Listener[] {
+  return TABLES.flatMap((table) => {
+    try {
+      const text = readFileSync(`/proc/thread-self/net/${table}`, 'utf8');
+      return parseListeners(text, table.startsWith('tcp') ? 'tcp' : 'udp');
+    } catch {
+      return []; // There is no IPv6.
+    }
+  });
+}
+
+/** How many connections there are to an address, of the namespace that the thread is in. */
+export function connectionsTo(address: string, port: number): number {
+  return ['tcp', 'tcp6'].reduce((sum, table) => {
+    try {
+      const text = readFileSync(`/proc/thread-self/net/${table}`, 'utf8');
+      return sum + countConnections(text, address, port);
+    } catch {
+      return sum; // There is no IPv6.
+    }
+  }, 0);
+}
+
+/** How many connections of TCP were accepted so far, of the namespace that the thread is in. */
+export function acceptedConnections(): number {
+  // A line with the names, and one with the values.
+  const [names = [], values = []] = readFileSync('/proc/thread-self/net/snmp', 'utf8')
+    .split('\n')
+    .filter((line) => line.startsWith('Tcp:'))
+    .map((line) => line.split(' '));
+  return Number(values[names.indexOf('PassiveOpens')] ?? 0);
+}
+
+/** A socket of IPv6 can have an IPv4 peer, whose address is the end of one of IPv6 then. */
+export function countConnections(text: string, address: string, port: number): number {
+  const bytes = ipBytes(address).swap32().toString('hex').toUpperCase();
+  const peer = `${bytes}:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  const peers = text.split('\n').map((row) => row.trim().split(/\s+/)[2]);
+  return peers.filter((one) => one === peer || one?.endsWith(`${MAPPED}${peer}`)).length;
+}
+
+/** From rows such as `0: 0B00007F:9A3F 00000000:0000 0A …`, whose addresses are in words of 4 bytes. */
+export function parseListeners(text: string, protocol: 'tcp' | 'udp'): Listener[] {
+  return text
+    .split('\n')
+    .slice(1)
+    .flatMap((row) => {
+      const [, local = '', , state] = row.trim().split(/\s+/);
+      if (state !== WAITING[protocol]) return [];
+      const [address = '', port = ''] = local.split(':');
+      const bytes = Buffer.from(address, 'hex').swap32();
+      return [{ protocol, address: ipText(bytes), port: Number.parseInt(port, 16) }];
+    });
+}

@@ -1,0 +1,160 @@
+import { closeSync } from 'node:fs';
+import { lastPortDescriptor } from '../descriptor-limit.ts';
+import { ipBytes, u16be } from '../netlink/message.ts';
+import { syscall } from '../syscalls.ts';
+import { isKernelError, KernelError, type L4Protocol, type PortReservation } from '../types.ts';
+
+const AF_INET = 2;
+const AF_INET6 = 10;
+const SOCK_STREAM = 1;
+const SOCK_DGRAM = 2;
+const SOCK_NONBLOCK = 0o4000;
+const SOCK_CLOEXEC = 0o2000000;
+const SOL_SOCKET = 1;
+const SO_REUSEADDR = 2;
+const SO_KEEPALIVE = 9;
+const SO_REUSEPORT = 15;
+const SO_ATTACH_FILTER = 26;
+const IPPROTO_IPV6 = 41;
+const IPV6_V6ONLY = 26;
+const BPF_RET = 0x06;
+/** struct sock_fprog */
+const FPROG_BYTES = 16;
+const IPPROTO = { tcp: 0, udp: 0, sctp: 132, icmp: 1 } as const;
+const IPPROTO_ICMPV6 = 58;
+
+/**
+ * A socket of the namespace that the thread is in, bound to an address of either family. That of ICMP can
+ * ping; its port is the identifier of its requests.
+ */
+export function openSocket(init: {
+  protocol: L4Protocol | 'icmp';
+  address: string;
+  port: number;
+  /** Of SOL_SOCKET, to be switched on. */
+  options?: readonly number[];
+  /** `::` is not for IPv4 too. */
+  isIpv6Only?: boolean;
+}): {
+  fd: number;
+  port: number;
+} {
+  const isStream = init.protocol === 'tcp' || init.protocol === 'sctp';
+  const kind = isStream ? SOCK_STREAM : SOCK_DGRAM;
+  const flags = kind | SOCK_NONBLOCK | SOCK_CLOEXEC;
+  const family = init.address.includes(':') ? AF_INET6 : AF_INET;
+  const isPing6 = init.protocol === 'icmp' && family === AF_INET6;
+  const fd = syscall('socket', family, flags, isPing6 ? IPPROTO_ICMPV6 : IPPROTO[init.protocol]);
+  try {
+    if (kind === SOCK_STREAM) switchOn(fd, SO_REUSEADDR);
+    for (const option of init.options ?? []) switchOn(fd, option);
+    // Said either way: hosts have a default of their own.
+    const only = Buffer.from([init.isIpv6Only ? 1 : 0, 0, 0, 0]);
+    if (family === AF_INET6) syscall('setsockopt', fd, IPPROTO_IPV6, IPV6_V6ONLY, only, 4);
+    const address = socketAddress(init.address, init.port);
+    syscall('bind', fd, address, address.length);
+    return { fd, port: boundPort(fd) };
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  }
+}
+
+/**
+ * For connections from anywhere. Two may listen on one port, so that a program can take over from another.
+ * Accepted ones notice a client that vanished.
+ */
+export function openListener(port: number): number {
+  const { fd } = openAnywhere({ protocol: 'tcp', port, options: [SO_KEEPALIVE, SO_REUSEPORT] });
+  return fd;
+}
+
+/** To connect from by IPv4. Without an address, it shares its port with connections to others. */
+export function openConnector(): number {
+  const fd = syscall('socket', AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  switchOn(fd, SO_KEEPALIVE);
+  return fd;
+}
+
+let lastDescriptor: number | undefined;
+
+/**
+ * Listens without ever hearing anything. The rules of the namespace lead packets for the port elsewhere
+ * before they could reach the socket; while rules are missing, a client that got no answer will ask
+ * again, and one that was accepted here would wait for ever. '' is every address of both families,
+ * `::` and 0.0.0.0 every one of theirs.
+ */
+export function reservePort(protocol: L4Protocol, address: string, port: number): PortReservation {
+  try {
+    const init = { protocol, port };
+    const socket = address
+      ? openSocket({ ...init, address, isIpv6Only: address === '::' })
+      : openAnywhere(init);
+    try {
+      lastDescriptor ??= lastPortDescriptor();
+      if (socket.fd > lastDescriptor) {
+        throw new KernelError('EMFILE', `more than ${lastDescriptor} files are open`);
+      }
+      dropAll(socket.fd);
+      if (protocol !== 'udp') syscall('listen', socket.fd, 1);
+    } catch (error) {
+      closeSync(socket.fd);
+      throw error;
+    }
+    return { port: socket.port, release: once(() => closeSync(socket.fd)) };
+  } catch (error) {
+    const isLacking =
+      isKernelError(error, 'EPROTONOSUPPORT', 'ESOCKTNOSUPPORT') ||
+      (address === '::' && isKernelError(error, 'EAFNOSUPPORT'));
+    if (!isLacking || port === 0) throw error;
+    return { port, release: () => {} };
+  }
+}
+
+/** A kernel may have no IPv6. */
+function openAnywhere(init: Omit<Parameters<typeof openSocket>[0], 'address'>) {
+  try {
+    return openSocket({ ...init, address: '::' });
+  } catch (error) {
+    if (!isKernelError(error, 'EAFNOSUPPORT')) throw error;
+    return openSocket({ ...init, address: '0.0.0.0' });
+  }
+}
+
+function switchOn(fd: number, option: number): void {
+  syscall('setsockopt', fd, SOL_SOCKET, option, Buffer.from([1, 0, 0, 0]), 4);
+}
+
+/** A filter of one instruction, as in linux/filter.h: keep 0 bytes of whatever comes. */
+function dropAll(fd: number): void {
+  const filter = Buffer.from([BPF_RET, 0, 0, 0, 0, 0, 0, 0]);
+  syscall('setfilter', fd, SOL_SOCKET, SO_ATTACH_FILTER, { len: 1, filter }, FPROG_BYTES);
+}
+
+/** struct sockaddr_in, or sockaddr_in6 */
+function socketAddress(address: string, port: number): Buffer {
+  const ip = ipBytes(address);
+  const [family, before, after] = ip.length === 4 ? [AF_INET, 0, 8] : [AF_INET6, 4, 4];
+  return Buffer.concat([
+    Buffer.from([family, 0]),
+    u16be(port),
+    Buffer.alloc(before),
+    ip,
+    Buffer.alloc(after),
+  ]);
+}
+
+function boundPort(fd: number): number {
+  const address = Buffer.alloc(28);
+  syscall('getsockname', fd, address, [address.length]);
+  return address.readUInt16BE(2);
+}
+
+function once(fn: () => void): () => void {
+  let done = false;
+  return () => {
+    if (done) return;
+    done = true;
+    fn();
+  };
+}

@@ -1,0 +1,41 @@
+import { closeSync } from 'node:fs';
+import { syscall } from '../syscalls.ts';
+
+const AF_UNIX = 1;
+const SOCK_DGRAM = 2;
+const SOCK_CLOEXEC = 0o2000000;
+const MSG_NOSIGNAL = 0x4000;
+const FIOCLEX = 0x5451;
+/** The longest struct sockaddr. */
+const ADDRESS_BYTES = 128;
+/** Where the path of a struct sockaddr_un begins, behind its family. */
+const PATH_AT = 2;
+
+/**
+ * Sends `text` to the Unix socket at `path`, or with `@` for its first letter to one that has a name and
+ * no file. Node has no such sockets. Throws a KernelError when nobody is there.
+ */
+export function sendDatagram(path: string, text: string): void {
+  const address = Buffer.from(`\0\0${path}`);
+  address.writeUInt16LE(AF_UNIX);
+  if (path.startsWith('@')) address[PATH_AT] = 0;
+  const data = Buffer.from(text);
+  const fd = syscall('socket', AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  try {
+    syscall('sendto', fd, data, data.length, MSG_NOSIGNAL, address, address.length);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** Whether `fd` is a Unix socket. Throws a KernelError when it is no socket at all. */
+export function isUnixSocket(fd: number): boolean {
+  const address = Buffer.alloc(ADDRESS_BYTES);
+  syscall('getsockname', fd, address, [address.length]);
+  return address.readUInt16LE() === AF_UNIX;
+}
+
+/** Programs that this process starts from now on do not have `fd`. */
+export function keepFromChildren(fd: number): void {
+  syscall('ioctl', fd, FIOCLEX, null);
+}

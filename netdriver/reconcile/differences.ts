@@ -1,0 +1,128 @@
+import { ipv6SubnetOf } from '../../common/net/dual-stack.ts';
+import { linkLocalOf } from '../base/dual-stack.ts';
+import { subnetOf } from '../base/ipv4.ts';
+import type { LinkOp, NamespaceState, PolicyRule, Route } from '../kernel/types.ts';
+
+type SetLink = LinkOp & { op: 'set-link' };
+
+const TABLE_MAIN = 254;
+
+/**
+ * What is to be done so that a namespace is as `plan` makes it. The plan is the operations that make
+ * everything from nothing, in their order. Those whose result is there are left out, and a device
+ * that is there in another state is put right instead of made. What the plan does not name is not
+ * looked at.
+ */
+export function differences(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
+  const present = indexed(state);
+  const ops = plan.flatMap((op): LinkOp[] => {
+    switch (op.op) {
+      case 'add-bridge': {
+        const { name, mac } = op;
+        const isThere = present.links.some((link) => link.name === name);
+        return isThere
+          ? linkOps({ op: 'set-link', name, up: true, ...(mac && { mac }) }, present)
+          : [op];
+      }
+      case 'set-link':
+        return linkOps(op, present);
+      case 'add-address':
+        return addressOps(op, present);
+      case 'set-route':
+        return hasRoute(op, present) ? [] : [op];
+      case 'add-rule':
+        return (op.isIpv6 ? present.ipv6 : present).rules.some((rule) => isRule(rule, op))
+          ? []
+          : [op];
+      default:
+        return [op];
+    }
+  });
+  return [...ops, ...linkLocalOps(plan, state)];
+}
+
+/** A balancer has thousands of addresses, and as many routes. */
+interface Present extends NamespaceState {
+  /** As `device address/length`. */
+  readonly known: ReadonlySet<string>;
+  /** By where they lead. */
+  readonly ways: ReadonlyMap<string, readonly Route[]>;
+}
+
+function indexed(state: NamespaceState): Present {
+  const { addresses, ipv6, routes } = state;
+  const known = [...addresses, ...ipv6.addresses].map(({ dev, address }) => `${dev} ${address}`);
+  const ways = new Map<string, Route[]>();
+  for (const route of [...routes, ...ipv6.routes]) {
+    const others = ways.get(route.to);
+    if (others) others.push(route);
+    else ways.set(route.to, [route]);
+  }
+  return { ...state, known: new Set(known), ways };
+}
+
+/** Only with the properties that differ: to set the others again could disturb the traffic. */
+function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
+  const link = present.links.find(({ name }) => name === wanted.name);
+  if (!link) return [wanted];
+  const bridge = present.links.find(({ index }) => index === link.master);
+  const is = { ...link, master: bridge?.name };
+  const keys = (['mac', 'mtu', 'master', 'isolated', 'up'] as const).filter(
+    (key) => wanted[key] !== undefined && wanted[key] !== is[key],
+  );
+  // A port that joins a bridge anew has forgotten what it was on the old one.
+  if (keys.includes('master') && wanted.isolated && !keys.includes('isolated'))
+    keys.push('isolated');
+  // What is about to come up is looked at again: a port forwards only once its bridge is up.
+  const isUp = wanted.up && link.up && (!bridge || bridge.up);
+  const hindrances = isUp ? link.hindrances : [];
+  if (keys.length + hindrances.length === 0) return [];
+  const { op, name } = wanted;
+  const values = Object.fromEntries(keys.map((key) => [key, wanted[key]]));
+  return [{ op, name, ...values, ...(hindrances.length > 0 ? { hindrances } : {}) }];
+}
+
+/** The kernel makes the route to an address's subnet itself, but not again after it was deleted. */
+function addressOps(op: LinkOp & { op: 'add-address' }, present: Present): LinkOp[] {
+  const { dev, address } = op;
+  if (!present.known.has(`${dev} ${address}`)) return [op];
+  const isIpv6 = address.includes(':');
+  const isUp = present.links.some((link) => link.name === dev && link.up);
+  if (!isUp || address.endsWith(isIpv6 ? '/128' : '/32')) return [];
+  const to = isIpv6 ? ipv6SubnetOf(address) : subnetOf(address);
+  return hasRoute({ to, dev }, present) ? [] : [{ op: 'set-route', to, dev }];
+}
+
+/**
+ * So it is with the link-local address of a device with IPv6. Without one the kernel looks for no neighbour
+ * to which it forwards a packet.
+ */
+function linkLocalOps(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
+  const hasIpv6 = (dev: string) =>
+    plan.some((op) => op.op === 'add-address' && op.dev === dev && op.address.includes(':'));
+  return state.links
+    .filter(({ name }) => state.withoutLinkLocal.includes(name) && hasIpv6(name))
+    .map(({ mac, name }) => ({ op: 'add-address', dev: name, address: `${linkLocalOf(mac)}/64` }));
+}
+
+function hasRoute(
+  wanted: Omit<LinkOp & { op: 'set-route' }, 'op'>,
+  { ways }: Pick<Present, 'ways'>,
+): boolean {
+  return (ways.get(wanted.to) ?? []).some((route) => isRoute(route, wanted));
+}
+
+function isRoute(route: Route, wanted: Omit<LinkOp & { op: 'set-route' }, 'op'>): boolean {
+  return (
+    route.to === wanted.to &&
+    route.table === (wanted.table ?? TABLE_MAIN) &&
+    (!wanted.via || route.via === wanted.via) &&
+    (!wanted.dev || route.dev === wanted.dev)
+  );
+}
+
+function isRule(rule: PolicyRule, wanted: PolicyRule): boolean {
+  return (
+    rule.mark === wanted.mark && rule.table === wanted.table && rule.priority === wanted.priority
+  );
+}

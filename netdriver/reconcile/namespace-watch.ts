@@ -1,0 +1,119 @@
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import { nextTurn } from '../../common/async/yield-turn.ts';
+import { errorMessage } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import type { Random } from '../../common/random.ts';
+import type { Netns } from '../kernel/types.ts';
+import { Reconciler, type Repair } from './reconciler.ts';
+
+/** However much changes, everything is compared as often as this. */
+const FULL_MS = 240_000;
+const RETRY_MS = 1_000;
+
+export interface NamespaceWatchComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly onRepair: (repair: Repair) => void;
+}
+
+/** What is ours in some namespaces, and what puts it right. */
+export interface Reconciled {
+  readonly namespaces: readonly Netns[];
+  /** `earlier` are the repairs of this comparison so far. */
+  readonly repair: (earlier: readonly Repair[]) => Promise<readonly Repair[]>;
+}
+
+export interface NamespaceWatchInit {
+  /** Those that changed since the call before; see `Kernel.deviceChanges`. */
+  readonly changes: (namespaces: readonly Netns[]) => readonly Netns[];
+  /** In the order of repair. */
+  readonly guarded: () => readonly Reconciled[];
+}
+
+/**
+ * Keeps namespaces as they were made. Each is compared soon after the kernel told of a change in it or
+ * something of it was repaired from another one, and all of them now and then, and at the start.
+ */
+export class NamespaceWatch implements Startable {
+  readonly #components: NamespaceWatchComponents;
+  readonly #init: NamespaceWatchInit;
+  readonly #reconciler: Reconciler;
+  readonly #changed = new Set<Netns>();
+  /** What could not be repaired, by its message: said once. */
+  #failures = new Set<string>();
+  #fullAt = Number.NEGATIVE_INFINITY;
+
+  constructor(components: NamespaceWatchComponents, init: NamespaceWatchInit) {
+    this.#components = components;
+    this.#init = init;
+    this.#reconciler = new Reconciler({
+      ...components,
+      hasNews: () => this.#hasNews(),
+      compare: (signal) => this.#compare(signal),
+    });
+  }
+
+  start(): Promise<void> {
+    return this.#reconciler.start();
+  }
+
+  async stop(): Promise<void> {
+    await this.#reconciler.stop();
+    this.#init.changes([]);
+  }
+
+  /** Compares everything soon. */
+  trigger(): void {
+    this.#fullAt = Number.NEGATIVE_INFINITY;
+    this.#reconciler.trigger();
+  }
+
+  #hasNews(): boolean {
+    const { changes, guarded } = this.#init;
+    const changed = changes(guarded().flatMap(({ namespaces }) => namespaces));
+    for (const netns of changed) this.#changed.add(netns);
+    return changed.length > 0;
+  }
+
+  async #compare(signal: AbortSignal): Promise<readonly Repair[]> {
+    const isDue = this.#takeDue();
+    const repairs: Repair[] = [];
+    const failures = new Set<string>();
+    for (const { namespaces, repair } of this.#init.guarded()) {
+      const isTouched = repairs.some(({ netns }) => namespaces.includes(netns));
+      if (!isTouched && !namespaces.some(isDue)) continue;
+      await nextTurn();
+      if (signal.aborted) break;
+      try {
+        repairs.push(...(await repair(repairs)));
+      } catch (error) {
+        failures.add(errorMessage(error));
+      }
+    }
+    this.#report(failures);
+    return repairs;
+  }
+
+  /** Which namespaces to compare now. */
+  #takeDue(): (netns: Netns) => boolean {
+    const now = this.#components.clock.monotonic();
+    const changed = new Set(this.#changed);
+    this.#changed.clear();
+    if (changed.size > 0 && now - this.#fullAt < FULL_MS) return (netns) => changed.has(netns);
+    this.#fullAt = now;
+    return () => true;
+  }
+
+  /** One that cannot be repaired keeps none from it, and is tried again. */
+  #report(failures: Set<string>): void {
+    const { logger, clock } = this.#components;
+    for (const error of failures) {
+      if (!this.#failures.has(error))
+        logger.error({ error }, 'cannot repair the network of this node');
+    }
+    this.#failures = failures;
+    if (failures.size > 0) clock.setTimer(RETRY_MS, () => this.trigger());
+  }
+}

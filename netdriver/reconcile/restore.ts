@@ -1,0 +1,86 @@
+import type { Kernel, LinkOp, Netns } from '../kernel/types.ts';
+import { describeDrift } from './describe-drift.ts';
+import { differences } from './differences.ts';
+import type { Repair } from './reconciler.ts';
+
+/** What a namespace should have. */
+export interface NamespacePlan {
+  /** See `differences`. */
+  readonly ops: readonly LinkOp[];
+  readonly sysctls: Readonly<Record<string, string>>;
+}
+
+const KINDS: Readonly<Record<LinkOp['op'], string>> = {
+  'add-bridge': 'device',
+  'add-veth': 'device',
+  'add-vxlan': 'device',
+  'add-wireguard': 'device',
+  'set-link': 'device',
+  'add-address': 'address',
+  'del-address': 'address',
+  'set-route': 'route',
+  'del-route': 'route',
+  'add-rule': 'rule',
+  'del-rule': 'rule',
+  'set-neighbour': 'neighbour',
+  'del-neighbour': 'neighbour',
+  'set-fdb': 'forwarding',
+  'del-fdb': 'forwarding',
+};
+
+/**
+ * Makes the namespace have what the plan says, and touches nothing else in it. A device takes IPv6
+ * addresses only while the family is on there, and a new one has the settings of the namespace.
+ */
+export async function restore(
+  kernel: Kernel,
+  netns: Netns,
+  plan: NamespacePlan,
+  present = kernel.state(netns),
+): Promise<Repair[]> {
+  const ops = differences(plan.ops, present);
+  const sysctls = { ...Object.assign({}, ...plan.ops.map(familySysctls)), ...plan.sysctls };
+  const settings = restoreSysctls(kernel, netns, sysctls);
+  await kernel.apply(netns, ops);
+  const more = ops.length > 0 ? restoreSysctls(kernel, netns, sysctls) : [];
+  return [...settings, ...more, ...repairsOf(netns, ops)];
+}
+
+function familySysctls(op: LinkOp): Record<string, string> {
+  const isIpv6 = op.op === 'add-address' && op.address.includes(':');
+  return isIpv6 ? { [`net/ipv6/conf/${op.dev}/disable_ipv6`]: '0' } : {};
+}
+
+/**
+ * Whether the device of a container is gone, once its other end is known to be. While that is there,
+ * the container only moved it or named it otherwise.
+ */
+export function isDetached(
+  kernel: Kernel,
+  { netns, ifname }: { netns: Netns; ifname: string },
+): boolean {
+  return kernel.hasNetns(netns) && !kernel.hasLink(netns, ifname);
+}
+
+/** One repair for each kind of thing: whole tables can vanish at once. */
+export function repairsOf(netns: Netns, ops: readonly LinkOp[]): Repair[] {
+  const byKind = new Map<string, LinkOp[]>();
+  for (const op of ops) byKind.set(KINDS[op.op], [...(byKind.get(KINDS[op.op]) ?? []), op]);
+  return [...byKind].map(([kind, [first, ...others]]) => {
+    const more = others.length > 0 ? ` and ${others.length} more` : '';
+    return { kind, netns, what: `${first ? describeDrift(first) : ''}${more}` };
+  });
+}
+
+function restoreSysctls(
+  kernel: Kernel,
+  netns: Netns,
+  wanted: Readonly<Record<string, string>>,
+): Repair[] {
+  const changed = Object.entries(wanted).filter(([key, value]) => {
+    const present = kernel.sysctl(netns, key);
+    return present !== undefined && present !== value;
+  });
+  if (changed.length > 0) kernel.setSysctls(netns, Object.fromEntries(changed));
+  return changed.map(([key, value]) => ({ kind: 'setting', netns, what: `${key}=${value}` }));
+}

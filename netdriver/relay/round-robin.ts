@@ -1,0 +1,32 @@
+import { createHash } from 'node:crypto';
+import { clientSlots } from '../balancer/client-slots.ts';
+import type { Backend, BalancerScheduler, PublishedPort } from '../balancer/types.ts';
+
+/** Chooses among the backends of a port as the kernel does for others. */
+export class RoundRobin {
+  /** A backend takes as many of them as its weight; by clients, those whose hash leads there. */
+  readonly #slots: readonly Backend[];
+  readonly #scheduler: BalancerScheduler;
+  #next = 0;
+
+  constructor({ backends }: PublishedPort, scheduler: BalancerScheduler) {
+    this.#scheduler = scheduler;
+    const live = backends.filter(({ weight, standby }) => weight > 0 && !standby);
+    const byIp = new Map(live.map((backend) => [backend.ip, backend]));
+    this.#slots =
+      scheduler === 'sh' && live.length > 0
+        ? clientSlots(live).flatMap((ip) => byIp.get(ip) ?? [])
+        : live.flatMap((backend) => Array<Backend>(backend.weight).fill(backend));
+  }
+
+  /** Undefined while no backend takes connections. */
+  take(client: string): Backend | undefined {
+    const number = this.#scheduler === 'sh' ? hashOf(client) : this.#next++;
+    return this.#slots[number % this.#slots.length];
+  }
+}
+
+/** The same on every node. */
+function hashOf(client: string): number {
+  return createHash('sha256').update(client).digest().readUInt32BE(0);
+}

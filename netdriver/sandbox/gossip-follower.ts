@@ -1,0 +1,81 @@
+import { errorMessage } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import type { GossipApi, GossipChange } from '../gossip/types.ts';
+import type { Overlays } from '../overlay/overlays.ts';
+import type { Records } from '../records/records.ts';
+import type { NameDirectory } from './name-directory.ts';
+import type { Sandbox } from './sandbox.ts';
+import type { Wiring } from './wiring.ts';
+
+interface Components {
+  readonly gossip: GossipApi;
+  readonly records: Records;
+  readonly names: NameDirectory;
+  readonly overlays: Overlays;
+  readonly wiring: Wiring;
+  readonly logger: Logger;
+  readonly sandboxes: () => Iterable<Sandbox>;
+}
+
+/** Makes names, balancers and the routes of answers follow what the other nodes tell by gossip. */
+export class GossipFollower {
+  readonly #components: Components;
+  /** Changes whenever gossip ends: without rows nothing is to follow from them. */
+  #stay = 0;
+  #unsubscribe: () => void = () => {};
+
+  constructor(components: Components) {
+    this.#components = components;
+  }
+
+  start(): void {
+    this.#unsubscribe = this.#components.gossip.subscribe((networkId, changes) =>
+      this.follow(networkId, changes),
+    );
+  }
+
+  stop(): void {
+    this.#unsubscribe();
+    this.forget();
+  }
+
+  /** To be called when gossip ends: what is being checked then is of no interest any more. */
+  forget(): void {
+    this.#stay += 1;
+  }
+
+  /**
+   * After `changes` of a network's rows, or after any. Rows that are not checked yet are not there: what they change is
+   * done once they are.
+   */
+  follow(networkId: string, changes?: readonly GossipChange[]): void {
+    const stay = this.#stay;
+    const endpointsChanged = changes?.some(({ table }) => table === 'endpoints') ?? true;
+    const checking = this.#components.records.verify(networkId, changes);
+    if (!checking) this.#follow(networkId, endpointsChanged);
+    else void checking.then(() => stay === this.#stay && this.#follow(networkId, endpointsChanged));
+  }
+
+  #follow(networkId: string, endpointsChanged: boolean): void {
+    const { names, overlays } = this.#components;
+    if (endpointsChanged) names.invalidate(networkId);
+    overlays.refresh(networkId);
+    if (!endpointsChanged || networkId !== overlays.ingress?.network.id) return;
+    this.#syncClientRoutes(networkId);
+  }
+
+  #syncClientRoutes(ingressId: string): void {
+    const { logger, overlays, sandboxes, wiring } = this.#components;
+    if (!overlays.get(ingressId)?.settled) return;
+    const addresses = wiring.ingressEndpoints(ingressId);
+    for (const sandbox of sandboxes()) {
+      const endpoint = sandbox.endpoints.get(ingressId);
+      if (!endpoint) continue;
+      wiring.syncClientRoutes(sandbox, endpoint, addresses).catch((error) => {
+        if (!sandbox.endpoints.has(ingressId)) return; // It went meanwhile.
+        const text = errorMessage(error);
+        logger.error({ container: sandbox.id, error: text }, 'cannot lead answers to their nodes');
+      });
+    }
+  }
+}

@@ -1,0 +1,18 @@
+import type { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { addPrune, reclaimed } from '../../prune.ts';
+
+export function register(container: Command, context: Context): void {
+  addPrune(container, context, {
+    path: '/containers/prune',
+    description: 'Remove all stopped containers',
+    warning: () => 'This will remove all stopped containers.',
+    report: (answer: { ContainersDeleted: readonly string[] | null; SpaceReclaimed: number }) => {
+      const ids = answer.ContainersDeleted ?? [];
+      return [
+        ...(ids.length > 0 ? ['Deleted Containers:', ...ids, ''] : []),
+        reclaimed(answer.SpaceReclaimed),
+      ];
+    },
+  });
+}

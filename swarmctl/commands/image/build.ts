@@ -1,0 +1,116 @@
+import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join, relative, resolve, sep } from 'node:path';
+import type { Readable } from 'node:stream';
+import dockerignore from '@balena/dockerignore';
+import type { Command } from 'commander';
+import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import { readLimitedFile } from '../../../common/storage/read-limited-file.ts';
+import { CliError } from '../../cli-error.ts';
+import type { Context } from '../../context.ts';
+import { type PackOptions, packTree } from '../../copy/pack-tree.ts';
+import { registryConfig } from '../../images/registry-auth.ts';
+import { environment } from '../../options/environment.ts';
+import { collect, toMap } from '../../options/parse.ts';
+import { progressTarget, showProgress } from '../../output/json-progress.ts';
+
+interface BuildFlags {
+  readonly addHost: string[];
+  readonly buildArg: string[];
+  readonly cache: boolean;
+  readonly cacheFrom: string[];
+  readonly file?: string;
+  readonly label: string[];
+  readonly network?: string;
+  readonly platform?: string;
+  readonly pull?: boolean;
+  readonly quiet?: boolean;
+  readonly tag: string[];
+  readonly target?: string;
+}
+
+/** `build`: a folder is sent to the node, which makes an image of it. */
+export function register(parent: Command, context: Context): void {
+  parent
+    .command('build')
+    .description('Make an image as a Dockerfile says')
+    .argument('<folder|->', 'what it may copy from; "-" is a tar from standard input')
+    .option('-t, --tag <name[:tag]>', 'name of the image', collect, [])
+    .option('-f, --file <path>', 'the Dockerfile, if it is not FOLDER/Dockerfile')
+    .option('--build-arg <name[=value]>', 'value of an ARG', collect, [])
+    .option('--target <stage>', 'stop after this stage')
+    .option('--label <key[=value]>', 'label of the image', collect, [])
+    .option('--no-cache', 'repeat steps that were done before')
+    .option('--cache-from <image>', 'repeat all steps where none of these is here', collect, [])
+    .option('--pull', 'ask registries for newer base images')
+    .option('--platform <os/arch>', 'platform of the image')
+    .option('--network <mode>', 'of the steps, as for a container')
+    .option('--add-host <name:ip>', 'line for /etc/hosts of the steps', collect, [])
+    .option('-q, --quiet', 'only the id')
+    .action((folder: string, flags: BuildFlags) => build(context, folder, flags));
+}
+
+async function build(context: Context, folder: string, flags: BuildFlags): Promise<void> {
+  const { dockerfile, tar } = await buildContext(context, folder, flags.file);
+  const query = {
+    t: flags.tag,
+    dockerfile,
+    buildargs: JSON.stringify(toMap(environment([], flags.buildArg, context.env))),
+    labels: JSON.stringify(toMap(flags.label)),
+    target: flags.target,
+    cachefrom: flags.cacheFrom.length > 0 ? JSON.stringify(flags.cacheFrom) : undefined,
+    nocache: flags.cache ? undefined : 1,
+    pull: flags.pull ? 1 : undefined,
+    platform: flags.platform,
+    networkmode: flags.network,
+    extrahosts: flags.addHost,
+    q: flags.quiet ? 1 : undefined,
+  };
+  const headers = { 'X-Registry-Config': await registryConfig(context.env) };
+  const answer = await context.api.upload('POST', '/build', tar, query, headers);
+  await showProgress(answer, progressTarget(context));
+}
+
+async function buildContext(
+  context: Context,
+  folder: string,
+  file: string | undefined,
+): Promise<{ dockerfile: string | undefined; tar: Readable }> {
+  if (folder === '-') {
+    if (context.input.isTTY) throw new CliError('standard input is a terminal, not a tar');
+    return { dockerfile: file, tar: context.input };
+  }
+  const isFolder = await stat(folder).then(
+    (stats) => stats.isDirectory(),
+    () => false,
+  );
+  if (!isFolder) throw new CliError(`cannot build from ${folder}: there is no such folder`);
+  // As with docker, a path from here and not from the folder.
+  const dockerfile = file && relative(resolve(folder), resolve(file)).split(sep).join('/');
+  if (dockerfile?.startsWith('../../')) {
+    throw new CliError(`the Dockerfile ${file} has to be in the folder ${folder}, which is sent`);
+  }
+  const omits = ignoredIn(folder, ['.dockerignore', dockerfile ?? 'Dockerfile']);
+  const options = { name: '.', followLink: true, keepOwner: false, omits };
+  return { dockerfile, tar: packTree(folder, options) };
+}
+
+/** What the folder's `.dockerignore` says, but for the files that the node needs to build. */
+function ignoredIn(folder: string, needed: readonly string[]): NonNullable<PackOptions['omits']> {
+  const path = join(folder, '.dockerignore');
+  const text = existsSync(path) ? readIgnoreFile(path) : '';
+  const patterns = dockerignore.default().add(text);
+  const ignored = text.includes('!') ? 'itself' : 'whole';
+  return (one) => {
+    const isLeftOut = patterns.ignores(one) && !needed.includes(one);
+    return isLeftOut ? ignored : undefined;
+  };
+}
+
+function readIgnoreFile(path: string): string {
+  try {
+    return readLimitedFile(path, BUILD_LIMITS.dockerfile);
+  } catch (error) {
+    throw new CliError(`cannot read ${path}: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,116 @@
+import type { Command } from 'commander';
+import { CliError } from '../../cli-error.ts';
+import { type Context, forEachName, print } from '../../context.ts';
+import { CONSTRAINT_HELP, pullImage } from '../../images/pull.ts';
+import {
+  canonicalName,
+  imagePath,
+  parseImage,
+  repositoryOf,
+  versionOf,
+} from '../../images/reference.ts';
+import { registryAuth } from '../../images/registry-auth.ts';
+import { collect } from '../../options/parse.ts';
+import { progressTarget, showProgress } from '../../output/json-progress.ts';
+
+export interface Removed {
+  readonly Untagged?: string;
+  readonly Deleted?: string;
+}
+
+/** Below `image`, and as the short forms pull, push, rmi and tag. */
+export function register(parent: Command, context: Context): void {
+  addPull(parent, context);
+  addPush(parent, context);
+  addRemove(parent, context);
+  addTag(parent, context);
+}
+
+interface PullFlags {
+  constraint: string[];
+  platform?: string;
+  quiet?: boolean;
+}
+
+function addPull(parent: Command, context: Context): void {
+  parent
+    .command('pull')
+    .description('Download an image from a registry')
+    .argument('<name[:tag|@digest]>')
+    .option('--platform <os/arch>', 'platform of the image')
+    .option('--constraint <rule>', CONSTRAINT_HELP, collect, [])
+    .option('-q, --quiet', 'no progress')
+    .action(async (name: string, flags: PullFlags) => {
+      const image = parseImage(name);
+      if (!image.tag && !image.digest && !flags.quiet) {
+        print(context, `Using default tag: ${versionOf(image)}`);
+      }
+      const progress = flags.quiet ? undefined : progressTarget(context);
+      await pullImage(context, image, {
+        constraint: flags.constraint,
+        platform: flags.platform,
+        progress,
+      });
+      print(context, canonicalName(image));
+    });
+}
+
+function addPush(parent: Command, context: Context): void {
+  parent
+    .command('push')
+    .description('Upload an image to the registry that its name begins with')
+    .argument('<name[:tag]>')
+    .option('-a, --all-tags', 'all images of the repository')
+    .option('-q, --quiet', 'no progress')
+    .action(async (name: string, flags: { allTags?: boolean; quiet?: boolean }) => {
+      const image = parseImage(name);
+      if (image.digest) throw new CliError('cannot push a digest reference');
+      if (flags.allTags && image.tag) throw new CliError('--all-tags is for a name without a tag');
+      if (!image.tag && !flags.allTags && !flags.quiet) print(context, 'Using default tag: latest');
+      const answer = await context.api.stream('POST', imagePath(repositoryOf(image), 'push'), {
+        query: { tag: flags.allTags ? undefined : versionOf(image) },
+        headers: { 'X-Registry-Auth': await registryAuth(name, context.env) },
+      });
+      await showProgress(answer, flags.quiet ? undefined : progressTarget(context));
+      if (flags.quiet) print(context, flags.allTags ? repositoryOf(image) : canonicalName(image));
+    });
+}
+
+function addRemove(parent: Command, context: Context): void {
+  const below = parent.name() === 'image';
+  parent
+    .command(below ? 'rm' : 'rmi')
+    .aliases(below ? ['remove'] : [])
+    .description('Remove images')
+    .argument('<image...>')
+    .option('-f, --force', 'also when containers have it')
+    .option('--no-prune', 'keep untagged parents')
+    .action((images: string[], flags: { force?: boolean; prune: boolean }) =>
+      forEachName(context, images, async (image) => {
+        const removed = await context.api.delete<Removed[]>(imagePath(image), {
+          force: flags.force ? 1 : undefined,
+          noprune: flags.prune ? undefined : 1,
+        });
+        for (const line of removed.map(describeRemoved)) print(context, line);
+      }),
+    );
+}
+
+function addTag(parent: Command, context: Context): void {
+  parent
+    .command('tag')
+    .description('Give an image another name')
+    .argument('<image>')
+    .argument('<name[:tag]>')
+    .action(async (source: string, target: string) => {
+      const image = parseImage(target);
+      if (image.digest) throw new CliError('refusing to create a tag with a digest reference');
+      await context.api.post(imagePath(source, 'tag'), {
+        query: { repo: repositoryOf(image), tag: versionOf(image) },
+      });
+    });
+}
+
+export function describeRemoved({ Untagged, Deleted }: Removed): string {
+  return Untagged === undefined ? `Deleted: ${Deleted}` : `Untagged: ${Untagged}`;
+}

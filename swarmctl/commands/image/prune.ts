@@ -1,0 +1,44 @@
+import type { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { humanSize } from '../../output/human.ts';
+import { addPrune, reclaimed } from '../../prune.ts';
+import { describeRemoved, type Removed } from './image.ts';
+
+/** What a node of the cluster has got back, or why nothing. */
+interface NodeResult {
+  readonly Name: string;
+  readonly SpaceReclaimed?: number;
+  readonly Error?: string;
+}
+
+interface Answer {
+  readonly ImagesDeleted: readonly Removed[] | null;
+  readonly SpaceReclaimed: number;
+  readonly Nodes?: readonly NodeResult[];
+}
+
+export function register(image: Command, context: Context): void {
+  addPrune(image, context, {
+    path: '/images/prune',
+    description: 'Remove images that nothing uses',
+    all: 'not only those without a name',
+    warning: ({ all }) =>
+      all
+        ? 'This will remove all images without at least one container associated to them.'
+        : 'This will remove all dangling images.',
+    filters: ({ all }) => (all ? ['dangling=false'] : []),
+    report: ({ ImagesDeleted, Nodes = [], SpaceReclaimed }: Answer) => [
+      ...titled('Deleted Images:', (ImagesDeleted ?? []).map(describeRemoved)),
+      ...titled('Nodes:', Nodes.map(describeNode)),
+      reclaimed(SpaceReclaimed),
+    ],
+  });
+}
+
+function describeNode({ Error: reason, Name, SpaceReclaimed = 0 }: NodeResult): string {
+  return `${Name}: ${reason ? `nothing removed: ${reason}` : humanSize(SpaceReclaimed)}`;
+}
+
+function titled(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [title, ...lines, ''];
+}

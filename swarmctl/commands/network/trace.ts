@@ -1,0 +1,71 @@
+import type { Command } from 'commander';
+import { CliError } from '../../cli-error.ts';
+import type { ApiClient } from '../../client.ts';
+import { type Context, print } from '../../context.ts';
+import { queryEveryNode } from '../../every-node.ts';
+import { problemLines } from '../../output/problems.ts';
+import { wrapped } from '../../output/wrap.ts';
+
+interface Verdict {
+  readonly from: string;
+  readonly to: string;
+  readonly reached: 'yes' | 'partly' | 'no';
+  readonly hops: readonly { readonly at: string; readonly what: string; readonly isOk?: boolean }[];
+  readonly causes: readonly { readonly what: string; readonly advice: string }[];
+  readonly notes: readonly string[];
+}
+
+interface Flags {
+  readonly udp?: boolean;
+  readonly ipv6?: boolean;
+  readonly format?: string;
+}
+
+const ENDS = {
+  yes: 'It gets through.',
+  partly: 'It gets through only in part:',
+  no: 'It does not get through:',
+} as const;
+
+export function addTrace(network: Command, context: Context): void {
+  network
+    .command('trace')
+    .description('Send packets from one end to the other, and say where they end and why')
+    .argument('<from>', 'a container or task, as web.1 or NODE/NAME; a node; or "outside"')
+    .argument(
+      '<to>',
+      'NAME[:PORT] of a service, container, task, node or host, or a published :PORT',
+    )
+    .option('--udp', 'datagrams instead of a connection of TCP')
+    .option('-6, --ipv6', 'by IPv6; an address of it, as [fd00::1]:80, needs no flag')
+    .option('--format <format>', '"json" for all that was found')
+    .action((from: string, to: string, flags: Flags) => trace(context, { from, to }, flags));
+}
+
+/** The exit code is 1 when not everything gets through. */
+async function trace(
+  context: Context,
+  ends: { from: string; to: string },
+  { format, ipv6, udp }: Flags,
+): Promise<void> {
+  if (format !== undefined && format !== 'json') {
+    throw new CliError(`there is no format "${format}" here, only "json"`);
+  }
+  const query = new URLSearchParams({ ...ends, protocol: udp ? 'udp' : 'tcp' });
+  if (ipv6) query.set('family', '6');
+  const ask = (api: ApiClient) => api.get<Verdict>(`/cluster/trace?${query}`);
+  const { answer } = await queryEveryNode(context.api, ask);
+  if (answer.reached !== 'yes') context.exit.code = 1;
+  print(context, format ? JSON.stringify(answer) : textOf(answer));
+}
+
+export function textOf({ causes, from, hops, notes, reached, to }: Verdict): string {
+  const marks = hops.map(({ isOk }) => (isOk === undefined ? '?' : isOk ? 'ok' : 'FAILS'));
+  return [
+    `From ${from} to ${to}`,
+    ...hops.flatMap(({ at, what }, i) => wrapped(`${at}: ${what}`, `  ${marks[i]?.padEnd(6)}`)),
+    ENDS[reached],
+    ...causes.flatMap(problemLines),
+    ...notes.flatMap((note) => wrapped(note, '* ')),
+  ].join('\n');
+}

@@ -1,0 +1,81 @@
+import type { Command } from 'commander';
+import type { ServiceObject } from '../../api-types.ts';
+import type { Context } from '../../context.ts';
+import { CLEAR_SCREEN, type Stats, usageColumns } from '../../output/container-stats.ts';
+import { type Column, printList } from '../../output/list.ts';
+import { type Readings, usageReadings, usageWithRates } from '../../usage/readings.ts';
+import { unreachableNodes } from '../../usage/render.ts';
+import { sorted, taskRows, type UsageRow } from '../../usage/rows.ts';
+
+interface StatsFlags {
+  format?: string;
+  /** `false` with --no-stream. */
+  stream: boolean;
+  trunc: boolean;
+}
+
+const ID_LENGTH = 12;
+
+export function register(service: Command, context: Context): void {
+  service
+    .command('stats')
+    .description('Show what the tasks of services use, again and again')
+    .argument('[service...]')
+    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
+    .option('--no-stream', 'once')
+    .option('--no-trunc', 'whole ids')
+    .action((names: string[], flags: StatsFlags) => stats(context, names, flags));
+}
+
+async function stats(context: Context, names: readonly string[], flags: StatsFlags): Promise<void> {
+  if (!flags.stream) {
+    const readings = await usageWithRates(context);
+    return show(context, readings, await idsOf(context, names), flags);
+  }
+  let ids: readonly string[] | undefined;
+  for await (const readings of usageReadings(context)) {
+    ids ??= await idsOf(context, names);
+    if (context.isTerminal && !flags.format) context.out.write(CLEAR_SCREEN);
+    show(context, readings, ids, flags);
+  }
+}
+
+/** Throws for a service that there is not. */
+function idsOf({ api }: Context, names: readonly string[]): Promise<string[]> {
+  const find = (name: string) =>
+    api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`).then(({ ID }) => ID);
+  return Promise.all(names.map(find));
+}
+
+function show(
+  context: Context,
+  readings: Readings,
+  services: readonly string[],
+  flags: StatsFlags,
+): void {
+  const rows = sorted(taskRows(readings), 'name').filter(
+    ({ container }) =>
+      container?.task && (services.length === 0 || services.includes(container.task.serviceId)),
+  );
+  const id = (row: UsageRow) => (flags.trunc ? row.id.slice(0, ID_LENGTH) : row.id);
+  const columns: Column<UsageRow>[] = [
+    { key: 'ID', header: 'TASK ID', value: id },
+    { key: 'Name', header: 'NAME', value: ({ name }) => name },
+    { key: 'Node', header: 'NODE', value: ({ node }) => node },
+    ...usageColumns(statsOf),
+  ];
+  printList(context, rows, columns, flags, id);
+  for (const reason of unreachableNodes(readings)) context.err.write(`${reason}\n`);
+}
+
+function statsOf({ container, memorySize, rates }: UsageRow): Stats | undefined {
+  if (!container || !rates) return undefined;
+  return {
+    cpuPercent: rates.cpu * 100,
+    memory: container.memoryBytes,
+    memoryLimit: memorySize,
+    network: [container.receivedBytes, container.sentBytes],
+    disk: [container.readBytes, container.writtenBytes],
+    processes: container.processes,
+  };
+}

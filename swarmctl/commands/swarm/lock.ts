@@ -1,0 +1,51 @@
+import type { Command } from 'commander';
+import type { Info, Swarm } from '../../api-types.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import { promptSecret } from '../../options/prompt.ts';
+import { unlockText, warnOfUnreachable } from '../../swarm/unlock-key.ts';
+
+/** `swarm unlock` and `swarm unlock-key`. */
+export function register(swarm: Command, context: Context): void {
+  swarm
+    .command('unlock')
+    .description('Unlock this manager after a restart')
+    .action(() => unlock(context));
+  swarm
+    .command('unlock-key')
+    .description('Print the key that unlocks managers')
+    .option('-q, --quiet', 'only the key')
+    .option('--rotate', 'make a new key; managers that are away need the old one once more')
+    .action((flags: { quiet?: boolean; rotate?: boolean }) => unlockKey(context, flags));
+}
+
+async function unlock(context: Context): Promise<void> {
+  const { Swarm: swarm } = await context.api.get<Info>('/info');
+  if (swarm.LocalNodeState === 'inactive') {
+    throw new CliError('Error: This node is not part of a swarm');
+  }
+  if (swarm.LocalNodeState !== 'locked') throw new CliError('Error: swarm is not locked');
+  const key = await promptSecret(context, 'Enter unlock key: ');
+  await context.api.post('/swarm/unlock', { body: { UnlockKey: key.trim() } });
+}
+
+async function unlockKey(
+  context: Context,
+  flags: { quiet?: boolean; rotate?: boolean },
+): Promise<void> {
+  if (flags.rotate) {
+    const { Spec, Version } = await context.api.get<Swarm>('/swarm');
+    if (!Spec.EncryptionConfig.AutoLockManagers) {
+      throw new CliError('cannot rotate because autolock is not turned on');
+    }
+    await context.api.post('/swarm/update', {
+      query: { version: Version.Index, rotateManagerUnlockKey: true },
+      body: Spec,
+    });
+    if (!flags.quiet) print(context, 'Successfully rotated manager unlock key.\n');
+    await warnOfUnreachable(context);
+  }
+  const { UnlockKey } = await context.api.get<{ UnlockKey: string }>('/swarm/unlockkey');
+  if (!UnlockKey) throw new CliError('no unlock key is set');
+  print(context, flags.quiet ? UnlockKey : unlockText(UnlockKey));
+}

@@ -1,0 +1,145 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import type { Info, NodeObject, Swarm } from '../../api-types.ts';
+import { type Context, print } from '../../context.ts';
+import { collect, parseAvailability, parseCount } from '../../options/parse.ts';
+import { printVersionWarnings } from '../../output/version-warnings.ts';
+import {
+  addSpecOptions,
+  emptySpec,
+  printUnlockKey,
+  specOf,
+  updateSwarm,
+  withFiles,
+} from '../../swarm/spec.ts';
+
+const DEFAULT_LISTEN = '0.0.0.0:2377';
+
+interface JoinFlags {
+  listenAddr: string;
+  advertiseAddr?: string;
+  dataPathAddr?: string;
+  availability: string;
+}
+
+/** Below `swarm`, and as short forms. */
+export function register(parent: Command, context: Context): void {
+  addInit(parent, context);
+  addJoin(parent, context);
+  addJoinToken(parent, context);
+  addLeave(parent, context);
+}
+
+function addInit(parent: Command, context: Context): void {
+  const command = parent.command('init').description('Make this node the first manager of a swarm');
+  addAddressOptions(command)
+    .option('--data-path-port <port>', 'UDP port of the data path, 1024 - 49151', parseCount, 0)
+    .option('--default-addr-pool <cidr>', 'pool of subnets for networks', collect, [])
+    .option('--default-addr-pool-mask-length <n>', 'prefix length of those subnets', parseCount, 24)
+    .option('--force-new-cluster', 'make this manager the only one, the others being lost');
+  addSpecOptions(command).action(async (flags) => {
+    const body = {
+      ListenAddr: flags.listenAddr,
+      AdvertiseAddr: flags.advertiseAddr ?? '',
+      DataPathAddr: flags.dataPathAddr ?? '',
+      DataPathPort: flags.dataPathPort,
+      ForceNewCluster: flags.forceNewCluster ?? false,
+      AutoLockManagers: flags.autolock ?? false,
+      Availability: flags.availability,
+      DefaultAddrPool: flags.defaultAddrPool,
+      SubnetSize: flags.defaultAddrPoolMaskLength,
+      Spec: specOf(await withFiles(flags), emptySpec()),
+    };
+    const id = await context.api.post<string>('/swarm/init', { body });
+    print(context, `Swarm initialized: current node (${id}) is now a manager.\n`);
+    await printJoinCommand(context, 'worker');
+    print(
+      context,
+      "\nTo add a manager to this swarm, run 'swarmctl join-token manager' and follow the instructions.",
+    );
+    if (flags.autolock) await printUnlockKey(context);
+  });
+}
+
+function addJoin(parent: Command, context: Context): void {
+  const command = parent
+    .command('join')
+    .description('Join a swarm as a worker or a manager')
+    .argument('<host:port>', 'a manager of the swarm')
+    .requiredOption('--token <token>', 'what `swarmctl join-token` printed');
+  addAddressOptions(command).action(
+    async (remote: string, flags: JoinFlags & { token: string }) => {
+      const body = {
+        ListenAddr: flags.listenAddr,
+        AdvertiseAddr: flags.advertiseAddr ?? '',
+        DataPathAddr: flags.dataPathAddr ?? '',
+        RemoteAddrs: [remote],
+        JoinToken: flags.token,
+        Availability: flags.availability,
+      };
+      await context.api.post('/swarm/join', { body });
+      const info = await context.api.get<Info>('/info');
+      const role = info.Swarm.ControlAvailable ? 'manager' : 'worker';
+      print(context, `This node joined a swarm as a ${role}.`);
+      printVersionWarnings(context, info);
+    },
+  );
+}
+
+function addJoinToken(parent: Command, context: Context): void {
+  parent
+    .command('join-token')
+    .description('Print the command that joins another node')
+    .argument('<worker|manager>', 'the role of that node', parseRole)
+    .option('-q, --quiet', 'only the token')
+    .option('--rotate', 'make a new token; the old one joins nobody any more')
+    .action(async (role: Role, flags) => {
+      if (flags.rotate) {
+        await updateSwarm(context, (spec) => spec, { [`rotate${capital(role)}Token`]: true });
+        if (!flags.quiet) print(context, `Successfully rotated ${role} join token.\n`);
+      }
+      if (flags.quiet) print(context, tokenOf(await context.api.get<Swarm>('/swarm'), role));
+      else await printJoinCommand(context, role);
+    });
+}
+
+function addLeave(parent: Command, context: Context): void {
+  parent
+    .command('leave')
+    .description('Leave the swarm')
+    .option('-f, --force', 'also a manager, and whatever the warnings')
+    .action(async (flags) => {
+      await context.api.post('/swarm/leave', { query: flags.force ? { force: 1 } : {} });
+      print(context, 'Node left the swarm.');
+    });
+}
+
+function addAddressOptions(command: Command): Command {
+  return command
+    .option('--advertise-addr <address>', 'IP, interface or IP:PORT that others reach this node by')
+    .option('--data-path-addr <address>', 'IP or interface of the traffic between containers')
+    .option('--listen-addr <address>', 'where a manager listens', DEFAULT_LISTEN)
+    .option('--availability <state>', 'active, pause or drain', parseAvailability, 'active');
+}
+
+async function printJoinCommand(context: Context, role: Role): Promise<void> {
+  const info = await context.api.get<Info>('/info');
+  const node = await context.api.get<NodeObject>(`/nodes/${info.Swarm.NodeID}`);
+  const token = tokenOf(await context.api.get<Swarm>('/swarm'), role);
+  print(context, `To add a ${role} to this swarm, run the following command:\n`);
+  print(context, `    swarmctl join --token ${token} ${node.ManagerStatus?.Addr ?? ''}`);
+}
+
+type Role = 'worker' | 'manager';
+
+function tokenOf(swarm: Swarm, role: Role): string {
+  return role === 'worker' ? swarm.JoinTokens.Worker : swarm.JoinTokens.Manager;
+}
+
+function parseRole(value: string): Role {
+  if (value === 'worker' || value === 'manager') return value;
+  throw new InvalidArgumentError(`unknown role ${value}`);
+}
+
+function capital(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,0 +1,20 @@
+import type { Command } from 'commander';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import {
+  addSpecOptions,
+  type SpecFlags,
+  specOf,
+  updateSwarm,
+  withFiles,
+} from '../../swarm/spec.ts';
+
+export function register(swarm: Command, context: Context): void {
+  const command = swarm.command('update').description('Change settings of the swarm');
+  addSpecOptions(command).action(async (flags: SpecFlags) => {
+    if (Object.keys(flags).length === 0) throw new CliError(command.helpInformation());
+    const read = await withFiles(flags);
+    await updateSwarm(context, (spec) => specOf(read, spec), {});
+    print(context, 'Swarm updated.');
+  });
+}

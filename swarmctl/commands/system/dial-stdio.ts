@@ -1,0 +1,10 @@
+import type { Command } from 'commander';
+import type { Context } from '../../context.ts';
+
+/** What `swarmctl -H ssh://…` runs on the other machine. */
+export function register(system: Command, context: Context): void {
+  system
+    .command('dial-stdio', { hidden: true })
+    .description('Connect standard input and output with the API')
+    .action(() => context.api.carry(context.input, context.out));
+}

@@ -1,0 +1,17 @@
+import type { Command } from 'commander';
+import { type Context, print } from '../../context.ts';
+import { compile, render } from '../../output/list.ts';
+import { printInfo, type SystemInfo } from '../../output/system-info.ts';
+
+export function register(parent: Command, context: Context): void {
+  parent
+    .command('info')
+    .description('Show what this node is, and its place in the swarm')
+    .option('-f, --format <template>', 'Go template or "json"')
+    .action(async ({ format }: { format?: string }) => {
+      const info = await context.api.get<SystemInfo>('/info');
+      if (!format) printInfo(context, info);
+      else if (format === 'json') print(context, JSON.stringify(info));
+      else print(context, render(compile(format), info));
+    });
+}

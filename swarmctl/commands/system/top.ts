@@ -1,0 +1,83 @@
+import { type Command, Option } from 'commander';
+import { type Context, print } from '../../context.ts';
+import { printList } from '../../output/list.ts';
+import { usageTable } from '../../usage/layout.ts';
+import { usageReadings, usageWithRates } from '../../usage/readings.ts';
+import { type Choice, choose, renderScreen, unreachableNodes } from '../../usage/render.ts';
+import { SORTS, sorted } from '../../usage/rows.ts';
+import { Screen } from '../../usage/screen.ts';
+import { VIEWS } from '../../usage/views.ts';
+import { printProcesses } from '../container/top.ts';
+
+interface TopFlags extends Choice {
+  format?: string;
+  once?: boolean;
+}
+
+export function register(parent: Command, context: Context): void {
+  parent
+    .command('top')
+    .description('Show what nodes, services and tasks use, live; or the processes of a container')
+    .argument('[container]')
+    .argument('[ps-options...]', 'options of ps(1)')
+    .addOption(
+      new Option('--view <what>', 'what to show first')
+        .choices(Object.keys(VIEWS))
+        .default('nodes'),
+    )
+    .addOption(
+      new Option('--sort <by>', 'the largest first, or by name').choices(SORTS).default('cpu'),
+    )
+    .option('--format <template>', 'once: Go template, "table TEMPLATE" or "json"')
+    .option('--once', 'print one table and end, as where there is no terminal')
+    .passThroughOptions()
+    .action(async (container: string | undefined, psOptions: string[], flags: TopFlags) => {
+      if (container !== undefined) return printProcesses(context, container, psOptions);
+      const isLive = context.isTerminal && context.env['TERM'] !== 'dumb';
+      if (isLive && !flags.once && flags.format === undefined) return live(context, flags);
+      return once(context, flags);
+    });
+}
+
+async function once(context: Context, { view, sort, format }: TopFlags): Promise<void> {
+  const { columns, rows } = VIEWS[view];
+  const readings = await usageWithRates(context);
+  const found = sorted(rows(readings), sort);
+  if (format !== undefined) printList(context, found, columns, { format }, ({ id }) => id);
+  else {
+    const width = (context.isTerminal && context.out.columns) || Number.POSITIVE_INFINITY;
+    for (const line of usageTable(found, columns, width)) print(context, line);
+  }
+  for (const reason of unreachableNodes(readings)) context.err.write(`${reason}\n`);
+}
+
+async function live(context: Context, first: Choice): Promise<void> {
+  const end = new AbortController();
+  let choice = first;
+  const source = usageReadings(context, end.signal);
+  // Whoever cannot be asked is told of without a screen that comes and goes.
+  let readings = (await source.next()).value;
+  const draw = () => {
+    const { lines, headerAt } = renderScreen(readings, choice, screen.size);
+    screen.draw(lines, headerAt);
+  };
+  const screen = new Screen(context, {
+    onKey(key) {
+      choice = choose(choice, key);
+      draw();
+    },
+    onResize: draw,
+    onEnd: () => end.abort(),
+  });
+  try {
+    draw();
+    for await (const next of source) {
+      readings = next;
+      draw();
+    }
+  } catch (error) {
+    if (!end.signal.aborted) throw error;
+  } finally {
+    screen.close();
+  }
+}

@@ -1,6 +1,0 @@
-import { wrapped } from './wrap.ts';
-
-/** What is wrong, and below it what to do. */
-export function troubleLines({ advice, what }: { what: string; advice: string }): string[] {
-  return [...wrapped(what, '- '), ...(advice ? wrapped(advice, '  ') : [])];
-}

@@ -1,0 +1,106 @@
+import { once } from 'node:events';
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { clientSignal, progressReply } from '../../api/http/stream-reply.ts';
+import type { ClusterCall, UnreachableNode } from '../../node-rpc/cluster-call.ts';
+import { jsonLines } from '../../node-rpc/json-lines.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { withQuery } from '../../node-rpc/paths.ts';
+import { reasonsByNode } from '../placement/reasons.ts';
+
+/** A line of what a long operation answers. */
+interface ProgressLine {
+  readonly id?: string;
+  readonly status?: string;
+  readonly stream?: string;
+  readonly error?: string;
+}
+
+interface Targets {
+  readonly path: string;
+  readonly nodes: readonly ClusterNode[];
+  /** Those that are meant too. */
+  readonly away: readonly UnreachableNode[];
+}
+
+/**
+ * Has several nodes do the same with the same body, at the pace of the slowest, and answers with how far
+ * each is. A node that fails is named; all is well as long as one succeeds.
+ */
+export function fanOut(
+  call: ClusterCall,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  { path, nodes, away }: Targets,
+): Promise<void> {
+  const signal = clientSignal(reply);
+  const auth = request.headers['x-registry-auth'];
+  const type = request.headers['content-type'];
+  return progressReply(reply, async (emit) => {
+    const said = new Set<string>();
+    const tell = (node: ClusterNode, line: ProgressLine) => {
+      if (line.id) return emit({ ...line, id: `${node.name} ${line.id}` });
+      // What all of them say is said once.
+      const text = JSON.stringify(line);
+      if (!said.has(text)) emit(line);
+      said.add(text);
+    };
+    const requests = nodes.map((node) =>
+      call.request(node, 'POST', withQuery(request, path), {
+        ...{ 'x-registry-auth': auth, 'content-type': type },
+      }),
+    );
+    const end = () => {
+      for (const one of requests) one.destroy();
+    };
+    signal.addEventListener('abort', end, { once: true });
+    const done = nodes.map(async (node, i) => {
+      await follow(requests[i] as ClientRequest, (line) => tell(node, line));
+    });
+    const outcomes = Promise.allSettled(done);
+    await sendToAll(request.raw, requests);
+    const failures = (await outcomes).flatMap((outcome, i) =>
+      outcome.status === 'rejected'
+        ? [{ node: nodes[i]?.name ?? '', reason: errorMessage(outcome.reason) }]
+        : [],
+    );
+    if (failures.length === nodes.length) {
+      const isOne = new Set(failures.map(({ reason }) => reason)).size === 1;
+      const reason = isOne ? failures[0]?.reason : reasonsByNode(failures);
+      throw new SwarmError('SWM_NOT_FOUND', reason || 'there is no node to do it');
+    }
+    const without = [...failures, ...away.map(({ node, reason }) => ({ node: node.name, reason }))];
+    if (without.length > 0) emit({ status: `Failed on ${reasonsByNode(without)}` });
+  });
+}
+
+/** Resolves when the node has done it, rejects when it has not. */
+async function follow(request: ClientRequest, tell: (line: ProgressLine) => void): Promise<void> {
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  request.on('error', () => undefined);
+  for await (const line of jsonLines<ProgressLine & { readonly message?: string }>(response)) {
+    if (line.error) throw new Error(line.error);
+    if ((response.statusCode ?? 500) >= 400) throw new Error(line.message ?? JSON.stringify(line));
+    tell(line);
+  }
+}
+
+async function sendToAll(
+  source: AsyncIterable<Buffer>,
+  targets: readonly ClientRequest[],
+): Promise<void> {
+  for await (const chunk of source) {
+    await Promise.all(targets.map((target) => sent(target, chunk)));
+  }
+  for (const target of targets) target.end();
+}
+
+/** Resolves when there is room for more, or never will be. */
+function sent(target: ClientRequest, chunk: Buffer): Promise<void> {
+  if (target.destroyed || target.write(chunk)) return Promise.resolve();
+  return new Promise((resolve) => {
+    target.once('drain', resolve);
+    target.once('close', resolve);
+  });
+}

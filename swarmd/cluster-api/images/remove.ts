@@ -1,0 +1,74 @@
+import { contentOf } from '../../node-rpc/call-route.ts';
+import type { ClusterCall, NodeResponse } from '../../node-rpc/cluster-call.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import type { ImageSummary } from '../merge/images.ts';
+import { candidatesOf } from '../placement/candidates.ts';
+import type { Candidate } from '../placement/placement.ts';
+import { spellings } from './resolve.ts';
+import { serviceImages } from './service-images.ts';
+
+/** A line of what DELETE /images/{name} answers. */
+interface Removed {
+  readonly Deleted?: string;
+}
+
+/** What a node is to remove. */
+interface Removal {
+  readonly node: ClusterNode;
+  readonly name: string;
+  readonly imageId: string;
+}
+
+/** Removes a name from the nodes that have answered to it, and the image with its last tag. */
+export async function removeImage(
+  call: ClusterCall,
+  wish: { readonly name: string; readonly query: string; readonly having: readonly NodeResponse[] },
+): Promise<Removed[]> {
+  const { having, name, query } = wish;
+  const candidates = await candidatesOf(call);
+  const needed = call.manager.readLocal(serviceImages).flatMap(({ names }) => names);
+  const removals = [
+    ...having.map(({ json, node }) => ({ node, name, imageId: (json as ImageSummary).Id })),
+    ...copiesWithoutTag(name, candidates, needed),
+  ];
+  const isUsed = ({ imageId, node }: Removal) =>
+    candidates
+      .find((one) => one.node === node)
+      ?.facts?.containers.some((container) => container.imageId === imageId) === true;
+  const remove = async ({ name: its, node }: Removal) => {
+    const question = { method: 'DELETE', path: `/images/${its}${query}`, isSlow: true };
+    return contentOf<Removed[]>(await call.ask(node, question));
+  };
+  // Those with containers of the image come first: what they refuse must not have happened elsewhere.
+  const removed = [
+    ...(await Promise.all(removals.filter(isUsed).map(remove))),
+    ...(await Promise.all(removals.filter((one) => !isUsed(one)).map(remove))),
+  ].flat();
+  const left = (await candidatesOf(call)).flatMap(({ facts }) => facts?.images ?? []);
+  const said = removed.filter(({ Deleted }) => !left.some(({ id }) => id === Deleted));
+  return [...new Map(said.map((one) => [JSON.stringify(one), one])).values()];
+}
+
+/**
+ * A node that got an image for a task knows it by its digest alone. Such copies go with the last tag, as
+ * the digest does on one engine, unless a service names it.
+ */
+export function copiesWithoutTag(
+  tag: string,
+  candidates: readonly Candidate[],
+  needed: readonly string[],
+): Removal[] {
+  const held = candidates.flatMap(({ facts, node }) =>
+    (facts?.images ?? []).map((image) => ({ image, node })),
+  );
+  const isTag = (name: string) => !name.includes('@');
+  const isMeant = (name: string) => isTag(name) && spellings(name).includes(tag);
+  const isLeft = (name: string) => (isTag(name) ? !isMeant(name) : needed.includes(name));
+  return held.flatMap(({ image: { id, names }, node }) => {
+    const all = held.flatMap(({ image }) => (image.id === id ? image.names : []));
+    const repository = all.find(isMeant)?.replace(/:[^:/]*$/, '');
+    if (repository === undefined || all.some(isLeft) || names.some(isTag)) return [];
+    const name = names.find((one) => one.startsWith(`${repository}@`));
+    return name === undefined ? [] : [{ node, name, imageId: id }];
+  });
+}

@@ -1,0 +1,74 @@
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+
+/** As GET /containers/json of a node has it; the rest stays as it is. */
+export interface ContainerSummary {
+  readonly Id: string;
+  readonly Names: readonly string[];
+  readonly Created: number;
+  readonly Ports: readonly { readonly IP?: string }[];
+}
+
+/** The containers of a node as the cluster shows them: `/NODE/NAME`, ports with the node's address. */
+export function summaryInCluster(container: ContainerSummary, { name, ip }: ClusterNode) {
+  return {
+    ...container,
+    Names: container.Names.map((one) => `/${name}${one}`),
+    Ports: container.Ports.map((port) => (port.IP === '0.0.0.0' ? { ...port, IP: ip } : port)),
+  };
+}
+
+/** A sample of GET /containers/{id}/stats, named as in the list. */
+export function sampleInCluster(sample: { readonly name?: string }, node: ClusterNode) {
+  return sample.name ? { ...sample, name: `/${node.name}${sample.name}` } : sample;
+}
+
+/** Newest first, as one engine lists them; `limit` 0 is no limit. */
+export function newest<T extends ContainerSummary>(containers: readonly T[], limit: number): T[] {
+  const sorted = containers.toSorted((a, b) => b.Created - a.Created);
+  return limit > 0 ? sorted.slice(0, limit) : sorted;
+}
+
+/** A task's container on a node that is away, as the managers last heard of it. */
+export function lostContainer(task: Task, name: string, node: ClusterNode) {
+  const { runtime: kind } = task.spec ?? {};
+  const runtime = kind?.$case === 'container' ? kind.container : undefined;
+  return {
+    Id: task.status?.container?.containerId ?? '',
+    Names: [`/${node.name}/${name}`],
+    Image: runtime?.image ?? '',
+    ImageID: '',
+    Command: [...(runtime?.command ?? []), ...(runtime?.args ?? [])].join(' '),
+    Created: Math.floor((task.meta?.createdAt?.getTime() ?? 0) / 1_000),
+    Ports: [],
+    Labels: runtime?.labels ?? {},
+    State: 'running',
+    Status: 'Host Down',
+    HostConfig: { NetworkMode: 'bridge' },
+    NetworkSettings: { Networks: {} },
+    Mounts: [],
+  };
+}
+
+interface InspectedPorts {
+  readonly NetworkSettings?: {
+    readonly Ports?: Readonly<Record<string, readonly { readonly HostIp?: string }[] | null>>;
+  };
+}
+
+/** GET /containers/{id}/json with the node's own object, as first Swarm had it. */
+export function inspectedInCluster(container: InspectedPorts, node: ClusterNode) {
+  const ports = Object.entries(container.NetworkSettings?.Ports ?? {}).map(([port, bindings]) => [
+    port,
+    bindings?.map((one) => (one.HostIp === '0.0.0.0' ? { ...one, HostIp: node.ip } : one)) ?? null,
+  ]);
+  return {
+    Node: nodeObject(node),
+    ...container,
+    NetworkSettings: { ...container.NetworkSettings, Ports: Object.fromEntries(ports) },
+  };
+}
+
+function nodeObject({ id, ip, name, cpus, memory, labels }: ClusterNode) {
+  return { ID: id, IP: ip, Addr: ip, Name: name, Cpus: cpus, Memory: memory, Labels: labels };
+}

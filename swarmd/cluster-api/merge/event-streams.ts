@@ -1,0 +1,93 @@
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { sleep } from '../../../common/async/clock.ts';
+import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { EventStream } from '../../api/events/event-stream.ts';
+import type { Filters } from '../../api/http/filters.ts';
+import type { ClusterCall, ClusterComponents } from '../../node-rpc/cluster-call.ts';
+import { jsonLines } from '../../node-rpc/json-lines.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { type EventLine, EventOrder, eventFilters, eventInCluster } from './events.ts';
+
+/** Nodes that came, or came back, are heard within this time. */
+const LOOK_MS = 2_000;
+
+export interface EventStreamsInit {
+  /** The nodes as they are when it is called. */
+  readonly call: () => ClusterCall;
+  readonly query: URLSearchParams;
+  readonly filters: Filters;
+  readonly output: EventStream;
+}
+
+/** The events of all nodes, in their order. */
+export class EventStreams {
+  readonly #components: ClusterComponents & { readonly logger: Logger };
+  readonly #init: EventStreamsInit;
+  readonly #order: EventOrder<EventLine>;
+  readonly #heard = new Set<string>();
+  /** By node id: the time of its last event, in nanoseconds. */
+  readonly #last = new Map<string, number>();
+
+  constructor(components: ClusterComponents & { readonly logger: Logger }, init: EventStreamsInit) {
+    this.#components = components;
+    this.#init = init;
+    this.#order = new EventOrder(components.clock, (event) => init.output.send(event));
+  }
+
+  /** Resolves when the time that was asked for is over; rejects once this node is no manager. */
+  async run(): Promise<void> {
+    const { call, output, query } = this.#init;
+    const { signal } = output;
+    if (query.get('until')) {
+      const current = call();
+      await Promise.all(current.nodes.map((node) => this.#hear(current, node)));
+      return this.#order.flush();
+    }
+    while (!signal.aborted) {
+      const current = call();
+      for (const node of current.nodes) {
+        if (node.isUp && !this.#heard.has(node.id)) void this.#hear(current, node);
+      }
+      await sleep(this.#components.clock, LOOK_MS, signal);
+    }
+  }
+
+  async #hear(call: ClusterCall, node: ClusterNode): Promise<void> {
+    const { logger } = this.#components;
+    this.#heard.add(node.id);
+    try {
+      await this.#read(call, node);
+    } catch (error) {
+      logger.debug({ node: node.name, err: errorMessage(error) }, 'its events are missing');
+    } finally {
+      this.#heard.delete(node.id);
+    }
+  }
+
+  async #read(call: ClusterCall, node: ClusterNode): Promise<void> {
+    const { filters, output, query } = this.#init;
+    const isOwn = node.id === this.#components.node.state().nodeId;
+    const asked = new URLSearchParams(query);
+    asked.set('filters', JSON.stringify(eventFilters(filters, node)));
+    const last = this.#last.get(node.id);
+    if (last !== undefined) asked.set('since', String((last + 1_000_000) / 1e9));
+    const request = call.request(node, 'GET', `/events?${asked}`);
+    output.signal.addEventListener('abort', () => request.destroy(), { once: true });
+    request.end();
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    request.on('error', () => undefined);
+    for await (const event of jsonLines<EventLine>(response)) {
+      this.#last.set(node.id, event.timeNano);
+      // Every manager tells what happens in the swarm.
+      if (isOwn || event.scope !== 'swarm') this.#order.add(eventInCluster(event, node));
+    }
+    // The node has dropped events that a reconnect would skip unnoticed.
+    if (response.trailers[STREAM_ERROR_TRAILER]) {
+      this.#order.flush();
+      output.end(`the manager fell behind the events of node ${node.id}`);
+    }
+  }
+}

@@ -1,0 +1,56 @@
+import { active, type Candidate, reserved } from '../placement/placement.ts';
+
+/** What GET /info says of one engine, where it is another thing for all of them. */
+export function clusterInfo(reports: readonly Candidate[]) {
+  const containers = reports.flatMap(({ facts }) => facts?.containers ?? []);
+  const count = (...wanted: string[]) =>
+    containers.filter(({ status }) => wanted.includes(status)).length;
+  const images = reports.flatMap(({ facts }) => facts?.images.map(({ id }) => id) ?? []);
+  return {
+    Containers: containers.length,
+    ContainersRunning: count('running', 'restarting'),
+    ContainersPaused: count('paused'),
+    ContainersStopped: count('created', 'exited', 'dead', 'removing'),
+    Images: new Set(images).size,
+    NCPU: reports.reduce((sum, { node }) => sum + node.cpus, 0),
+    MemTotal: reports.reduce((sum, { node }) => sum + node.memory, 0),
+    SystemStatus: [['Nodes', String(reports.length)], ...reports.flatMap(nodeBlock)],
+  };
+}
+
+/** The lines of a node, as first Swarm had them. */
+function nodeBlock({ node, facts, error }: Candidate): [string, string][] {
+  const labels = Object.entries({ ...facts?.system, ...node.labels });
+  const line = (name: string, value: string): [string, string] => [` └ ${name}`, value];
+  const head: [string, string][] = [
+    [node.name, node.ip],
+    line('ID', node.id),
+    line('Status', facts ? 'Healthy' : 'Unhealthy'),
+  ];
+  if (!facts) return [...head, line('Error', error ?? '(none)')];
+  const counted = reserved(active(facts));
+  const statuses = facts.containers.map(({ status }) => status);
+  const running = statuses.filter((one) => one === 'running' || one === 'restarting').length;
+  const paused = statuses.filter((one) => one === 'paused').length;
+  const stopped = statuses.length - running - paused;
+  return [
+    ...head,
+    line(
+      'Containers',
+      `${statuses.length} (${running} Running, ${paused} Paused, ${stopped} Stopped)`,
+    ),
+    line('Reserved CPUs', `${round(counted.cpus)} / ${node.cpus}`),
+    line('Reserved Memory', `${bytes(counted.memory)} / ${bytes(node.memory)}`),
+    line('Labels', labels.map(([key, value]) => `${key}=${value}`).join(', ')),
+    ...(node.availability === 'active' ? [] : [line('Availability', node.availability)]),
+    line('ServerVersion', node.system.engineVersion),
+  ];
+}
+
+function bytes(count: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = count > 0 ? Math.min(Math.floor(Math.log2(count) / 10), units.length - 1) : 0;
+  return `${round(count / 1024 ** power)} ${units[power]}`;
+}
+
+const round = (value: number): number => Math.round(value * 100) / 100;

@@ -1,0 +1,251 @@
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { endsWithin } from '../../../common/async/deadline.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
+import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { taskName } from '../../../manager/index.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../../api/container-filters.ts';
+import { badRequest, conflict } from '../../api/http/errors.ts';
+import { Filters } from '../../api/http/filters.ts';
+import { readJson } from '../../api/http/json-body.ts';
+import { Query } from '../../api/http/query.ts';
+import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
+import {
+  type ClusterRouteComponents,
+  contentOf,
+  markUnreachable,
+} from '../../node-rpc/call-route.ts';
+import { ClusterCall, type UnreachableNode } from '../../node-rpc/cluster-call.ts';
+import { namesToFilter, nodesNamed } from '../../node-rpc/names.ts';
+import { splitPath, withFilters, withQuery } from '../../node-rpc/paths.ts';
+import { proxyRequest } from '../../node-rpc/proxy.ts';
+import { ensureImage } from '../images/resolve.ts';
+import {
+  type ContainerSummary,
+  inspectedInCluster,
+  lostContainer,
+  newest,
+  sampleInCluster,
+  summaryInCluster,
+} from '../merge/containers.ts';
+import { candidatesOf } from '../placement/candidates.ts';
+import { readCreateRequest } from '../placement/create-request.ts';
+import { refuseIngressPorts } from '../placement/ingress-ports.ts';
+import { type Candidate, placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';
+import { swarmNetwork } from './networks.ts';
+import { ensureVolumes } from './volumes.ts';
+
+/** How long a new container keeps the next one waiting, should its node not answer. */
+const TURN_MS = 5_000;
+
+interface ByWildcard {
+  Params: { '*': string };
+}
+
+/** The containers of all nodes. What is asked of one goes to its node. */
+export function containerRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
+  const { locator } = components;
+  // One after the other, each sees where the one before it went.
+  const creation = new Semaphore(1);
+
+  app.get('/containers/json', (request, reply) => list(components, request, reply));
+
+  app.post('/containers/create', async (request, reply) => {
+    let created: Promise<void> | undefined;
+    await creation.run(async () => {
+      created = create(components, request, reply);
+      await endsWithin(components.clock, TURN_MS, created);
+    });
+    return created;
+  });
+
+  app.get<ByWildcard>('/containers/*', async (request, reply) => {
+    const { ref, action } = splitPath(request.params['*']);
+    const call = new ClusterCall(components, request);
+    const { id, node } = await locator.container(call, ref);
+    const path = withQuery(request, `/containers/${id}/${action}`);
+    if (action === 'stats') {
+      const rewrite = (sample: object) => sampleInCluster(sample, node);
+      return proxyRequest(call, request, reply, { node, path, rewrite });
+    }
+    if (action !== 'json') return proxyRequest(call, request, reply, { node, path });
+    return inspectedInCluster(contentOf(await call.ask(node, { path })), node);
+  });
+
+  app.route<ByWildcard>({
+    method: ['HEAD', 'POST', 'PUT'],
+    url: '/containers/*',
+    async handler(request, reply) {
+      const { ref, action } = splitPath(request.params['*']);
+      const call = new ClusterCall(components, request);
+      const { id, node } = await locator.container(call, ref);
+      if (action === 'rename') await checkNewName(call, request);
+      const path = withQuery(request, `/containers/${id}/${action}`);
+      return proxyRequest(call, request, reply, { node, path });
+    },
+  });
+
+  app.delete<ByWildcard>('/containers/*', async (request, reply) => {
+    if (new Query(request).flag('link')) {
+      throw badRequest('links are removed on the node that has them, not through the cluster');
+    }
+    const call = new ClusterCall(components, request);
+    const { id, node } = await locator.container(call, request.params['*']);
+    return proxyRequest(call, request, reply, {
+      node,
+      path: withQuery(request, `/containers/${id}`),
+    });
+  });
+
+  app.route<{ Params: { id: string; '*': string } }>({
+    method: ['GET', 'POST'],
+    url: '/exec/:id/*',
+    async handler(request, reply) {
+      const call = new ClusterCall(components, request);
+      const { id, node } = await locator.exec(call, request.params.id);
+      const path = withQuery(request, `/exec/${id}/${request.params['*']}`);
+      return proxyRequest(call, request, reply, { node, path });
+    },
+  });
+}
+
+async function list(
+  components: ClusterRouteComponents,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<object[]> {
+  const call = new ClusterCall(components, request);
+  const query = new Query(request);
+  const filters = new Filters(request, [...CONTAINER_FILTERS, 'node'], CONTAINER_WORDS);
+  const since = await creations(components, call, filters.values('since'));
+  const before = await creations(components, call, filters.values('before'));
+  const limit = Math.max(query.integer('limit') ?? 0, 0);
+  const keys = CONTAINER_FILTERS.filter((key) => !COMPARED_HERE.includes(key));
+  const path = new URL(withFilters(request, 'http://d/containers/json', { filters, keys }));
+  if (limit > 0 && COMPARED_HERE.some((key) => filters.has(key))) {
+    // It counts what is left at the end. With a limit, containers of every state are meant.
+    path.searchParams.delete('limit');
+    path.searchParams.set('all', '1');
+  }
+  const named = filters.values('node').flatMap((name) => nodesNamed(name, call.nodes));
+  const nodes = named.length > 0 ? named : call.nodes;
+  const { answers, away } = await call.askAll({ path: `${path.pathname}${path.search}` }, nodes);
+  markUnreachable(reply, away);
+  const found = answers.flatMap((answer) =>
+    contentOf<ContainerSummary[]>(answer).map((one) => summaryInCluster(one, answer.node)),
+  );
+  // Nobody can say whether they match.
+  const lost = CONTAINER_FILTERS.some((key) => filters.has(key)) ? [] : lostContainers(call, away);
+  const chosen = filters.select(
+    [...found, ...lost],
+    ({ Created, Id, Names }) =>
+      filters.pattern('name', Names.flatMap(namesInList)) &&
+      since.every(({ id, at }) => Created >= at && Id !== id) &&
+      before.every(({ id, at }) => Created <= at && Id !== id),
+  );
+  return newest(chosen, limit);
+}
+
+/** Filters that nodes cannot apply: they have no names with a node, and not the containers of others. */
+const COMPARED_HERE = ['before', 'name', 'since'];
+
+/** Of `/NODE/NAME`, all that a filter may say. */
+function namesInList(name: string): string[] {
+  return namesToFilter(name.slice(1)).flatMap((one) => [one, `/${one}`]);
+}
+
+/** When the containers were created, in seconds. */
+function creations(
+  { locator }: ClusterRouteComponents,
+  call: ClusterCall,
+  refs: readonly string[],
+): Promise<{ id: string; at: number }[]> {
+  return Promise.all(
+    refs.map(async (ref) => {
+      const { id, node } = await locator.container(call, ref);
+      const answer = await call.ask(node, { path: `/containers/${id}/json` });
+      const { Created } = contentOf<{ Created: string }>(answer);
+      return { id, at: Math.floor(Date.parse(Created) / 1_000) };
+    }),
+  );
+}
+
+function lostContainers({ manager }: ClusterCall, away: readonly UnreachableNode[]) {
+  return manager.readLocal((tx) =>
+    away.flatMap(({ node }) =>
+      tx
+        .find('task', { nodeId: node.id })
+        .filter(({ status }) => status?.state === TaskState.RUNNING && status.container)
+        .map((task) => lostContainer(task, taskName(task), node)),
+    ),
+  );
+}
+
+async function create(
+  components: ClusterRouteComponents,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<void> {
+  const call = new ClusterCall(components, request);
+  const query = new Query(request);
+  const [name = '', nodeName = ''] = query
+    .string('name')
+    .replace(/^\//, '')
+    .split('/')
+    .toReversed();
+  const [candidates, networks] = await Promise.all([
+    candidatesOf(call),
+    knownNetworks(components.node),
+  ]);
+  const { wish, body } = await readCreateRequest(await readJson(request), nodeName, {
+    ownId: call.own.id,
+    containers: candidates.flatMap(({ facts }) => facts?.containers ?? []),
+    locate: (ref) => components.locator.container(call, ref),
+    everywhere: (ref) => nameEverywhere(ref, networks, candidates),
+  });
+  refuseTaken(name, candidates);
+  call.manager.readLocal((tx) => refuseIngressPorts(tx, wish.ports));
+  refuseAmbiguous(wish, candidates);
+  const node = withinPatternLimit('placement rules', () => placeWithVolumes(wish, candidates));
+  await ensureImage(call, { reference: wish.image, node, candidates });
+  await ensureVolumes(call, { names: wish.volumes, node, candidates });
+  const asked = new URLSearchParams({ name, platform: query.string('platform') });
+  await proxyRequest(call, request, reply, { node, path: `/containers/create?${asked}`, body });
+}
+
+/**
+ * What any node can be asked for to get the network of the swarm, or one that each of them has. Undefined
+ * when that is not what `ref` means.
+ */
+function nameEverywhere(
+  ref: string,
+  networks: readonly ListedNetwork[],
+  candidates: readonly Candidate[],
+): string | undefined {
+  const isOnEach = networks.some(({ name, predefined }) => predefined && name === ref);
+  if (isOnEach || ['', 'default'].includes(ref)) return ref;
+  const network = swarmNetwork(networks, ref);
+  if (!network) return undefined;
+  // A node takes the name for its own network if it has one of that name.
+  const isTaken = candidates.some(({ facts }) => facts?.networks.includes(network.name));
+  return isTaken ? network.id : ref;
+}
+
+/** A name means one container in the whole cluster, as it does on one engine. */
+function refuseTaken(name: string, candidates: readonly Candidate[]): void {
+  if (name === '') return;
+  for (const { node, facts } of candidates) {
+    const holder = facts?.containers.find((one) => one.name === name);
+    if (!holder) continue;
+    throw conflict(
+      `Conflict. The container name "/${name}" is already in use by container "${holder.id}" on ` +
+        `${node.name}. You have to remove (or rename) that container to be able to reuse that name.`,
+    );
+  }
+}
+
+async function checkNewName(call: ClusterCall, request: FastifyRequest): Promise<void> {
+  const name = new Query(request).string('name').replace(/^\//, '');
+  if (name.includes('/')) throw badRequest(`a container stays on its node: "${name}" is no name`);
+  refuseTaken(name, await candidatesOf(call));
+}

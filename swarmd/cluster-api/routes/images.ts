@@ -1,0 +1,164 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { idIn } from '../../../worker/index.ts';
+import { badRequest, conflict } from '../../api/http/errors.ts';
+import { Query } from '../../api/http/query.ts';
+import {
+  type ClusterRouteComponents,
+  contentOf,
+  markUnreachable,
+} from '../../node-rpc/call-route.ts';
+import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
+import { SYSTEM_KEYS } from '../../node-rpc/facts.ts';
+import { notFoundOnNodes } from '../../node-rpc/locator.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { splitPath, withQuery } from '../../node-rpc/paths.ts';
+import { proxyRequest } from '../../node-rpc/proxy.ts';
+import { fanOut } from '../images/fan-out.ts';
+import { pruneImages } from '../images/prune.ts';
+import { removeImage } from '../images/remove.ts';
+import { resolveImage } from '../images/resolve.ts';
+import { serviceImages } from '../images/service-images.ts';
+import { type ImageSummary, mergeImages } from '../merge/images.ts';
+import { candidatesOf } from '../placement/candidates.ts';
+import { type Candidate, meetsConstraint } from '../placement/placement.ts';
+import { parseRules, type Rule } from '../placement/rules.ts';
+
+interface ByWildcard {
+  Params: { '*': string };
+}
+
+/** Images: each node has its own, and one is there when any node has it. */
+export function imageRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
+  const { locator } = components;
+
+  app.get('/images/json', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const { answers, away } = await call.askAll({ path: withQuery(request, '/images/json') });
+    markUnreachable(reply, away);
+    const lists = answers.map((answer) => {
+      return { node: answer.node.name, images: contentOf<ImageSummary[]>(answer) };
+    });
+    return mergeImages(lists, call.manager.readLocal(serviceImages));
+  });
+
+  app.post('/images/prune', async (request) => {
+    return pruneImages(new ClusterCall(components, request), withQuery(request, '/images/prune'));
+  });
+
+  // A node that has the image can tell its digest where no registry does.
+  app.get<ByWildcard>('/distribution/*', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const path = withQuery(request, `/distribution/${request.params['*']}`);
+    const { ref } = splitPath(request.params['*']);
+    // One that nobody has may be at a registry.
+    const found = current(call, ref).catch(() => current(call, idIn(ref) ?? ref));
+    const having = (await found.catch(() => [])).map(({ node }) => node);
+    const node = having.includes(call.own) ? call.own : (having[0] ?? call.own);
+    return proxyRequest(call, request, reply, { node, path });
+  });
+
+  // On all nodes, or on those of the constraints in the query.
+  for (const path of ['/images/create', '/images/load']) {
+    app.post(path, async (request, reply) => {
+      const call = new ClusterCall(components, request);
+      return fanOut(call, request, reply, { path, ...(await chosenNodes(call, request)) });
+    });
+  }
+
+  app.post('/commit', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const { id, node } = await locator.container(call, new Query(request).string('container'));
+    const query = new URLSearchParams(withQuery(request, '').slice(1));
+    query.set('container', id);
+    return proxyRequest(call, request, reply, { node, path: `/commit?${query}` });
+  });
+
+  app.get<ByWildcard>('/images/*', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const path = withQuery(request, `/images/${request.params['*']}`);
+    const { action, ref } = splitPath(request.params['*']);
+    if (action === 'search') return proxyRequest(call, request, reply, { node: call.own, path });
+    const names = new Query(request).strings('names').flatMap((name) => name.split(','));
+    const node = await holderOfAll(call, ref ? [ref] : names);
+    return proxyRequest(call, request, reply, { node, path });
+  });
+
+  app.post<ByWildcard>('/images/*', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const path = withQuery(request, `/images/${request.params['*']}`);
+    const { action, ref } = splitPath(request.params['*']);
+    const [first, ...others] = await current(call, ref);
+    if (action === 'tag') {
+      const nodes = others.map(({ node }) => node);
+      (await call.askAll({ method: 'POST', path }, nodes)).answers.map(contentOf);
+    }
+    return proxyRequest(call, request, reply, { node: first.node, path });
+  });
+
+  app.delete<ByWildcard>('/images/*', async (request) => {
+    const call = new ClusterCall(components, request);
+    const name = request.params['*'];
+    const having = await holders(call, name);
+    return removeImage(call, { name, query: withQuery(request, ''), having });
+  });
+}
+
+async function chosenNodes(call: ClusterCall, request: FastifyRequest) {
+  const rules = parseRules('constraint', new Query(request).strings('constraint'));
+  const candidates = await candidatesOf(call);
+  return withinPatternLimit('constraint', () => nodesMeeting(rules, candidates));
+}
+
+function nodesMeeting(rules: readonly Rule[], candidates: readonly Candidate[]) {
+  const nodes = candidates
+    .filter(({ node, facts }) => facts && rules.every((rule) => meetsConstraint(rule, node, facts)))
+    .map(({ node }) => node);
+  // Of what a node tells itself nothing is known while it is away.
+  const mayMeet = (node: ClusterNode) =>
+    rules.every(
+      (rule) => SYSTEM_KEYS.includes(rule.key) || meetsConstraint(rule, node, { system: {} }),
+    );
+  const away = candidates
+    .filter(({ node, facts }) => !facts && mayMeet(node))
+    .map(({ node, error = 'it is away' }) => ({ node, reason: error }));
+  if (nodes.length > 0) return { nodes, away };
+  throw badRequest(`no node that answers meets ${rules.map(({ text }) => text).join(', ')}`);
+}
+
+/** A node with all of these images. Throws SWM_NOT_FOUND, and SWM_CONFLICT when they are on several. */
+async function holderOfAll(call: ClusterCall, names: readonly string[]): Promise<ClusterNode> {
+  if (names.length === 0) return call.own;
+  const having = await Promise.all(names.map((name) => current(call, name)));
+  const places = having.map((answers) => answers.map(({ node }) => node));
+  const node = places[0]?.find((one) => places.every((nodes) => nodes.includes(one)));
+  if (node) return node;
+  const where = names.map(
+    (name, i) => `${name} on ${places[i]?.map((one) => one.name).join(', ')}`,
+  );
+  throw conflict(`no node has all of these images: ${where.join('; ')}. Ask for one at a time`);
+}
+
+/** The nodes that have what a name stands for now, and not one that had it before. */
+async function current(
+  call: ClusterCall,
+  name: string,
+): Promise<[NodeResponse, ...NodeResponse[]]> {
+  const having = await holders(call, name);
+  const idOf = ({ json }: NodeResponse) => (json as ImageSummary).Id;
+  if (new Set(having.map(idOf)).size === 1) return having;
+  const id = resolveImage(name, await candidatesOf(call))?.image.id;
+  const [first, ...others] = having.filter((answer) => idOf(answer) === id);
+  return first ? [first, ...others] : having;
+}
+
+/** The nodes that have an image. Throws SWM_NOT_FOUND when there are none. */
+async function holders(
+  call: ClusterCall,
+  name: string,
+): Promise<[NodeResponse, ...NodeResponse[]]> {
+  const { answers, away } = await call.askAll({ path: `/images/${name}/json` });
+  const [first, ...others] = answers.filter(({ status }) => status === 200);
+  if (first) return [first, ...others];
+  throw notFoundOnNodes(`No such image: ${name}`, { answers, away });
+}

@@ -1,0 +1,161 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { badRequest, conflict } from '../../api/http/errors.ts';
+import { Filters } from '../../api/http/filters.ts';
+import { readJson } from '../../api/http/json-body.ts';
+import type { SwarmNodeApi } from '../../api/index.ts';
+import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
+import { notFoundHandler } from '../../api/not-found.ts';
+import { NETWORK_FILTERS } from '../../api/routes/networks.ts';
+import {
+  type ClusterRouteComponents,
+  contentOf,
+  markUnreachable,
+} from '../../node-rpc/call-route.ts';
+import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
+import { notFoundOnNodes } from '../../node-rpc/locator.ts';
+import { FULL_ID, namesToFilter, readReference } from '../../node-rpc/names.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { splitPath, withFilters, withQuery } from '../../node-rpc/paths.ts';
+import { proxyRequest } from '../../node-rpc/proxy.ts';
+import { withFields } from '../placement/create-request.ts';
+
+interface ByWildcard {
+  Params: { '*': string };
+}
+
+/** Every node has these: the ones of the asked manager stand for all. */
+const PREDEFINED = ['bridge', 'host', 'none'];
+
+interface Network {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Scope: string;
+  readonly Containers?: Readonly<Record<string, object>>;
+}
+
+/** The one of the swarm that a name without a node, an id or the beginning of one means. */
+export function swarmNetwork(
+  known: readonly ListedNetwork[],
+  ref: string,
+): ListedNetwork | undefined {
+  const networks = known.filter(({ predefined, scope }) => scope === 'swarm' && !predefined);
+  return (
+    networks.find(({ id, name }) => id === ref || name === ref) ??
+    networks.find(({ id }) => ref.length > 3 && id.startsWith(ref))
+  );
+}
+
+/** A network of the swarm goes by its id: nodes may have one of their own under the name. */
+async function readNetwork(own: SwarmNodeApi, { nodes }: ClusterCall, ref: string) {
+  const read = readReference(ref, nodes);
+  const known = read.nodes === nodes && swarmNetwork(await knownNetworks(own), ref);
+  return known ? { nodes, name: known.id } : read;
+}
+
+/** The networks of the swarm as they are, and beside them those of single nodes as `NODE/NAME`. */
+export function networkRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
+  app.get('/networks', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const filters = new Filters(request, NETWORK_FILTERS);
+    const keys = NETWORK_FILTERS.filter((key) => key !== 'name');
+    const path = withFilters(request, '/networks', { filters, keys });
+    const { answers, away } = await call.askAll({ path });
+    markUnreachable(reply, away);
+    return filters.select(inCluster(answers, call.own), ({ Name }) =>
+      filters.pattern('name', namesToFilter(Name)),
+    );
+  });
+
+  app.post('/networks/create', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const json = await readJson(request);
+    const { name, nodes } = readReference(json.string('Name'), call.nodes);
+    const path = '/networks/create';
+    if (nodes !== call.nodes) {
+      const body = withFields(json, { Name: name });
+      return proxyRequest(call, request, reply, { node: nodes[0] as ClusterNode, path, body });
+    }
+    // Clients send `bridge` when their user named no driver.
+    const driver = json.string('Driver') || 'overlay';
+    if (!['bridge', 'overlay'].includes(driver)) {
+      throw badRequest(`a network with the driver ${driver} is of one node: call it NODE/${name}`);
+    }
+    const body = withFields(json, { Driver: 'overlay', Scope: 'swarm', Attachable: true });
+    return proxyRequest(call, request, reply, { node: call.own, path, body });
+  });
+
+  app.post<ByWildcard>('/networks/*', async (request, reply) => {
+    const { action, ref } = splitPath(request.params['*']);
+    if (!['connect', 'disconnect'].includes(action)) return notFoundHandler(request, reply);
+    const call = new ClusterCall(components, request);
+    const json = await readJson(request);
+    const { name, nodes } = await readNetwork(components.node, call, ref);
+    const container = json.string('Container');
+    const { id, node } = await components.locator.container(call, container);
+    if (!nodes.includes(node)) {
+      throw badRequest(`container ${container} is on ${node.name}, where ${ref} is not`);
+    }
+    const path = `/networks/${encodeURIComponent(name)}/${action}`;
+    return proxyRequest(call, request, reply, {
+      node,
+      path,
+      body: withFields(json, { Container: id }),
+    });
+  });
+
+  app.get<ByWildcard>('/networks/*', async (request) => {
+    const call = new ClusterCall(components, request);
+    const holders = await holdersOf(components, call, request);
+    const [first] = holders;
+    const network = contentOf<Network>(first);
+    if (network.Scope !== 'swarm') return inCluster([{ ...first, json: [network] }], undefined)[0];
+    // Each node knows its own containers. Its balancer is none that clients could ask for.
+    const containers = holders
+      .flatMap((answer) => Object.entries(contentOf<Network>(answer).Containers ?? {}))
+      .filter(([id]) => FULL_ID.test(id));
+    return { ...network, Containers: Object.fromEntries(containers) };
+  });
+
+  app.delete<ByWildcard>('/networks/*', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const [{ node, json }] = await holdersOf(components, call, request);
+    return proxyRequest(call, request, reply, { node, path: `/networks/${(json as Network).Id}` });
+  });
+}
+
+/** The network that the request names, from each node that has it; this one's first. */
+async function holdersOf(
+  { node: own }: ClusterRouteComponents,
+  call: ClusterCall,
+  request: FastifyRequest<ByWildcard>,
+): Promise<[NodeResponse, ...NodeResponse[]]> {
+  const text = request.params['*'];
+  const { name, nodes } = await readNetwork(own, call, text);
+  const path = withQuery(request, `/networks/${encodeURIComponent(name)}`);
+  const { answers, away } = await call.askAll({ path }, nodes);
+  const found = answers
+    .filter(({ status }) => status === 200)
+    .sort((a, b) => Number(b.node === call.own) - Number(a.node === call.own));
+  const [first, ...others] = found;
+  if (!first) throw notFoundOnNodes(`network ${text} not found`, { answers, away });
+  const { Id } = first.json as Network;
+  const ids = new Set(found.map(({ json }) => (json as Network).Id));
+  if (ids.size > 1 && !PREDEFINED.includes(name)) {
+    const all = found.map(({ node }) => `${node.name}/${name}`);
+    throw conflict(`network ${name} is on ${ids.size} nodes: say ${all.join(' or ')}`);
+  }
+  return [first, ...others.filter(({ json }) => (json as Network).Id === Id)];
+}
+
+/** A manager knows the networks of the swarm: those of `own` are listed, the other nodes' are the same. */
+export function inCluster(
+  answers: readonly NodeResponse[],
+  own: ClusterNode | undefined,
+): Network[] {
+  return answers.flatMap((answer) =>
+    contentOf<Network[]>(answer).flatMap((network) => {
+      if (network.Scope === 'swarm') return answer.node === own ? [network] : [];
+      return [{ ...network, Name: `${answer.node.name}/${network.Name}` }];
+    }),
+  );
+}

@@ -1,0 +1,31 @@
+import type { FastifyInstance } from 'fastify';
+import type { NodeUsage } from '../../../common/docker/usage.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
+import { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import { USAGE_PATH } from '../../node-rpc/server.ts';
+
+/** One node in the answer: `usage`, or why there is none. */
+interface NodeReading {
+  readonly id: string;
+  readonly name: string;
+  readonly usage?: NodeUsage;
+  readonly error?: string;
+}
+
+/** What all nodes and their containers use. */
+export function usageRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
+  app.get(USAGE_PATH, async (request): Promise<{ nodes: NodeReading[] }> => {
+    const call = new ClusterCall(components, request);
+    const readings = call.nodes.map(async (node) => {
+      const { id, name } = node;
+      try {
+        const usage = contentOf<NodeUsage>(await call.ask(node, { path: USAGE_PATH }));
+        return { id, name, usage };
+      } catch (error) {
+        return { id, name, error: errorMessage(error).replaceAll(id, name) };
+      }
+    });
+    return { nodes: await Promise.all(readings) };
+  });
+}

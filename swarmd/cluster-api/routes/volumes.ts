@@ -1,0 +1,117 @@
+import type { FastifyInstance } from 'fastify';
+import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { Filters } from '../../api/http/filters.ts';
+import { readOptionalJson } from '../../api/http/json-body.ts';
+import { VOLUME_FILTERS } from '../../api/routes/volumes.ts';
+import {
+  type ClusterRouteComponents,
+  contentOf,
+  markUnreachable,
+} from '../../node-rpc/call-route.ts';
+import { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import { PROJECT } from '../../node-rpc/facts.ts';
+import { notFoundOnNodes } from '../../node-rpc/locator.ts';
+import { choose, type Found, namesToFilter, readReference } from '../../node-rpc/names.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { withFilters, withQuery } from '../../node-rpc/paths.ts';
+import { proxyRequest } from '../../node-rpc/proxy.ts';
+import { candidatesOf } from '../placement/candidates.ts';
+import { withFields } from '../placement/create-request.ts';
+import { type Candidate, placeVolume } from '../placement/placement.ts';
+import { parseRules, rulesOfLabels } from '../placement/rules.ts';
+
+interface ByWildcard {
+  Params: { '*': string };
+}
+
+interface Volume {
+  readonly Name: string;
+}
+
+/** The volumes of all nodes. Each is on one, and containers that use it go there. */
+export function volumeRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
+  app.get('/volumes', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const filters = new Filters(request, VOLUME_FILTERS);
+    const keys = VOLUME_FILTERS.filter((key) => key !== 'name');
+    const path = withFilters(request, '/volumes', { filters, keys });
+    const { answers, away } = await call.askAll({ path });
+    markUnreachable(reply, away);
+    const all = answers.flatMap((answer) =>
+      contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
+        ...volume,
+        Name: `${answer.node.name}/${volume.Name}`,
+      })),
+    );
+    const volumes = filters.select(all, ({ Name }) => filters.pattern('name', namesToFilter(Name)));
+    const warnings = away.map(({ reason }) => reason);
+    return { Volumes: volumes, Warnings: warnings.length > 0 ? warnings : null };
+  });
+
+  app.post('/volumes/create', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const json = await readOptionalJson(request);
+    const { name, nodes } = readReference(json?.string('Name') ?? '', call.nodes);
+    const labels = json?.stringMap('Labels') ?? {};
+    const candidates = (await candidatesOf(call)).filter(({ node }) => nodes.includes(node));
+    const constraints = parseRules('constraints', rulesOfLabels(labels).constraints);
+    const wish = { name, project: labels[PROJECT] ?? '', constraints };
+    const node = withinPatternLimit('placement rules', () => placeVolume(wish, candidates));
+    const body = withFields(json, { Name: name });
+    return proxyRequest(call, request, reply, { node, path: '/volumes/create', body });
+  });
+
+  app.get<ByWildcard>('/volumes/*', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const { name, node } = await find(call, request.params['*']);
+    return proxyRequest(call, request, reply, {
+      node,
+      path: `/volumes/${encodeURIComponent(name)}`,
+    });
+  });
+
+  app.delete<ByWildcard>('/volumes/*', async (request, reply) => {
+    const call = new ClusterCall(components, request);
+    const { name, node } = await find(call, request.params['*']);
+    const path = withQuery(request, `/volumes/${encodeURIComponent(name)}`);
+    return proxyRequest(call, request, reply, { node, path });
+  });
+}
+
+/** Has the volumes of a new container on its node. Those that are on another one are blank. */
+export async function ensureVolumes(
+  call: ClusterCall,
+  wish: {
+    readonly names: readonly string[];
+    readonly node: ClusterNode;
+    readonly candidates: readonly Candidate[];
+  },
+): Promise<void> {
+  const { candidates, names, node } = wish;
+  for (const name of names) {
+    const having = candidates
+      .filter(({ facts }) => facts?.volumes.some((volume) => volume.name === name))
+      .map((candidate) => candidate.node);
+    const [holder] = having;
+    if (!holder || having.includes(node)) continue;
+    const path = `/volumes/${encodeURIComponent(name)}`;
+    const { Labels } = contentOf<{ Labels: unknown }>(await call.ask(holder, { path }));
+    const body = { Name: name, Labels };
+    contentOf(await call.ask(node, { method: 'POST', path: '/volumes/create', body }));
+    for (const one of having) contentOf(await call.ask(one, { method: 'DELETE', path }));
+  }
+}
+
+async function find(call: ClusterCall, text: string): Promise<Found> {
+  const { name, nodes } = readReference(text, call.nodes);
+  const { answers, away } = await call.askAll(
+    { path: `/volumes/${encodeURIComponent(name)}` },
+    nodes,
+  );
+  const found = answers
+    .filter(({ status }) => status === 200)
+    .map(({ node }) => ({ node, name, id: name }));
+  const one = choose('volume', name, found);
+  if (one) return one;
+  throw notFoundOnNodes(`get ${text}: no such volume`, { answers, away });
+}

@@ -1,0 +1,184 @@
+import { isIP } from 'node:net';
+import { isAddress } from '../../../common/net/published-ports.ts';
+import type { ReadTx } from '../../../manager/index.ts';
+import { UNUSED_PORT } from '../../../netdriver/index.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { type DestinationResolver, sourceOn } from '../trace/destinations.ts';
+import { allDrops } from '../trace/drops.ts';
+import type { Source } from '../trace/facts.ts';
+import { misrouteCauses } from '../trace/repairs.ts';
+import { tracedService } from '../trace/services.ts';
+import type { Target } from '../trace/target.ts';
+import { FIRST_TIMEOUT_MS, type Tracing } from '../trace/tracing.ts';
+import { verdictOf } from '../trace/verdict.ts';
+import type { Check, Failure } from './checks.ts';
+
+/** Services, or published ports, that are tried at each node; a swarm may have thousands. */
+const TRIED_MAX = 20;
+const NODES_MAX = 50;
+const FAMILIES = [4, 6] as const;
+
+interface Components {
+  readonly call: ClusterCall;
+  readonly goals: DestinationResolver;
+  readonly tracing: Tracing;
+}
+
+/** Whether published ports of TCP answer through each node. */
+export function portChecks(components: Components): Check[] {
+  const ports = components.call.manager.readLocal((tx) =>
+    [...tx.all('service')]
+      .filter(({ endpoint }) => endpoint?.ports.length)
+      .slice(0, TRIED_MAX)
+      .map((service) => tracedService(tx, service))
+      .flatMap(({ name, ports }) =>
+        ports
+          .filter(({ places = [], protocol }) => protocol === 'tcp' && places.every(isAddress))
+          .map(({ published }) => ({ name, port: published, protocol: 'tcp' as const })),
+      ),
+  );
+  return ports
+    .slice(0, TRIED_MAX)
+    .flatMap((port) => FAMILIES.map((family) => () => tryPort(components, { ...port, family })));
+}
+
+/** Whether on each node the names and virtual addresses of an overlay lead to the tasks that run. */
+export function overlayChecks(components: Components, networkId: string): Check[] {
+  const tasks = components.call.manager.readLocal((tx) => runningOn(tx, networkId));
+  const onePer = (key: 'nodeId' | 'serviceId') => [
+    ...new Map(tasks.map((t) => [t[key], t])).values(),
+  ];
+  const askers = onePer('nodeId').slice(0, NODES_MAX);
+  return onePer('serviceId')
+    .slice(0, TRIED_MAX)
+    .flatMap(({ serviceId }) =>
+      askers.map((asker) => () => tryService(components, asker, { networkId, serviceId })),
+    );
+}
+
+async function tryPort(
+  { call, goals, tracing }: Components,
+  target: Target,
+): Promise<Failure | undefined> {
+  const goal = await goals.fromHost(undefined, target);
+  if ('trouble' in goal) return undefined;
+  // Where there is no IPv4, the check of the other family tries the same.
+  if (target.family === 4 && isIP(goal.node?.ip ?? '') === 6) return undefined;
+  const besides = (node: ClusterNode | undefined) =>
+    sourceOn(call.nodes.find(({ id, isUp }) => isUp && id !== node?.id) ?? call.own);
+  const entry = await tracing.worstEntry(goal, besides);
+  const { answering = [], silent = [] } = entry.tried ?? {};
+  // What no node lets through may be meant so, by its server or by the administrator.
+  if (answering.length === 0 || silent.length === 0) return undefined;
+  const { family, name, port } = target;
+  const [by, flag] = family === 6 ? [' by IPv6', '-6 '] : ['', ''];
+  return {
+    trouble: {
+      what: `Port ${port}/tcp of ${name} does not answer${by} through ${silent.join(', ')}.`,
+      advice: `See why: swarmctl network trace ${flag}outside ${name}:${port}`,
+    },
+    causes: async () => {
+      const { causes, reached } = verdictOf(await tracing.run(besides(entry.node), entry));
+      return reached === 'yes' ? undefined : causes;
+    },
+  };
+}
+
+/** As the container of `asker` sees it. */
+async function tryService(
+  { call, tracing }: Components,
+  asker: Task,
+  { networkId, serviceId }: { readonly networkId: string; readonly serviceId: string },
+): Promise<Failure | undefined> {
+  const { network, tasks } = call.manager.readLocal((tx) => ({
+    network: tx.get('network', networkId)?.spec?.annotations?.name,
+    tasks: runningOn(tx, networkId, serviceId),
+  }));
+  const [node, containerId] = [tracing.node(asker.nodeId), containerOf(asker)];
+  const station = await tracing.ask(node, 'station', containerId);
+  // Who configures its own network tells nothing of the node's.
+  if (!tasks[0] || !station || station.isLeftAlone) return undefined;
+  const name = `${tasks[0].serviceAnnotations?.name}.${network}`;
+  const label = `${nameOf(asker)} on ${node.name}`;
+  const advice = `See why: swarmctl network trace ${containerId.slice(0, 12)} ${name}:PORT`;
+  const meanings = await Promise.all(
+    FAMILIES.map((family) =>
+      tracing.ask(node, 'lookUp', containerId, { name, family, isForeign: false }),
+    ),
+  );
+  if (meanings.some(({ isFixed, stranger }) => isFixed || stranger)) return undefined;
+  const addresses = meanings.flatMap((meaning) => meaning.addresses.slice(0, 1));
+  if (addresses.length === 0) {
+    const isSilent = meanings.some((meaning) => meaning.isSilent);
+    const fault = isSilent ? 'does not answer' : `has no address for ${name}`;
+    return { trouble: { what: `The name server of ${label} ${fault}.`, advice } };
+  }
+  const from = { nodeId: node.id, netns: station.netns, containerId, label, station };
+  const failures = addresses.map((address) =>
+    tryAddress(tracing, from, { address, advice, name, tasks }),
+  );
+  return (await Promise.all(failures)).find(Boolean);
+}
+
+/** What the name of a service means, and who should be behind it. */
+interface Planned {
+  readonly name: string;
+  readonly address: string;
+  readonly tasks: readonly Task[];
+  readonly advice: string;
+}
+
+async function tryAddress(
+  tracing: Tracing,
+  from: Source,
+  { address, advice, name, tasks }: Planned,
+): Promise<Failure | undefined> {
+  const node = tracing.node(from.nodeId);
+  // The kernel of a task refuses it: that shows the whole way, and its server notices nothing.
+  const to = { port: UNUSED_PORT, protocol: 'tcp' } as const;
+  const [{ balancer, candidates }, [outcome]] = await Promise.all([
+    tracing.ask(node, 'destination', from.containerId, address, to.port),
+    tracing.ask(node, 'attempt', from.netns, [{ ...to, address, timeoutMs: FIRST_TIMEOUT_MS }]),
+  ]);
+  const known = new Set(candidates.map(({ containerId }) => containerId));
+  const missing = balancer && tasks.find((task) => !known.has(containerOf(task)));
+  if (missing) {
+    const what = `On ${node.name}, ${name} (${address}) does not lead to ${nameOf(missing)}, which runs.`;
+    return { trouble: { what, advice } };
+  }
+  if (outcome?.kind === 'refused' || outcome?.kind === 'answered') return undefined;
+  const target = { ...to, name, family: isIP(address) === 6 ? 6 : 4 } as const;
+  return {
+    trouble: { what: `${from.label} gets no answer from ${name} (${address}).`, advice },
+    causes: async () => {
+      const facts = await tracing.run(from, { target, addresses: [address], meaning: [] });
+      const hasOwnFirewall = facts.legs.some(
+        ({ outcome, station }) => station?.isLeftAlone && outcome.kind !== 'refused',
+      );
+      return hasOwnFirewall ? undefined : [...misrouteCauses(facts), ...allDrops(facts)];
+    },
+  };
+}
+
+/** Tasks of services, or of one, that run on a network and are meant to. */
+function runningOn(tx: ReadTx, networkId: string, serviceId?: string): Task[] {
+  return tx
+    .find('task', serviceId ? { serviceId } : { networkId })
+    .filter(
+      (task) => task.serviceId && task.networks.some(({ network }) => network?.id === networkId),
+    )
+    .filter(
+      (task) => task.desiredState === TaskState.RUNNING && task.status?.state === TaskState.RUNNING,
+    );
+}
+
+function containerOf({ status }: Task): string {
+  return status?.container?.containerId ?? '';
+}
+
+function nameOf({ nodeId, serviceAnnotations, slot }: Task): string {
+  return `${serviceAnnotations?.name}.${slot || nodeId}`;
+}

@@ -1,0 +1,95 @@
+import { isSwarmError } from '../../../common/errors.ts';
+import { overlaps } from '../../../common/net/dual-stack.ts';
+import { bindTargetsOf } from '../../../common/net/published-ports.ts';
+import type { ReadTx } from '../../../manager/index.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { PortConfig_Protocol } from '../../../proto/gen/swarm/types.ts';
+import { contentOf } from '../../node-rpc/call-route.ts';
+import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import type { Locator } from '../../node-rpc/locator.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { type TracedService, tracedService } from './services.ts';
+import type { Target } from './target.ts';
+
+/** A container that was named, with the one whose network it uses. */
+export interface TracedContainer {
+  readonly node: ClusterNode;
+  readonly name: string;
+  /** Of the container that has the place in the network. */
+  readonly id: string;
+  readonly isRunning: boolean;
+}
+
+const SHARED = /^container:(.+)$/;
+const LONGEST_CHAIN = 8;
+
+/** Undefined for a name that no container has. Throws SWM_CONFLICT for one that several nodes have. */
+export async function findContainer(
+  { call, locator }: { readonly call: ClusterCall; readonly locator: Locator },
+  text: string,
+): Promise<TracedContainer | undefined> {
+  try {
+    const found = await locator.container(call, text);
+    const { node } = found;
+    const asked = await inspect(call, node, found.id);
+    let owner = asked;
+    for (let i = 0; i < LONGEST_CHAIN; i++) {
+      const other = SHARED.exec(owner.HostConfig?.NetworkMode ?? '')?.[1];
+      if (!other) break;
+      owner = await inspect(call, node, other);
+    }
+    const name = /^[0-9a-f]{64}$/.test(found.name) ? asked.Name.replace(/^\//, '') : found.name;
+    return { node, name, id: owner.Id, isRunning: owner.State.Running && asked.State.Running };
+  } catch (error) {
+    if (isSwarmError(error, 'SWM_NOT_FOUND')) return undefined;
+    throw error;
+  }
+}
+
+interface Inspected {
+  readonly Id: string;
+  readonly Name: string;
+  readonly State: { readonly Paused: boolean; readonly Running: boolean };
+  readonly HostConfig?: { readonly NetworkMode?: string };
+}
+
+export async function inspect(
+  call: ClusterCall,
+  node: ClusterNode,
+  id: string,
+): Promise<Inspected> {
+  return contentOf(await call.ask(node, { path: `/containers/${encodeURIComponent(id)}/json` }));
+}
+
+/**
+ * The service that has a published port. Several may have it, each on other addresses; which interface has
+ * one, only the nodes know.
+ */
+export function findPublisher(
+  tx: ReadTx,
+  { port, protocol }: Target,
+  address?: string,
+): TracedService | undefined {
+  const number = protocol === 'tcp' ? PortConfig_Protocol.TCP : PortConfig_Protocol.UDP;
+  const services = tx.find('service', { publishedPort: { protocol: number, port } });
+  const placesIn = ({ endpoint }: Service) =>
+    (endpoint?.ports ?? []).filter((one) => one.publishedPort === port).map(bindTargetsOf);
+  const at = address && services.find((one) => placesIn(one).some((on) => on?.includes(address)));
+  const service = at || services.find((one) => placesIn(one).includes(undefined)) || services[0];
+  return service && tracedService(tx, service);
+}
+
+/** By name, or by id. */
+export function findService(tx: ReadTx, text: string): TracedService | undefined {
+  const service = tx.get('service', text) ?? tx.find('service', { name: text })[0];
+  return service && tracedService(tx, service);
+}
+
+/** The name of the overlay whose containers have such addresses. */
+export function findOverlay(tx: ReadTx, address: string): string | undefined {
+  const own = `${address}/${address.includes(':') ? 128 : 32}`;
+  const isIn = ({ subnet }: { readonly subnet: string }) =>
+    subnet.includes(':') === own.includes(':') && overlaps(subnet, own);
+  return [...tx.all('network')].find(({ ipam }) => ipam?.configs.some(isIn))?.spec?.annotations
+    ?.name;
+}

@@ -1,0 +1,155 @@
+import type { Outcome } from '../../../netdriver/index.ts';
+import type { Problem } from '../problems.ts';
+import { causesOf, firstCauses, lossCauses, mtuCauses, sourceCauses } from './causes.ts';
+import { isDatagramLost, isReached } from './delivery.ts';
+import type { Hop, Leg, TraceFacts, TraceVerdict } from './facts.ts';
+import { labelOf, namespaceOf, networkOf, nodeName } from './labels.ts';
+import { exhaustionCauses, misrouteCauses, notesOf, repairCauses } from './repairs.ts';
+import { portText } from './target.ts';
+
+/** Where packets go, whether they arrive, and why not. */
+export function verdictOf(facts: TraceFacts): TraceVerdict {
+  const { from, target } = facts;
+  const { causes, reached } = outcomeOf(facts);
+  const distinct = new Map(causes.map((cause) => [cause.what, cause]));
+  return {
+    from: from.label,
+    to: `${target.name}${target.port ? `:${portText(target)}` : ''}`,
+    reached,
+    hops: hopsOf(facts),
+    causes: [...distinct.values()],
+    notes: notesOf(facts),
+  };
+}
+
+function outcomeOf(facts: TraceFacts): Pick<TraceVerdict, 'causes' | 'reached'> {
+  const { entries, legs, obstacle } = facts;
+  if (obstacle) return { causes: [obstacle], reached: 'no' };
+  const failed = legs.filter((leg) => !isReached(facts, leg));
+  const isFirstOk = isFirstReached(facts);
+  const isNone = failed.length > 0 ? failed.length === legs.length : !isFirstOk;
+  const isBad = failed.length > 0 || !isFirstOk;
+  const again = [
+    ...misrouteCauses(facts),
+    ...(isBad ? [...exhaustionCauses(facts), ...repairCauses(facts)] : []),
+  ];
+  const own = isNone ? sourceCauses(facts) : [];
+  // What is known to be missing explains why packets get lost, and not why a rule drops them.
+  const init = { isExplained: own.length + again.length > 0 };
+  const causes = [
+    ...again,
+    ...own,
+    ...together(failed.map((leg) => [leg.candidate.name, causesOf(facts, leg, init)] as const)),
+    ...(isFirstOk || failed.length > 0 ? [] : firstCauses(facts, init)),
+    ...mtuCauses(facts),
+    ...(isBad ? [] : lossCauses(facts)),
+  ];
+  if (causes.length === 0) return { causes, reached: 'yes' };
+  const isElsewhere = (entries?.answering.length ?? 0) > 0;
+  return { causes, reached: isNone && !isElsewhere ? 'no' : 'partly' };
+}
+
+/** What is the same for several tasks is said once. */
+function together(causes: readonly (readonly [string, readonly Problem[]])[]): Problem[] {
+  const groups = new Map<string, { cause: Problem; names: Set<string> }>();
+  for (const [name, own] of causes) {
+    for (const cause of own) {
+      const kind = cause.what.replaceAll(name, '').replace(/, from \S+ to \S+/, '');
+      const group = groups.get(kind) ?? { cause, names: new Set() };
+      groups.set(kind, group);
+      group.names.add(name);
+    }
+  }
+  return [...groups.values()].map(({ cause, names }) => {
+    const [, ...others] = names;
+    const same = others.length > 0 ? ` The same holds for ${others.join(', ')}.` : '';
+    return { ...cause, what: `${cause.what}${same}` };
+  });
+}
+
+/** A client of UDP that hears nothing may have been heard. */
+function isFirstReached(facts: TraceFacts): boolean {
+  const { first, legs, target } = facts;
+  if (first?.kind !== 'silent') return first?.kind === 'answered';
+  if (target.port === 0 || target.protocol !== 'udp') return false;
+  if (isDatagramLost(facts, first.mark)) return false;
+  return legs.length === 0 || legs.some((leg) => isReached(facts, leg));
+}
+
+function hopsOf(facts: TraceFacts): Hop[] {
+  const { address, destination, entry, first, from, legs, meaning, untried } = facts;
+  const damage = from.station?.damage ?? [];
+  const start = [
+    ...damage.map((what): Hop => ({ at: from.label, what, isOk: false })),
+    ...meaning.map((what): Hop => ({ at: 'name', what, isOk: true })),
+  ];
+  if (!address || !destination) return start;
+  const isAnswered = first ? isFirstReached(facts) : undefined;
+  return [
+    ...start,
+    ...entriesHop(facts),
+    wayOut(facts, address),
+    ...balancerHop(facts, isAnswered),
+    ...legs.map((leg) => legHop(facts, leg)),
+    ...(untried > 0 ? [{ at: 'more', what: `${untried} others, not tried`, isOk: undefined }] : []),
+    ...(legs.length === 0 && first && !entry?.balancer
+      ? [{ at: address, what: outcomeText(first, facts), isOk: isAnswered }]
+      : []),
+  ];
+}
+
+/** All nodes answer alike on a published port: one that does not is looked at. */
+function entriesHop({ entries }: TraceFacts): Hop[] {
+  if (!entries) return [];
+  const { answering, silent } = entries;
+  const text = `${answering.join(', ') || 'none'}${silent.length > 0 ? `, and not ${silent.join(', ')}` : ''}`;
+  return [{ at: 'nodes that answer', what: text, isOk: silent.length === 0 }];
+}
+
+function wayOut({ destination, from }: TraceFacts, address: string): Hop {
+  const { failure, nextHop } = destination ?? {};
+  if (!nextHop) return { at: from.label, what: `no way to ${address} (${failure})`, isOk: false };
+  const { dev, source, via } = nextHop;
+  const by = via ? `, by the router ${via}` : '';
+  return { at: from.label, what: `${source} (${dev}) to ${address}${by}`, isOk: true };
+}
+
+/** Who chooses among tasks, for a virtual address or a published port. */
+function balancerHop(facts: TraceFacts, isOk: boolean | undefined): Hop[] {
+  const { destination, entry, from, legs, resting, untried } = facts;
+  const { balancer } = entry ?? destination ?? {};
+  if (!balancer) return [];
+  const nodeId = entry?.nodeId ?? from.nodeId;
+  const open = legs.length + untried;
+  const get = resting === 1 ? 'gets' : 'get';
+  const rest = resting > 0 ? `; ${resting} more ${get} no new connections` : '';
+  const tasks = open === 1 ? '1 task' : `${open} tasks`;
+  const what = `chooses among ${tasks} on network ${networkOf(facts)?.name}${rest}`;
+  return [{ at: `balancer on ${nodeName(facts, nodeId)}`, what, isOk }];
+}
+
+function legHop(facts: TraceFacts, leg: Leg): Hop {
+  const { candidate, from, outcome } = leg;
+  const { address, nodeId, port, targetPort } = candidate;
+  const at = leg.station
+    ? labelOf(facts, namespaceOf(leg))
+    : `${candidate.name} on ${nodeName(facts, nodeId)}`;
+  const inner = targetPort === port ? '' : `, port ${targetPort} inside`;
+  const wire = networkOf(facts)?.isOverlay && from.nodeId !== nodeId ? ', between nodes' : '';
+  const place = `${address}${inner}${wire}`;
+  const isOk = isReached(facts, leg);
+  if (leg.isPaused) return { at, what: `${place}: paused`, isOk };
+  const text = isOk && outcome.kind === 'silent' ? 'gets it' : outcomeText(outcome, facts);
+  return { at, what: `${place}: ${text}`, isOk };
+}
+
+function outcomeText({ code, kind, replyMs }: Outcome, { target }: TraceFacts): string {
+  const ping = replyMs === undefined ? 'no answer to a ping' : `ping ${replyMs.toFixed(1)} ms`;
+  const words = {
+    answered: target.port > 0 && target.protocol === 'tcp' ? 'connected' : 'answers',
+    refused: 'refused',
+    silent: 'no answer',
+    failed: `cannot be sent (${code})`,
+  };
+  return target.port === 0 && kind === 'silent' ? words.silent : `${words[kind]}, ${ping}`;
+}

@@ -1,0 +1,77 @@
+import { type Commit, explainPlacement, type ReadTx } from '../../manager/index.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { nodeOrder } from '../../worker/index.ts';
+import { imageOf, imagesOf } from '../api/service-images.ts';
+
+/** An image that a service needs and that no registry has, as the nodes with its tasks have told. */
+export interface LocalOnlyImage {
+  readonly reference: string;
+  readonly bytes: number;
+  /** Those that are up and run it. */
+  readonly users: readonly string[];
+  /** Those that are up, in the order in which they are to keep a copy. */
+  readonly managers: readonly string[];
+  /**
+   * Where the only manager finds room for a second copy, in order: workers that may get a task with the
+   * image, and so may know it. Empty when there are more managers.
+   */
+  readonly workers: readonly string[];
+}
+
+export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
+  const up = [...tx.all('node')].filter(({ status }) => status?.state === NodeState.READY);
+  const isUp = new Set(up.map(({ id }) => id));
+  const managers = up.filter(({ role }) => role === NodeRole.MANAGER).map(({ id }) => id);
+  const tasks = new Map<string, Task[]>();
+  for (const service of tx.all('service')) {
+    const needed = imagesOf(service);
+    for (const task of tx.find('task', { serviceId: service.id })) {
+      const image = imageOf(task.spec);
+      if (bytesOf(task) === 0 || !needed.includes(image)) continue;
+      tasks.set(image, [...(tasks.get(image) ?? []), task]);
+    }
+  }
+  const workers = up.filter(({ role }) => role !== NodeRole.MANAGER).map(({ id }) => id);
+  /** Those that another such task could go to. */
+  const openTo = (task: Task) => {
+    const closed = new Set(explainPlacement(tx, task).rejections.map(({ nodeId }) => nodeId));
+    return workers.filter((id) => !closed.has(id));
+  };
+  const workersFor = (its: readonly Task[]) => {
+    if (managers.length > 1) return [];
+    const samples = new Map(its.map((task) => [task.serviceId, task])).values();
+    return [...new Set([...samples].flatMap(openTo))];
+  };
+  return [...tasks].map(([reference, its]) => ({
+    reference,
+    bytes: Math.max(...its.map(bytesOf)),
+    users: its.filter((task) => isRunning(task) && isUp.has(task.nodeId)).map((one) => one.nodeId),
+    managers: nodeOrder(reference, managers),
+    workers: nodeOrder(reference, workersFor(its)),
+  }));
+}
+
+/** Whether such an image may have a copy less since, or be new. */
+export function mayLackCopies({ changes, restored }: Commit): boolean {
+  return (
+    restored ||
+    changes.some((change) => {
+      if (change.kind === 'task') return bytesOf(change.object) > 0;
+      if (change.kind !== 'node') return false;
+      if (change.type !== 'update') return true;
+      const { object, old } = change;
+      return (
+        object.status?.state !== old.status?.state ||
+        object.role !== old.role ||
+        object.spec?.availability !== old.spec?.availability
+      );
+    })
+  );
+}
+
+const bytesOf = ({ status }: Task): number => status?.container?.homemadeImageBytes ?? 0;
+
+function isRunning({ desiredState, status }: Task): boolean {
+  return status?.state === TaskState.RUNNING && desiredState <= TaskState.RUNNING;
+}

@@ -1,0 +1,61 @@
+import { Agent, type ClientRequestArgs, request } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { MemberLinks } from '../../netdriver/index.ts';
+import { KEEP_ALIVE_MS, type NodeApiServer } from './server.ts';
+
+/** Kept for the next request; it may have been lost unnoticed when it is older. */
+const IDLE_MS = 30_000;
+
+export interface NodeApiClientComponents {
+  readonly links: MemberLinks;
+  readonly door: NodeApiServer;
+  /** This node's; '' outside a swarm. */
+  readonly ownId: () => string;
+}
+
+/** The engines of all nodes, by HTTP over the connections between members. */
+export class NodeApiClient {
+  readonly #components: NodeApiClientComponents;
+  readonly #agent: Agent;
+
+  constructor(components: NodeApiClientComponents) {
+    this.#components = components;
+    this.#agent = new LinkAgent(components.links);
+  }
+
+  /** Fails with SWM_UNAVAILABLE when the node is not reached. */
+  request(nodeId: string, options: Pick<ClientRequestArgs, 'method' | 'path' | 'headers'>) {
+    const { door, ownId } = this.#components;
+    const way =
+      nodeId === ownId()
+        ? { createConnection: () => door.connect(nodeId) }
+        : { agent: this.#agent, host: nodeId };
+    return request({ ...options, ...way });
+  }
+
+  stop(): void {
+    this.#agent.destroy();
+  }
+}
+
+/** The host of a request is the id of a node. */
+class LinkAgent extends Agent {
+  readonly #links: MemberLinks;
+
+  constructor(links: MemberLinks) {
+    super({ keepAlive: true, timeout: IDLE_MS });
+    this.#links = links;
+  }
+
+  override createConnection(
+    { host }: ClientRequestArgs,
+    callback: (error: Error | null, connection: Duplex) => void,
+  ): undefined {
+    // The transport has a time limit of its own.
+    const { signal } = new AbortController();
+    this.#links.dial(host ?? '', 'swarm-engine/1', signal).then(
+      (connection) => callback(null, connection.setKeepAlive(true, KEEP_ALIVE_MS)),
+      (error: Error) => callback(error, undefined as unknown as Duplex),
+    );
+  }
+}

@@ -1,0 +1,86 @@
+import { SwarmError } from '../../common/errors.ts';
+import type { ReadTx } from '../../manager/index.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { notFound } from '../api/http/errors.ts';
+import type { ClusterCall, NodeResponses } from './cluster-call.ts';
+import { choose, type Found, FULL_ID, readReference } from './names.ts';
+
+const MAX_PLACES = 20_000;
+
+/** Finds the node of a container, or of a command in one. */
+export class Locator {
+  /** From full ids to nodes: neither moves. */
+  readonly #places = new Map<string, string>();
+
+  /** Throws SWM_NOT_FOUND, and SWM_CONFLICT for a name that several nodes have. */
+  async container(call: ClusterCall, text: string): Promise<Found> {
+    const known = this.#known(call, text) ?? call.manager.readLocal((tx) => taskOf(tx, call, text));
+    if (known) return known;
+    if (FULL_ID.test(text)) {
+      const answer = await call.find(`/containers/${text}/json`);
+      if (answer) return this.#remember(foundIn(answer));
+    }
+    const { name, nodes } = readReference(text, call.nodes);
+    const path = `/containers/${encodeURIComponent(name)}/json`;
+    const { answers, away } = await call.askAll({ path }, nodes);
+    const found = answers.filter(({ status }) => status === 200).map(foundIn);
+    const one = choose('container', name, found);
+    if (one) return this.#remember(one);
+    throw notFoundOnNodes(`No such container: ${text}`, { answers, away });
+  }
+
+  async exec(call: ClusterCall, id: string): Promise<Found> {
+    const known = this.#known(call, id);
+    if (known) return known;
+    const answer = await call.find(`/exec/${encodeURIComponent(id)}/json`);
+    if (answer) return this.#remember({ node: answer.node, id, name: id });
+    throw notFound(`No such exec instance: ${id}`);
+  }
+
+  #known({ nodes }: ClusterCall, id: string): Found | undefined {
+    const node = nodes.find((one) => one.id === this.#places.get(id));
+    return node && { node, id, name: id };
+  }
+
+  #remember(found: Found): Found {
+    const [oldest] = this.#places.keys();
+    if (this.#places.size >= MAX_PLACES && oldest !== undefined) this.#places.delete(oldest);
+    this.#places.set(found.id, found.node.id);
+    return found;
+  }
+}
+
+/**
+ * The error for what no node has shown, with those that may have it. When none has answered it is not
+ * "not found": `rm --force` takes that for done.
+ */
+export function notFoundOnNodes(message: string, { answers, away }: NodeResponses): SwarmError {
+  const reasons = away.map(({ reason }) => reason).join('; ');
+  if (answers.length === 0) return new SwarmError('SWM_UNAVAILABLE', reasons);
+  const unknown = away.map(({ node, reason }) => `${node.name}, ${reason}`).join('; ');
+  return notFound(away.length > 0 ? `${message} (not known: ${unknown})` : message);
+}
+
+function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found {
+  const { Id: id, Name } = json as { Id: string; Name: string };
+  return { node, id, name: Name.replace(/^\//, '') };
+}
+
+/** `web.2`, or `web.NODE` of a global service: the container of the task that runs there. */
+function taskOf(tx: ReadTx, { nodes }: ClusterCall, text: string): Found | undefined {
+  const [, name, place] = /^(.+)\.([^.]+)$/.exec(text) ?? [];
+  if (!name || !place) return undefined;
+  for (const service of tx.find('service', { name })) {
+    for (const task of tx.find('task', { serviceId: service.id })) {
+      const node = nodes.find(({ id }) => id === task.nodeId);
+      const isMeant = task.slot
+        ? String(task.slot) === place
+        : [node?.id, node?.name].includes(place);
+      const id = task.status?.container?.containerId;
+      if (isMeant && node && id && task.status?.state === TaskState.RUNNING) {
+        return { node, id, name: text };
+      }
+    }
+  }
+  return undefined;
+}

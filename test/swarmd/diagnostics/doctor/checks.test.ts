@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Service } from '../../../../proto/gen/swarm/objects.ts';
+import { type Check, problemsOf } from '../../../../swarmd/diagnostics/doctor/checks.ts';
+import { portChecks } from '../../../../swarmd/diagnostics/doctor/service-checks.ts';
+import { VirtualClock } from '../../../support/virtual-clock.ts';
+
+const said = (what: string) => ({ what, advice: '' });
+
+async function told(...checks: Check[]): Promise<string[]> {
+  const clock = new VirtualClock();
+  const troubles = problemsOf(clock, checks);
+  await clock.advance(3_600_000);
+  return (await troubles).map(({ what }) => what);
+}
+
+test('what fails once, has gone, or turns out to be meant so is no trouble', async () => {
+  const once = [{ trouble: said('A task is new.') }];
+  const found = await told(
+    async () => once.pop(),
+    () => Promise.reject(new Error('no such container')),
+    async () => ({ trouble: said('It has a firewall.'), causes: async () => undefined }),
+  );
+  assert.deepEqual(found, []);
+});
+
+test('what fails twice is told, with its cause if one is found', async () => {
+  const causes = async () => [said('A rule drops it.')];
+  const found = await told(
+    async () => ({ trouble: said('A is silent.'), causes }),
+    async () => ({ trouble: said('B is silent.'), causes }),
+    async () => ({
+      trouble: said('C is silent.'),
+      causes: () => Promise.reject(new Error('away')),
+    }),
+  );
+  assert.deepEqual(found, ['A is silent. B is silent. A rule drops it.', 'C is silent.']);
+});
+
+test('where everything fails, not everything is waited for', async (t) => {
+  const check = t.mock.fn(async () => ({ trouble: said('It is silent.') }));
+  assert.deepEqual(await told(...Array<Check>(1_000).fill(check)), ['It is silent.']);
+  assert.ok(check.mock.callCount() < 50, `${check.mock.callCount()} tries`);
+});
+
+test('on nodes without IPv4 a port that fails is told of once', async () => {
+  const ports = [{ publishedPort: 80, targetPort: 80 }];
+  const tx = { all: () => [Service.fromPartial({ endpoint: { ports } })], find: () => [] };
+  const tried = { answering: ['a'], silent: ['b'] };
+  const checks = portChecks({
+    call: { manager: { readLocal: (read: (its: object) => unknown) => read(tx) } },
+    goals: { fromHost: async () => ({ node: { ip: 'fd00::1' } }) },
+    tracing: { worstEntry: async () => ({ tried }) },
+  } as never);
+  const failures = await Promise.all(checks.map((check) => check()));
+  assert.equal(failures.filter(Boolean).length, 1);
+});

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { PassThrough, Readable } from 'node:stream';
+import { test } from 'node:test';
+import { jsonLines } from '../../../swarmd/node-rpc/json-lines.ts';
+
+const read = (answer: Readable) => Readable.from(jsonLines(answer)).toArray();
+
+test('values are the same wherever the answer is cut', async () => {
+  const text = Buffer.from('{"a":"ä"}\r\n\n[2]\n{"last":3}');
+  for (let at = 0; at <= text.length; at++) {
+    const values = await read(Readable.from([text.subarray(0, at), text.subarray(at)]));
+    assert.deepEqual(values, [{ a: 'ä' }, [2], { last: 3 }]);
+  }
+});
+
+test('an answer that is no JSON, or has no end, is an error and is closed', async () => {
+  for (const text of ['hello\n', ' '.repeat(5 * 1024 * 1024)]) {
+    const answer = new PassThrough();
+    answer.write(text);
+    await assert.rejects(read(answer), /JSON|has no end/);
+    assert.ok(answer.destroyed);
+  }
+});

@@ -1,0 +1,119 @@
+import { readlinkSync, type Stats } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Mount } from '../../../proto/gen/containerd/types.ts';
+import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import type { RootedFs } from '../../runtime/rooted-fs.ts';
+import { openRootfs, parentMounts, readOnlyMounts, upperLayer } from '../../runtime/rootfs.ts';
+import type { ContainerRecord } from '../container/record.ts';
+import { etcFiles } from '../network/etc-files.ts';
+
+/** Docker's numbers: 0 modified, 1 added, 2 deleted. */
+export interface Change {
+  readonly Path: string;
+  readonly Kind: 0 | 1 | 2;
+}
+
+/** Of every container. */
+const SYSTEM_MOUNTS = ['/dev', '/proc', '/sys'];
+
+/** What somebody mounts in the container, and the directories that lead there. */
+interface Mounted {
+  readonly places: ReadonlySet<string>;
+  readonly above: ReadonlySet<string>;
+}
+
+/**
+ * What a container's program has changed in its image's file system: the content of its own layer
+ * without what the engine needed to mount something. `mountDir` is made for a moment.
+ */
+export async function containerChanges(
+  record: ContainerRecord,
+  rootfs: readonly Mount[],
+  mountDir: string,
+): Promise<Change[]> {
+  const upper = upperLayer(rootfs);
+  if (upper === undefined) return [];
+  const whole = openRootfs(readOnlyMounts(rootfs), mountDir);
+  const mounted = mountedIn(whole, record);
+  whole.close();
+  const parents = parentMounts(rootfs);
+  const image = parents && openRootfs(parents, mountDir);
+  const own = HeldFile.at(upper);
+  const old = image?.hold('/');
+  try {
+    const changes: Change[] = [];
+    for await (const change of changesBelow('/', own, old, mounted)) changes.push(change);
+    return changes;
+  } finally {
+    for (const one of [image, own, old]) one?.close();
+  }
+}
+
+/** `old` is the same directory in the image, if it is there. */
+async function* changesBelow(
+  dir: string,
+  own: HeldFile,
+  old: HeldFile | undefined,
+  mounted: Mounted,
+): AsyncGenerator<Change> {
+  for (const name of await own.names()) {
+    const path = join(dir, `${name}`);
+    if (mounted.places.has(path)) continue;
+    const now = unlessMissing(() => own.hold(name));
+    const before = old && unlessMissing(() => old.hold(name));
+    try {
+      if (!now) continue;
+      const change = { Path: path, Kind: kindOf(now.stats(), before) };
+      const isDirectory = now.stats().isDirectory();
+      const leadsToMount = isDirectory && mounted.above.has(path);
+      let isTold = !leadsToMount || !isSameDirectory(now.stats(), before?.stats());
+      if (isTold) yield change;
+      if (!isDirectory) continue;
+      const both = before?.stats().isDirectory() ? before : undefined;
+      for await (const below of changesBelow(path, now, both, mounted)) {
+        if (!isTold) yield change;
+        isTold = true;
+        yield below;
+      }
+    } finally {
+      now?.close();
+      before?.close();
+    }
+  }
+}
+
+function kindOf(now: Stats, before: HeldFile | undefined): Change['Kind'] {
+  const whiteout = now.isCharacterDevice() && now.rdev === 0;
+  if (whiteout) return 2;
+  return before ? 0 : 1;
+}
+
+/** Made, or copied from the image as it was there. */
+function isSameDirectory(now: Stats, before: Stats = now): boolean {
+  return now.mode === before.mode && now.uid === before.uid && now.gid === before.gid;
+}
+
+/** `whole` is the container's file system, mounted at no place. */
+function mountedIn(whole: RootedFs, { injected, mounts }: ContainerRecord): Mounted {
+  const paths = [
+    ...SYSTEM_MOUNTS,
+    ...etcFiles('').map(({ destination }) => destination),
+    ...mounts.map(({ destination }) => destination),
+    ...injected.map(({ target }) => target),
+  ];
+  const places = new Set(paths.map((path) => withoutLinks(whole, path)));
+  const above = new Set<string>();
+  for (const place of places) {
+    for (let dir = dirname(place); dir !== '/'; dir = dirname(dir)) above.add(dir);
+  }
+  return { places, above };
+}
+
+function withoutLinks(whole: RootedFs, path: string): string {
+  const file = unlessMissing(() => whole.follow(path));
+  try {
+    return file ? readlinkSync(file.path) : path;
+  } finally {
+    file?.close();
+  }
+}

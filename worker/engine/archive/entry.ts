@@ -1,0 +1,68 @@
+import type { Header } from 'tar-stream';
+import { SwarmError } from '../../../common/errors.ts';
+import { extentsOf, type SparseMap } from './sparse-file.ts';
+
+const ATTRIBUTE = 'SCHILY.xattr.';
+/** Others are of other systems: macOS marks what was downloaded. */
+const LINUX_ATTRIBUTE = /^SCHILY\.xattr\.(security|system|trusted|user)\./;
+
+/** A file as an archive has it, with what is not in the header proper but in records before it. */
+export interface ArchiveEntry {
+  readonly header: Header;
+  /** Extended attributes. */
+  readonly attributes: readonly { readonly name: string; readonly value: Buffer }[];
+  /** Undefined for a file without holes. */
+  readonly sparse: SparseMap | undefined;
+}
+
+/** Throws SWM_INVALID_ARGUMENT for what would come out as something else. */
+export function archiveEntry(header: Header): ArchiveEntry {
+  const pax = (header.pax ?? {}) as Readonly<Record<string, string>>;
+  if (!header.type) {
+    const message = `the archive has "${header.name}" in a form that is not supported`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
+      hint: 'For files with holes, write the archive with: tar --format=posix --sparse',
+    });
+  }
+  const name = pax['GNU.sparse.name'] ?? header.name;
+  const number = (key: string, otherwise: number | undefined) =>
+    pax[key] === undefined ? otherwise : Number(pax[key]);
+  const mtime = pax['mtime'] ? new Date(Number(pax['mtime']) * 1_000) : header.mtime;
+  return {
+    header: {
+      ...header,
+      name,
+      uid: number('uid', header.uid) ?? 0,
+      gid: number('gid', header.gid) ?? 0,
+      ...(mtime ? { mtime } : {}),
+    },
+    attributes: Object.entries(pax).flatMap(([key, value]) => {
+      return LINUX_ATTRIBUTE.test(key) ? [attribute(name, key, value)] : [];
+    }),
+    sparse: sparseMap(name, pax),
+  };
+}
+
+/** The archive's reader takes all records for text: bytes that are none are lost by then. */
+function attribute(name: string, key: string, value: string) {
+  const attributeName = key.slice(ATTRIBUTE.length);
+  if (!value.includes('\uFFFD')) return { name: attributeName, value: Buffer.from(value) };
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `the attribute ${attributeName} of "${name}" has bytes that cannot be taken from an archive`,
+    { hint: 'Write the archive without extended attributes, and set them in the container.' },
+  );
+}
+
+/** The three forms that GNU tar has for `--format=posix`; the first cannot be told from its records. */
+function sparseMap(name: string, pax: Readonly<Record<string, string>>): SparseMap | undefined {
+  const version = `${pax['GNU.sparse.major'] ?? ''}.${pax['GNU.sparse.minor'] ?? ''}`;
+  if (version === '1.0') return { name, size: Number(pax['GNU.sparse.realsize']) };
+  const size = Number(pax['GNU.sparse.size']);
+  const map = pax['GNU.sparse.map'];
+  if (map !== undefined) return { name, size, extents: extentsOf(map.split(',').map(Number)) };
+  if (!Object.keys(pax).some((key) => key.startsWith('GNU.sparse.'))) return undefined;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `the archive has "${name}" with unknown holes`, {
+    hint: 'Write the archive with: tar --format=posix --sparse --sparse-version=1.0',
+  });
+}

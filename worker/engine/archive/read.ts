@@ -1,0 +1,187 @@
+import type { Stats } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
+import { posix } from 'node:path';
+import type { Writable } from 'node:stream';
+import { type Pack, pack } from 'tar-stream';
+import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import type { RootedFs } from '../../runtime/rooted-fs.ts';
+import { headerOf, type NewHeader } from './file-header.ts';
+
+/** Go's os.FileMode bits, in which Docker's clients read a file's type. */
+const GO_MODE = {
+  dir: 2 ** 31,
+  symlink: 2 ** 27,
+  device: 2 ** 26,
+  pipe: 2 ** 25,
+  socket: 2 ** 24,
+  setuid: 2 ** 23,
+  setgid: 2 ** 22,
+  charDevice: 2 ** 21,
+  sticky: 2 ** 20,
+};
+
+export interface PathStat {
+  readonly name: string;
+  readonly size: number;
+  readonly mode: number;
+  readonly mtime: string;
+  readonly linkTarget: string;
+}
+
+/** What a path in a container is; a link is not followed, but its target told. */
+export function statPath(root: RootedFs, path: string): PathStat {
+  const file = root.hold(path);
+  try {
+    const stats = file.stats();
+    const target = stats.isSymbolicLink() ? `${file.linkTarget()}` : '';
+    const clean = posix.normalize(`/${path}`);
+    return {
+      name: posix.basename(clean),
+      size: stats.size,
+      mode: goMode(stats),
+      mtime: stats.mtime.toISOString(),
+      linkTarget: target && posix.resolve(posix.dirname(clean), target),
+    };
+  } finally {
+    file.close();
+  }
+}
+
+/** A tar of `path` and all below it, named as `docker cp` expects. */
+export async function* readTree(root: RootedFs, path: string): AsyncGenerator<Buffer> {
+  const file = root.hold(path);
+  const name = path.endsWith('/.') ? '.' : posix.basename(posix.normalize(`/${path}`)) || '.';
+  yield* written(file, (tar) => writeEntry(tar, file, name, new Map()));
+}
+
+/** A tar of everything, with names that begin at the root. */
+export async function* readWhole(root: RootedFs): AsyncGenerator<Buffer> {
+  const top = root.hold('/');
+  yield* written(top, (tar) => writeChildren(tar, top, '', new Map()));
+}
+
+async function* written(
+  file: HeldFile,
+  write: (tar: Pack) => Promise<void>,
+): AsyncGenerator<Buffer> {
+  const tar = pack();
+  // As its reader is told.
+  tar.on('error', () => {});
+  const writing = write(tar)
+    .then(() => tar.finalize())
+    .catch((error: Error) => tar.destroy(error));
+  try {
+    yield* tar as unknown as AsyncIterable<Buffer>;
+  } finally {
+    tar.destroy();
+    await writing;
+    file.close();
+  }
+}
+
+/** `seen` has the first name of each file with several: the others become hard links. */
+async function writeEntry(
+  tar: Pack,
+  file: HeldFile,
+  name: string,
+  seen: Map<string, string>,
+): Promise<void> {
+  const header = headerOf(file, name);
+  if (header?.type === 'directory') {
+    await add(tar, { ...header, name: `${name}/` });
+    return writeChildren(tar, file, name, seen);
+  }
+  if (header?.type !== 'file') return header && add(tar, header);
+  const { dev, ino, nlink } = file.stats();
+  const first = nlink > 1 ? seen.get(`${dev}:${ino}`) : undefined;
+  if (first) return add(tar, { ...header, size: 0, type: 'link', linkname: first });
+  if (nlink > 1) seen.set(`${dev}:${ino}`, name);
+  await addFile(tar, file, header);
+}
+
+async function writeChildren(
+  tar: Pack,
+  dir: HeldFile,
+  name: string,
+  seen: Map<string, string>,
+): Promise<void> {
+  for (const child of await dir.names()) {
+    const file = unlessMissing(() => dir.hold(child));
+    try {
+      if (file) await writeEntry(tar, file, name ? `${name}/${child}` : `${child}`, seen);
+    } finally {
+      file?.close();
+    }
+  }
+}
+
+function add(tar: Pack, header: NewHeader): Promise<void> {
+  return withEntry(tar, header, async (entry) => void entry.end());
+}
+
+/** A file that shrinks meanwhile is filled up with zeros; what it grows by is left out. */
+async function addFile(tar: Pack, file: HeldFile, header: NewHeader): Promise<void> {
+  const { size = 0 } = header;
+  if (size === 0) return add(tar, header);
+  const source = await file.read();
+  try {
+    await withEntry(tar, header, (entry) => copyExactly(source, size, entry));
+  } finally {
+    await source.close();
+  }
+}
+
+/** Resolves when the entry that `write` ends is in the archive. */
+function withEntry(
+  tar: Pack,
+  header: NewHeader,
+  write: (entry: Writable) => Promise<void>,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const done = (error?: Error | null) => (error ? reject(error) : resolve());
+    const entry = tar.entry(header, done) as unknown as Writable;
+    // `done` is told too.
+    entry.on('error', () => {});
+    write(entry).catch((error: Error) => entry.destroy(error));
+  });
+}
+
+async function copyExactly(source: FileHandle, size: number, entry: Writable): Promise<void> {
+  let missing = size;
+  const write = async (chunk: Buffer) => {
+    missing -= chunk.length;
+    if (!entry.write(chunk)) await drained(entry);
+  };
+  const chunks = source.createReadStream({ end: size - 1, autoClose: false });
+  for await (const chunk of chunks) await write(chunk);
+  while (missing > 0) await write(Buffer.alloc(Math.min(missing, 64 * 1024)));
+  entry.end();
+}
+
+/** Rejects when the reader has left. */
+function drained(entry: Writable): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const finish = (action: () => void) => {
+      entry.off('drain', onDrain).off('close', onClose);
+      action();
+    };
+    const onDrain = () => finish(resolve);
+    const onClose = () => finish(() => reject(new Error('nobody reads the archive any more')));
+    entry.on('drain', onDrain).on('close', onClose);
+  });
+}
+
+function goMode(stats: Stats): number {
+  const { mode } = stats;
+  let result = mode & 0o777;
+  if (stats.isDirectory()) result += GO_MODE.dir;
+  if (stats.isSymbolicLink()) result += GO_MODE.symlink;
+  if (stats.isFIFO()) result += GO_MODE.pipe;
+  if (stats.isSocket()) result += GO_MODE.socket;
+  if (stats.isBlockDevice() || stats.isCharacterDevice()) result += GO_MODE.device;
+  if (stats.isCharacterDevice()) result += GO_MODE.charDevice;
+  if (mode & 0o4000) result += GO_MODE.setuid;
+  if (mode & 0o2000) result += GO_MODE.setgid;
+  if (mode & 0o1000) result += GO_MODE.sticky;
+  return result;
+}

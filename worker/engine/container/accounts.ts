@@ -1,0 +1,55 @@
+import { readdir } from 'node:fs/promises';
+import type { Mount } from '../../../proto/gen/containerd/types.ts';
+import type { AccountFiles } from '../../runtime/oci/user.ts';
+import {
+  accountFiles,
+  openRootfs,
+  parentMounts,
+  readOnlyMounts,
+  upperLayer,
+} from '../../runtime/rootfs.ts';
+
+const IMAGES_MAX = 100;
+const TEXT_MAX = 64 * 1024;
+
+/**
+ * The users and groups that containers name. To look into a root file system it has to be mounted, which
+ * takes longer than all else that a start needs to know; an image's are therefore read once.
+ */
+export class Accounts {
+  /** By the directories of the layers: containerd gives none of them a second time. */
+  readonly #ofImages = new Map<string, AccountFiles>();
+
+  /** Those of a container that does not run. `mountDir` is made for the moment that it takes. */
+  async read(rootfs: readonly Mount[], mountDir: string): Promise<AccountFiles> {
+    const image = (await isUnchanged(rootfs)) ? layersBelow(rootfs) : '';
+    const known = this.#ofImages.get(image);
+    if (known) return known;
+    const root = openRootfs(readOnlyMounts(rootfs), mountDir);
+    try {
+      const files = await accountFiles(root);
+      if (image) this.#remember(image, files);
+      return files;
+    } finally {
+      root.close();
+    }
+  }
+
+  #remember(image: string, files: AccountFiles): void {
+    if (files.passwd.length + files.group.length > TEXT_MAX) return;
+    this.#ofImages.set(image, files);
+    const [oldest] = this.#ofImages.keys();
+    if (this.#ofImages.size > IMAGES_MAX && oldest) this.#ofImages.delete(oldest);
+  }
+}
+
+/** Whether the container's own layer is empty, as before its first start. */
+async function isUnchanged(rootfs: readonly Mount[]): Promise<boolean> {
+  const layer = upperLayer(rootfs);
+  return layer !== undefined && (await readdir(layer)).length === 0;
+}
+
+/** '' for an image without layers. */
+function layersBelow(rootfs: readonly Mount[]): string {
+  return (parentMounts(rootfs) ?? []).flatMap((one) => [one.source, ...one.options]).join();
+}

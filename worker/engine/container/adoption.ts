@@ -1,0 +1,173 @@
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../../common/async/clock.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { NetDriverApi } from '../../../netdriver/index.ts';
+import type { OciSpec } from '../../runtime/oci/types.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { TaskInfo } from '../../runtime/task.ts';
+import type { EngineDatabase } from '../database.ts';
+import type { Volumes } from '../volume/volumes.ts';
+import { ContainerEntry } from './container.ts';
+import { type ExitHandler, KILLED_EXIT_CODE } from './exit-handler.ts';
+import type { HealthChecks } from './health.ts';
+import { isActive, volumesOf } from './record.ts';
+import { shouldStartAtBoot } from './restart-policy.ts';
+import type { Starter } from './starter.ts';
+import type { ContainerTable } from './table.ts';
+
+/** What Docker reports for a process that ended with its host. */
+const LOST_EXIT_CODE = 255;
+
+export interface AdoptionComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly runtime: Runtime;
+  readonly netdriver: NetDriverApi;
+  readonly database: EngineDatabase;
+  readonly table: ContainerTable;
+  readonly starter: Starter;
+  readonly exits: ExitHandler;
+  readonly health: HealthChecks;
+  readonly volumes: Volumes;
+}
+
+export interface AdoptionInit {
+  readonly containersDir: string;
+  readonly ioDir: string;
+  /** On containers that are ours. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/**
+ * Takes over what an earlier daemon left: running containers go on being served, ended ones get
+ * their exit code, and what was only half made is removed. Resolves with the containers that their
+ * restart policy wants started.
+ */
+export async function adopt(
+  components: AdoptionComponents,
+  init: AdoptionInit,
+): Promise<ContainerEntry[]> {
+  const { database, netdriver, runtime, table } = components;
+  const [records, tasks, defined] = await Promise.all([
+    database.containers(),
+    runtime.tasks.list(),
+    runtime.tasks.defined(init.labels),
+  ]);
+  for (const record of records) table.restore(new ContainerEntry(record));
+  const taskOf = new Map(tasks.map((task) => [task.containerId, task]));
+  const specOf = new Map(defined.map(({ id, spec }) => [id, spec]));
+  const running = table.all().filter((entry) => {
+    const status = taskOf.get(entry.id)?.status;
+    return isActive(entry.record) && (status === 'running' || status === 'paused');
+  });
+  await netdriver.start(running.flatMap(({ record }) => (record.sandbox ? [record.sandbox] : [])));
+  const adopted = new Set(running);
+  await Promise.all(
+    table.all().map(async (entry) => {
+      const task = taskOf.get(entry.id);
+      const spec = specOf.get(entry.id);
+      if (adopted.has(entry) && task && spec) await resume(components, entry, task, spec);
+      else await settle(components, entry, task);
+    }),
+  );
+  await removeStrays(components, init, defined, taskOf);
+  return table.all().filter(({ record }) => record.state.status === 'restarting');
+}
+
+async function resume(
+  components: AdoptionComponents,
+  entry: ContainerEntry,
+  task: TaskInfo,
+  spec: OciSpec,
+): Promise<void> {
+  const { exits, health, starter, table, volumes } = components;
+  await volumes.acquire(volumesOf(entry.record), entry.id);
+  const io = starter.io(entry.record);
+  const log = starter.openLog(entry.record);
+  starter.connect(entry, io, log, { fresh: false });
+  starter.connectInput(entry, io);
+  // containerd has none from a shim that does not answer.
+  const pid = task.pid || entry.record.state.pid;
+  const run = exits.watch(entry, { io, log, spec, pid });
+  entry.run = run;
+  const status = task.status === 'paused' ? 'paused' : 'running';
+  await table.updateState(entry, { status, pid });
+  if (status === 'running') await health.resume(entry);
+  run.announce();
+}
+
+/** Records the end of a container that ran when it was last seen. */
+async function settle(
+  components: AdoptionComponents,
+  entry: ContainerEntry,
+  task: TaskInfo | undefined,
+): Promise<void> {
+  const { clock, exits, runtime, starter, table } = components;
+  const { status } = entry.record.state;
+  if (isActive(entry.record)) {
+    const ended = task?.status === 'stopped' ? await runtime.tasks.wait(entry.id) : undefined;
+    const io = starter.io(entry.record);
+    const log = starter.openLog(entry.record);
+    // They go with a reboot.
+    const isSameBoot = io.exist();
+    if (isSameBoot) starter.connect(entry, io, log, { fresh: false });
+    const exitCode = isSameBoot ? KILLED_EXIT_CODE : LOST_EXIT_CODE;
+    const exit = ended ?? { exitCode, exitedAt: clock.now() };
+    await exits.finish(entry, exit, { io, log }, { atBoot: true });
+  } else if (status === 'restarting' || status === 'removing') {
+    await table.updateState(entry, { status: status === 'removing' ? 'dead' : 'exited' });
+  }
+  if (task) await starter.clear(entry.record);
+  if (!shouldStartAtBoot(entry.record)) {
+    // Of a start that was cut short; the next session gives them back.
+    if (entry.record.attachments.length > 0) await table.update(entry, { attachments: [] });
+    // Its daemon may have died between the end and the removal.
+    if (entry.record.state.status !== 'created') exits.autoRemove(entry);
+    return;
+  }
+  await table.update(entry, { restartCount: 0, stoppedByUser: false });
+  await table.updateState(entry, { status: 'restarting' });
+}
+
+/**
+ * After containerd was away: removes the tasks of starts that failed meanwhile. Those that run are
+ * waited for all the time, so their ends are known without it.
+ */
+export async function removeFailedStarts({
+  runtime,
+  starter,
+  table,
+}: Pick<AdoptionComponents, 'runtime' | 'starter' | 'table'>): Promise<void> {
+  for (const { containerId } of await runtime.tasks.list()) {
+    const entry = table.byId(containerId);
+    if (!entry || entry.active) continue;
+    await entry.lock.run(async () => {
+      if (!entry.active && !entry.removed) await starter.clear(entry.record);
+    });
+  }
+}
+
+/** Containers, snapshots and files whose record was never written, or is gone. */
+async function removeStrays(
+  components: AdoptionComponents,
+  init: AdoptionInit,
+  defined: readonly { id: string; spec: OciSpec }[],
+  taskOf: ReadonlyMap<string, TaskInfo>,
+): Promise<void> {
+  const { logger, runtime, table } = components;
+  const strays = defined.filter(({ id }) => !table.byId(id));
+  for (const { id, spec } of strays) {
+    logger.info({ id }, 'removing a container that was only half made');
+    if (taskOf.has(id)) await runtime.tasks.clear(id, spec.linux.cgroupsPath);
+    await runtime.tasks.undefine(id);
+  }
+  for (const key of await runtime.snapshots.keys(init.labels)) {
+    if (!table.byId(key)) await runtime.snapshots.remove(key);
+  }
+  for (const dir of [init.containersDir, init.ioDir]) {
+    for (const id of await readdir(dir).catch(() => [])) {
+      if (!table.byId(id)) await rm(join(dir, id), { recursive: true, force: true });
+    }
+  }
+}

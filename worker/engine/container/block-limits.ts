@@ -1,0 +1,90 @@
+import { SwarmError } from '../../../common/errors.ts';
+import type { BlockIoFeatures } from '../../runtime/oci/spec.ts';
+import type { OciBlockIo, OciBlockRate } from '../../runtime/oci/types.ts';
+import type { DeviceRate, HostConfig } from '../types.ts';
+import { deviceAt } from './devices.ts';
+
+const WEIGHT_MIN = 10;
+const WEIGHT_MAX = 1000;
+
+/** What the kernel must have for each limit. */
+const NEEDS = {
+  BlkioWeight: 'weight',
+  BlkioWeightDevice: 'weightDevice',
+  BlkioDeviceReadBps: 'throttle',
+  BlkioDeviceReadIOps: 'throttle',
+  BlkioDeviceWriteBps: 'throttle',
+  BlkioDeviceWriteIOps: 'throttle',
+} as const;
+
+type BlockLimit = keyof typeof NEEDS;
+
+/** Throws SWM_INVALID_ARGUMENT. */
+export function checkBlockLimits(host: HostConfig): void {
+  const { BlkioWeight: weight = 0, BlkioWeightDevice: weights } = host;
+  for (const { Weight } of [{ Weight: weight }, ...(weights ?? [])]) {
+    if (Weight === 0 || (Weight >= WEIGHT_MIN && Weight <= WEIGHT_MAX)) continue;
+    throw invalid(`a blkio weight is between ${WEIGHT_MIN} and ${WEIGHT_MAX}, found ${Weight}`);
+  }
+  const limits = [
+    host.BlkioDeviceReadBps,
+    host.BlkioDeviceReadIOps,
+    host.BlkioDeviceWriteBps,
+    host.BlkioDeviceWriteIOps,
+  ];
+  for (const { Path, Rate } of limits.flatMap((list) => list ?? [])) {
+    if (Rate < 0) throw invalid(`the rate of device ${Path} cannot be negative, found ${Rate}`);
+  }
+}
+
+/** Leaves out the limits that the kernel cannot keep, with a warning for each, as the engine does. */
+export function withoutUnsupported(
+  host: HostConfig,
+  features: BlockIoFeatures,
+): { host: HostConfig; warnings: string[] } {
+  const isUnkept = (key: BlockLimit) => isGiven(host[key]) && !features[NEEDS[key]];
+  const unkept: string[] = (Object.keys(NEEDS) as BlockLimit[]).filter(isUnkept);
+  const kept = Object.entries(host).filter(([key]) => !unkept.includes(key));
+  const warnings = unkept.map(
+    (key) => `The control groups of this node's kernel do not have ${key}: it was discarded.`,
+  );
+  return { host: Object.fromEntries(kept), warnings };
+}
+
+/** With the numbers that the devices have now. Throws SWM_INVALID_ARGUMENT for what is no device. */
+export async function blockLimits(host: HostConfig): Promise<OciBlockIo> {
+  const weights = (host.BlkioWeightDevice ?? []).filter(({ Weight }) => Weight > 0);
+  const [weightDevice, readBps, readIops, writeBps, writeIops] = await Promise.all([
+    Promise.all(weights.map(async (one) => ({ ...(await numbers(one)), weight: one.Weight }))),
+    rates(host.BlkioDeviceReadBps),
+    rates(host.BlkioDeviceReadIOps),
+    rates(host.BlkioDeviceWriteBps),
+    rates(host.BlkioDeviceWriteIOps),
+  ]);
+  const limits = {
+    weight: host.BlkioWeight,
+    weightDevice,
+    throttleReadBpsDevice: readBps,
+    throttleReadIOPSDevice: readIops,
+    throttleWriteBpsDevice: writeBps,
+    throttleWriteIOPSDevice: writeIops,
+  };
+  return Object.fromEntries(Object.entries(limits).filter(([, value]) => isGiven(value)));
+}
+
+/** 0 is no limit. */
+function rates(list: DeviceRate[] | null | undefined): Promise<OciBlockRate[]> {
+  const limited = (list ?? []).filter(({ Rate }) => Rate > 0);
+  return Promise.all(limited.map(async (one) => ({ ...(await numbers(one)), rate: one.Rate })));
+}
+
+async function numbers({ Path }: { Path: string }): Promise<{ major: number; minor: number }> {
+  const device = await deviceAt(Path, Path);
+  if (device?.type !== 'b') throw invalid(`cannot limit "${Path}": it is no block device`);
+  return { major: device.major, minor: device.minor };
+}
+
+const isGiven = (value: unknown): boolean =>
+  Array.isArray(value) ? value.length > 0 : Boolean(value);
+
+const invalid = (message: string) => new SwarmError('SWM_INVALID_ARGUMENT', message);

@@ -1,0 +1,235 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../../common/async/clock.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { newHexId } from '../../../common/ids.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { Random } from '../../../common/random.ts';
+import type { Mount } from '../../../proto/gen/containerd/types.ts';
+import { parsePlatform, platformText } from '../../runtime/image/platform.ts';
+import type { StoredImage } from '../../runtime/image/store.ts';
+import { chainIds } from '../../runtime/image/unpack.ts';
+import { containerSecurity } from '../../runtime/oci/security.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { EventBus } from '../events.ts';
+import { checkName, generateName } from '../names.ts';
+import { requestedNetworks } from '../network/plan.ts';
+import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
+import { UndoStack } from '../undo.ts';
+import type { InjectedFiles } from '../volume/injected-files.ts';
+import { makeMountPoints, prepareVolumes } from '../volume/mount-points.ts';
+import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mounts.ts';
+import type { Volumes } from '../volume/volumes.ts';
+import { withoutUnsupported } from './block-limits.ts';
+import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
+import { mergeConfig } from './config-merge.ts';
+import { ContainerEntry } from './container.ts';
+import { ignoredOptionWarnings } from './ignored-options.ts';
+import { withLinkedIds } from './links.ts';
+import { type ContainerRecord, newState } from './record.ts';
+import { withIds } from './shared-namespaces.ts';
+import type { ContainerTable } from './table.ts';
+import { validate } from './validate.ts';
+
+export interface CreatorComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly runtime: Runtime;
+  readonly table: ContainerTable;
+  readonly volumes: Volumes;
+  readonly files: InjectedFiles;
+  readonly events: EventBus;
+}
+
+export interface CreatorInit {
+  readonly dir: string;
+  readonly cpus: number;
+  /** Mark our snapshots in a containerd that others use too. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+type CreateOptions = Parameters<EngineApi['create']>[1];
+
+/** Makes containers: everything that can be decided before they start. */
+export class Creator {
+  readonly #parts: CreatorComponents;
+  readonly #dir: string;
+  readonly #cpus: number;
+  readonly #labels: Readonly<Record<string, string>>;
+
+  constructor(components: CreatorComponents, init: CreatorInit) {
+    this.#parts = components;
+    this.#dir = init.dir;
+    this.#cpus = init.cpus;
+    this.#labels = init.labels;
+  }
+
+  async create(
+    body: ContainerCreateBody,
+    options: CreateOptions,
+  ): Promise<{ id: string; warnings: string[] }> {
+    const { events, logger, random, runtime, table } = this.#parts;
+    checkRequestLimits(body);
+    const id = newHexId(random);
+    const name = options.name?.replace(/^\//, '') || generateName(random, (n) => table.hasName(n));
+    checkName(name);
+    table.reserve(name, id);
+    const undo = new UndoStack({ logger });
+    undo.push(() => table.release(name));
+    try {
+      const image = await this.#image(body.Image, options.platform);
+      const { host, warnings } = withoutUnsupported(
+        body.HostConfig ?? {},
+        runtime.features.blockIo,
+      );
+      const possible = { ...body, HostConfig: host };
+      const record = await this.#prepare({ id, name, body: possible, image, options }, undo);
+      await table.add(new ContainerEntry(record, { isUntried: true }));
+      events.container('create', record);
+      warnings.push(...ignoredOptionWarnings(body), ...this.#warnings(image, options.platform));
+      return { id, warnings };
+    } catch (error) {
+      await undo.unwind();
+      throw error;
+    }
+  }
+
+  async #prepare(
+    wanted: {
+      id: string;
+      name: string;
+      body: ContainerCreateBody;
+      image: StoredImage;
+      options: CreateOptions;
+    },
+    undo: UndoStack,
+  ): Promise<ContainerRecord> {
+    const { clock, files, runtime, volumes } = this.#parts;
+    const { id, name, body, image, options } = wanted;
+    const { HostConfig: givenHost, NetworkingConfig, ...own } = body;
+    const hostConfig: HostConfig = {
+      ...givenHost,
+      ...cgroupParentOf(givenHost),
+      ...withIds(givenHost ?? {}, (other) => this.#other(other).id),
+      ...withLinkedIds(givenHost ?? {}, (other) => this.#other(other).id),
+    };
+    const config = mergeConfig(own, image.config.config ?? {});
+    checkMergedLimits(config, hostConfig);
+    validate(config, hostConfig, { cpus: this.#cpus, cpuset: runtime.features.cpuset });
+    const { apparmorProfile = '' } = containerSecurity(hostConfig, runtime.features);
+    await runtime.apparmor.check(apparmorProfile);
+    const requests = mountRequests(config, hostConfig, this.#inherited(hostConfig));
+    const task = options.task;
+    // Of a task that has endpoints, only the mode can say that it wants a network of this node too.
+    const isOnNode = !task?.endpoints.length || Boolean(hostConfig.NetworkMode);
+    const networks = isOnNode
+      ? requestedNetworks(hostConfig, NetworkingConfig?.EndpointsConfig ?? {})
+      : {};
+
+    const dir = join(this.#dir, id);
+    undo.push(() => rm(dir, { recursive: true, force: true }));
+    await mkdir(dir, { recursive: true, mode: 0o710 });
+    const parent = chainIds(image.config.rootfs.diff_ids).at(-1) ?? '';
+    undo.push(() => runtime.snapshots.remove(id));
+    const rootfs = await runtime.snapshots.prepare(id, parent, {
+      now: clock.now(),
+      labels: this.#labels,
+    });
+    const mounts = await makeMountPoints(requests, volumes, undo);
+    await this.#prepareVolumes(id, requests, mounts, rootfs);
+    undo.push(() => files.remove(id));
+    const injected = await files.write(id, task?.files ?? []);
+    return {
+      id,
+      name,
+      createdAt: clock.now(),
+      config,
+      hostConfig,
+      networks,
+      imageId: image.id,
+      mounts,
+      injected,
+      taskId: task?.taskId ?? '',
+      taskEndpoints: task?.endpoints ?? [],
+      state: newState,
+      healthLog: [],
+      failingStreak: 0,
+      restartCount: 0,
+      stoppedByUser: false,
+      attachments: [],
+    };
+  }
+
+  /** With the volumes mounted meanwhile, should they be mounts. */
+  async #prepareVolumes(
+    id: string,
+    requests: readonly MountRequest[],
+    mounts: readonly MountPoint[],
+    rootfs: readonly Mount[],
+  ): Promise<void> {
+    const { volumes } = this.#parts;
+    const names = mounts.flatMap(({ name, type }) => (type === 'volume' ? [name] : []));
+    await volumes.acquire(names, id);
+    try {
+      const mountDir = join(this.#dir, id, 'mount');
+      await prepareVolumes(requests, mounts, { rootfs, volumes, mountDir });
+    } finally {
+      await volumes.release(names, id);
+    }
+  }
+
+  #inherited({ VolumesFrom }: HostConfig): MountRequest[] {
+    return (VolumesFrom ?? []).flatMap((text) => {
+      const [name = '', mode = ''] = text.split(':');
+      const { mounts } = this.#other(name);
+      return inheritedMounts(mounts, {
+        readOnly: mode.split(',').includes('ro'),
+        mountpointOf: (volume) => this.#parts.volumes.inspect(volume).mountpoint,
+      });
+    });
+  }
+
+  /** Not as SWM_NOT_FOUND, on which the Docker CLI pulls the image and tries again. */
+  #other(name: string): ContainerRecord {
+    try {
+      return this.#parts.table.get(name).record;
+    } catch (error) {
+      if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
+      throw new SwarmError('SWM_INVALID_ARGUMENT', error.message);
+    }
+  }
+
+  async #image(reference: string, platform: string | undefined): Promise<StoredImage> {
+    if (!reference) throw new SwarmError('SWM_INVALID_ARGUMENT', 'no image specified');
+    const { runtime } = this.#parts;
+    const image = await runtime.images.resolve(reference);
+    if (platform) {
+      const wanted = parsePlatform(platform, runtime.platform);
+      const { architecture, os } = image.config;
+      // A 404 makes the CLI pull the image for the platform that was asked for.
+      if (architecture !== wanted.architecture || os !== wanted.os) {
+        const message =
+          `image with reference ${reference} was found but its platform (${platformText({ os, architecture })}) ` +
+          `does not match the specified platform (${platformText(wanted)})`;
+        throw new SwarmError('SWM_NOT_FOUND', message);
+      }
+    }
+    return image;
+  }
+
+  #warnings(image: StoredImage, platform: string | undefined): string[] {
+    const host = this.#parts.runtime.platform;
+    const { architecture, os } = image.config;
+    if (platform || (architecture === host.architecture && os === host.os)) return [];
+    return [
+      `The requested image's platform (${platformText({ os, architecture })}) does not match the ` +
+        `detected host platform (${platformText(host)}) and no specific platform was requested`,
+    ];
+  }
+}
+
+/** Relative ones begin at the top, as where Docker runs in no group of its own. */
+function cgroupParentOf({ CgroupParent }: HostConfig = {}): Pick<HostConfig, 'CgroupParent'> {
+  return CgroupParent ? { CgroupParent: CgroupParent.replace(/^\/*/, '/') } : {};
+}

@@ -1,0 +1,232 @@
+import { setMaxListeners } from 'node:events';
+import type { Clock } from '../../../common/async/clock.ts';
+import { endsWithin } from '../../../common/async/deadline.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { EndpointInfo } from '../../../netdriver/index.ts';
+import { oomKills } from '../../runtime/cgroup-stats.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { ProcessExit } from '../../runtime/task.ts';
+import type { DiskReserve } from '../disk-reserve.ts';
+import type { EventBus } from '../events.ts';
+import { StdinGate } from '../exec/stdin-gate.ts';
+import type { Sandboxes } from '../network/sandboxes.ts';
+import type { Volumes } from '../volume/volumes.ts';
+import type { ContainerEntry, Run } from './container.ts';
+import type { HealthChecks } from './health.ts';
+import { volumesOf } from './record.ts';
+import {
+  isWaiting,
+  restartDelay,
+  shouldRestart,
+  shouldStartAtBoot,
+  WAIT_MAX_MS,
+} from './restart-policy.ts';
+import type { Starter } from './starter.ts';
+import type { ContainerTable } from './table.ts';
+
+/** As by SIGKILL: containerd ends what has lost its shim. */
+export const KILLED_EXIT_CODE = 137;
+/** For a program's last output, when a stray process holds the pipe open. */
+const DRAIN_TIMEOUT_MS = 2_000;
+
+export interface ExitHandlerComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly runtime: Runtime;
+  readonly table: ContainerTable;
+  readonly starter: Starter;
+  readonly sandboxes: Sandboxes;
+  readonly volumes: Volumes;
+  readonly health: HealthChecks;
+  readonly events: EventBus;
+  readonly reserve: DiskReserve;
+}
+
+/** What happens next is decided elsewhere: both act under the container's lock. */
+export interface AfterExit {
+  /** Only a container whose status is `restarting`. */
+  startAgain(entry: ContainerEntry): Promise<void>;
+  giveUp(entry: ContainerEntry): Promise<void>;
+  autoRemove(entry: ContainerEntry): Promise<void>;
+}
+
+type RunParts = Pick<Run, 'io' | 'log' | 'spec'> & { readonly pid: number };
+
+/** Watches running processes, and cleans up after them when they end. */
+export class ExitHandler {
+  readonly #parts: ExitHandlerComponents;
+  readonly #stopping = new AbortController();
+  after: AfterExit | undefined;
+
+  constructor(components: ExitHandlerComponents) {
+    this.#parts = components;
+    // Every running container listens.
+    setMaxListeners(0, this.#stopping.signal);
+  }
+
+  /** From now on exits are the next daemon's. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  /**
+   * Waits for the process's end. It is dealt with no sooner than `announce` is called, so that
+   * nobody hears of an exit before the start.
+   */
+  watch(entry: ContainerEntry, parts: RunParts): Run & { announce(): void } {
+    let announce = () => {};
+    const announced = new Promise<void>((resolve) => {
+      announce = resolve;
+    });
+    const over = this.#watch(entry, parts, announced);
+    return { io: parts.io, log: parts.log, spec: parts.spec, over, announce };
+  }
+
+  async #watch(entry: ContainerEntry, parts: RunParts, announced: Promise<void>): Promise<void> {
+    const { clock, runtime } = this.#parts;
+    const { signal } = this.#stopping;
+    try {
+      const ended = runtime.tasks.wait(entry.id, '', signal);
+      const seen = await runtime.watchdog.watch(entry.id, parts.pid, ended);
+      const { exitCode = KILLED_EXIT_CODE, exitedAt = clock.now() } = (await ended) ?? {};
+      await announced;
+      await this.finish(entry, { exitCode: seen ?? exitCode, exitedAt }, parts);
+    } catch (error) {
+      // The daemon stops: the container goes on without being watched.
+      if (signal.aborted) return;
+      this.#parts.logger.error({ err: error, id: entry.id }, 'cleaning up after an exit failed');
+    }
+  }
+
+  /**
+   * Records an exit and releases what the process had. `atBoot`: nobody saw it end, and whether the
+   * container runs again or is removed is the caller's to see to.
+   */
+  async finish(
+    entry: ContainerEntry,
+    exit: ProcessExit,
+    parts: Pick<Run, 'io' | 'log'> | undefined,
+    { atBoot }: { atBoot: boolean } = { atBoot: false },
+  ): Promise<void> {
+    const { clock, health, logger, starter, table } = this.#parts;
+    health.stop(entry);
+    const endpoints = entry.record.sandbox?.info.endpoints ?? [];
+    const oomKilled = await this.#wasOutOfMemory(entry);
+    await starter.clear(entry.record).catch((error: unknown) => {
+      // It has ended all the same. The next start, or its removal, tries again.
+      logger.error({ err: error, id: entry.id }, 'removing what is left of a process failed');
+    });
+    if (parts) {
+      await endsWithin(clock, DRAIN_TIMEOUT_MS, parts.io.ended);
+      await parts.io.remove();
+      await parts.log?.close();
+    }
+    entry.stdin.close();
+    entry.stdin = new StdinGate();
+    const restarts = atBoot
+      ? shouldStartAtBoot(entry.record, exit.exitCode)
+      : shouldRestart(entry.record, exit.exitCode);
+    await this.#release(entry, restarts || entry.restartsAtOnce);
+    // Else it would run again after a reboot. Before its end it might have taken the room itself.
+    if (entry.record.stoppedByUser) await this.#parts.reserve.makeRoom();
+    const { sandbox: _, ...record } = entry.record;
+    const ranForMs = Math.max(0, exit.exitedAt - record.state.startedAt);
+    entry.record = record;
+    entry.run = undefined;
+    await table.note(entry, {
+      restartCount: record.restartCount + (restarts && !atBoot ? 1 : 0),
+      state: {
+        ...record.state,
+        status: restarts ? 'restarting' : 'exited',
+        pid: 0,
+        exitCode: exit.exitCode,
+        oomKilled,
+        finishedAt: exit.exitedAt,
+      },
+    });
+    this.#announce(entry, endpoints, ranForMs);
+    entry.output.end();
+    if (restarts && !atBoot) this.startLater(entry, ranForMs);
+    else if (!atBoot) this.autoRemove(entry);
+    entry.notifyExit();
+  }
+
+  #announce(entry: ContainerEntry, endpoints: readonly EndpointInfo[], ranForMs: number): void {
+    const { events } = this.#parts;
+    events.container('die', entry.record, {
+      exitCode: String(entry.record.state.exitCode),
+      execDuration: String(Math.round(ranForMs / 1000)),
+    });
+    for (const { networkId, networkName } of endpoints) {
+      events.emit('network', 'disconnect', networkId, { container: entry.id, name: networkName });
+    }
+  }
+
+  /** The runtime's event may come later than the exit; the control group knows by now. */
+  async #wasOutOfMemory(entry: ContainerEntry): Promise<boolean> {
+    const { events, runtime, starter } = this.#parts;
+    const { cgroupVersion } = runtime.features;
+    const isFound = (await oomKills(starter.cgroupOf(entry.record), cgroupVersion)) > 0;
+    const wasReported = entry.oomReported;
+    if (isFound && !wasReported) events.container('oom', entry.record);
+    entry.oomReported = false;
+    return isFound || wasReported;
+  }
+
+  /** What runs again keeps its addresses of the swarm: then it needs no manager for that. */
+  async #release(entry: ContainerEntry, runsAgain: boolean): Promise<void> {
+    const { logger, sandboxes, volumes } = this.#parts;
+    const results = await Promise.allSettled([
+      sandboxes.close(entry).then(() => (runsAgain ? undefined : sandboxes.release(entry))),
+      volumes.release(volumesOf(entry.record), entry.id),
+    ]);
+    for (const result of results) {
+      if (result.status === 'fulfilled') continue;
+      logger.error({ err: result.reason, id: entry.id }, 'releasing what a container had failed');
+    }
+  }
+
+  /**
+   * Starts a container whose status is `restarting`, again and again while its policy says so. What it
+   * waits for, such as the managers of its network, costs no attempt.
+   */
+  startLater(entry: ContainerEntry, ranForMs = 0, maxMs = Infinity): void {
+    entry.restartDelayMs = Math.min(restartDelay(entry.restartDelayMs, ranForMs), maxMs);
+    entry.restartTimer = this.#parts.clock.setTimer(entry.restartDelayMs, () => {
+      entry.restartTimer = undefined;
+      if (this.#stopping.signal.aborted) return;
+      this.after
+        ?.startAgain(entry)
+        .catch((error: unknown) => this.#startFailed(entry, error))
+        .catch((error: unknown) => {
+          this.#parts.logger.error(
+            { err: error, id: entry.id },
+            'a container is not started again',
+          );
+        });
+    });
+  }
+
+  async #startFailed(entry: ContainerEntry, error: unknown): Promise<void> {
+    const { logger, table } = this.#parts;
+    const facts = { id: entry.id, reason: errorMessage(error) };
+    // After each boot some wait for a moment, and without managers they ask every other second.
+    if (isWaiting(error)) logger.debug(facts, 'a container waits to be started again');
+    else logger.warn(facts, 'restarting a container failed');
+    const { restartCount, state } = entry.record;
+    if (entry.removed || state.status !== 'restarting' || this.#stopping.signal.aborted) return;
+    if (isWaiting(error)) return this.startLater(entry, 0, WAIT_MAX_MS);
+    if (!shouldRestart(entry.record, state.exitCode)) return this.after?.giveUp(entry);
+    await table.note(entry, { restartCount: restartCount + 1 });
+    this.startLater(entry);
+  }
+
+  /** Removes a container that has ended, if it was run with --rm. */
+  autoRemove(entry: ContainerEntry): void {
+    if (!entry.record.hostConfig.AutoRemove) return;
+    this.after?.autoRemove(entry).catch((error: unknown) => {
+      this.#parts.logger.warn({ err: error, id: entry.id }, 'removing a container failed');
+    });
+  }
+}

@@ -1,0 +1,200 @@
+import { onAbort } from '../../../common/async/abort.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { NetDriverApi } from '../../../netdriver/index.ts';
+import type { EventBus } from '../events.ts';
+import type { Execs } from '../exec/execs.ts';
+import type { ContainerEntry } from './container.ts';
+import { type ExpectedServer, expectedServer } from './expected-server.ts';
+import { evaluateProbe, type HealthPlan, healthPlan, probeDelay } from './health-rules.ts';
+import type { HealthResult } from './record.ts';
+import type { ContainerTable } from './table.ts';
+
+const OUTPUT_BYTES_MAX = 4096;
+const RESULTS_KEPT = 5;
+/** Between two looks at whether a server listens: the first pause, and the longest. */
+const LISTENING_FIRST_MS = 10;
+const LISTENING_LAST_MS = 250;
+
+export interface HealthChecksComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly table: ContainerTable;
+  readonly events: EventBus;
+  readonly execs: Execs;
+  readonly netdriver: NetDriverApi;
+}
+
+interface Schedule extends HealthPlan {
+  /** By the monotonic clock: the other one is often set soon after a boot, while containers start. */
+  readonly startedAt: number;
+}
+
+/**
+ * Probes containers that ask for it, and lets services' traffic in: with the first success of a health
+ * check, and without one when the container's server listens.
+ */
+export class HealthChecks {
+  readonly #parts: HealthChecksComponents;
+  readonly #running = new Map<ContainerEntry, AbortController>();
+  readonly #opening = new Map<ContainerEntry, Promise<void>>();
+  readonly #stopped = new AbortController();
+
+  constructor(components: HealthChecksComponents) {
+    this.#parts = components;
+  }
+
+  /** For a container that was just started. */
+  async begin(entry: ContainerEntry): Promise<void> {
+    if (!healthPlan(entry.record.config)) return this.#welcome(entry);
+    const state = { ...entry.record.state, health: 'starting' as const };
+    await this.#parts.table.note(entry, { state });
+    this.start(entry);
+  }
+
+  /** See EngineApi.serves. */
+  serves(entry: ContainerEntry): Promise<void> {
+    return this.#opening.get(entry) ?? Promise.resolve();
+  }
+
+  /** For a container that an earlier daemon left running. */
+  async resume(entry: ContainerEntry): Promise<void> {
+    const { health } = entry.record.state;
+    if (!healthPlan(entry.record.config) || health === 'healthy') await this.#enable(entry);
+    this.start(entry);
+  }
+
+  /** Goes on where a pause left off. */
+  start(entry: ContainerEntry): void {
+    const plan = healthPlan(entry.record.config);
+    if (!plan || this.#running.has(entry)) return;
+    const running = new AbortController();
+    this.#running.set(entry, running);
+    const { clock } = this.#parts;
+    const startedAt = clock.monotonic() - Math.max(0, clock.now() - entry.record.state.startedAt);
+    this.#schedule(entry, { ...plan, startedAt }, running.signal);
+  }
+
+  stop(entry: ContainerEntry): void {
+    this.#running.get(entry)?.abort();
+    this.#running.delete(entry);
+  }
+
+  stopAll(): void {
+    for (const entry of [...this.#running.keys()]) this.stop(entry);
+    this.#stopped.abort(new Error('the engine stops'));
+  }
+
+  /** At once, or when its server listens: its start does not wait for that. */
+  async #welcome(entry: ContainerEntry): Promise<void> {
+    const server = expectedServer(entry.record);
+    if (!server) return this.#enable(entry);
+    const opening = this.#whenListening(entry, server)
+      .catch((err: unknown) => {
+        this.#parts.logger.debug({ err, id: entry.id }, 'a container gets no traffic of services');
+      })
+      .finally(() => {
+        if (this.#opening.get(entry) === opening) this.#opening.delete(entry);
+      });
+    this.#opening.set(entry, opening);
+  }
+
+  async #whenListening(entry: ContainerEntry, server: ExpectedServer): Promise<void> {
+    const { clock, logger, netdriver } = this.#parts;
+    const { run } = entry;
+    await netdriver.enableService(entry.id, { starting: true });
+    const isOver = () =>
+      !entry.active || entry.run !== run || !netdriver.sandbox(entry.id)?.serviceEnabled;
+    const began = clock.monotonic();
+    let pause = LISTENING_FIRST_MS;
+    while (!netdriver.listens(entry.id, server.ports)) {
+      if (clock.monotonic() - began >= server.patienceMs) {
+        const { name } = entry.record;
+        logger.info({ id: entry.id, name, ports: server.ports }, 'a task listens on no such port');
+        break;
+      }
+      await sleep(clock, pause, this.#stopped.signal);
+      if (isOver()) return;
+      pause = Math.min(pause * 1.5, LISTENING_LAST_MS);
+    }
+    await this.#enable(entry);
+  }
+
+  #schedule(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): void {
+    const { clock } = this.#parts;
+    const { health } = entry.record.state;
+    const delay = probeDelay(plan, { health, runningForMs: clock.monotonic() - plan.startedAt });
+    const timer = clock.setTimer(delay, () => {
+      forget();
+      this.#probe(entry, plan, signal)
+        .catch((error: unknown) => {
+          this.#parts.logger.debug({ err: error, id: entry.id }, 'a health probe failed to run');
+        })
+        .finally(() => {
+          if (!signal.aborted) this.#schedule(entry, plan, signal);
+        });
+    });
+    const forget = onAbort(signal, () => timer.cancel());
+  }
+
+  async #probe(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): Promise<void> {
+    const { clock, execs } = this.#parts;
+    const start = clock.now();
+    const sinceStartMs = clock.monotonic() - plan.startedAt;
+    let result: HealthResult;
+    try {
+      const { exitCode, output, timedOut } = await execs.probe(entry, plan.args, {
+        timeoutMs: plan.timeoutMs,
+        maxBytes: OUTPUT_BYTES_MAX,
+        signal,
+      });
+      const late = `Health check exceeded timeout (${plan.timeoutMs / 1000}s)`;
+      const text = timedOut ? `${late}${output ? `: ${output}` : ''}` : output;
+      result = { start, end: clock.now(), exitCode: timedOut ? -1 : exitCode, output: text };
+    } catch (error) {
+      if (signal.aborted) return;
+      result = { start, end: clock.now(), exitCode: -1, output: String(error) };
+    }
+    // It stopped meanwhile: the probe says nothing.
+    if (!signal.aborted && entry.active) await this.#record(entry, plan, result, sinceStartMs);
+  }
+
+  async #record(
+    entry: ContainerEntry,
+    plan: HealthPlan,
+    result: HealthResult,
+    sinceStartMs: number,
+  ): Promise<void> {
+    const { events, table } = this.#parts;
+    const { state, failingStreak, healthLog } = entry.record;
+    const before = state.health;
+    const next = evaluateProbe(plan, {
+      health: before,
+      failingStreak,
+      passed: result.exitCode === 0,
+      sinceStartMs,
+    });
+    await table.note(entry, {
+      healthLog: [...healthLog, result].slice(-RESULTS_KEPT),
+      failingStreak: next.failingStreak,
+      state: { ...state, health: next.health },
+    });
+    if (next.health === before) return;
+    events.container(`health_status: ${next.health}`, entry.record);
+    if (next.health === 'healthy') await this.#enable(entry);
+  }
+
+  /** Remembered with the sandbox, so that a daemon that takes over knows it too. */
+  async #enable(entry: ContainerEntry): Promise<void> {
+    const { netdriver, table } = this.#parts;
+    if (!servesTraffic(entry)) return;
+    await netdriver.enableService(entry.id);
+    const sandbox = netdriver.sandbox(entry.id);
+    if (sandbox && entry.active) await table.note(entry, { sandbox });
+  }
+}
+
+/** It stands for a service's task behind some load balancer. */
+export function servesTraffic(entry: ContainerEntry): boolean {
+  return entry.record.taskEndpoints.some(({ service }) => service !== undefined);
+}

@@ -1,0 +1,132 @@
+import { formatNanos } from '../../runtime/io/log-format.ts';
+import type { HostFeatures } from '../../runtime/oci/spec.ts';
+import { networkSettings } from '../network/view.ts';
+import type { MountPoint } from '../types.ts';
+import { shownMounts } from '../volume/mounts.ts';
+import { hostConfigView, withoutEmpty } from './host-config-view.ts';
+import type { ContainerRecord } from './record.ts';
+
+const NEVER = '0001-01-01T00:00:00Z';
+
+export interface InspectWorld {
+  readonly hostname: string;
+  readonly logPath: string;
+  readonly filesDir: string;
+  readonly execIds: readonly string[];
+  /** That its process has; '' when there is none. */
+  readonly apparmorProfile: string;
+  readonly links: readonly string[] | null;
+  readonly networkIdOf: (network: string) => string;
+  readonly features: HostFeatures;
+}
+
+/** The answer to GET /containers/{id}/json. */
+export function inspectContainer(
+  record: ContainerRecord,
+  world: InspectWorld,
+): Record<string, unknown> {
+  const { config } = record;
+  const command = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
+  return {
+    Id: record.id,
+    Created: time(record.createdAt),
+    Path: command[0] ?? '',
+    Args: command.slice(1),
+    State: stateView(record),
+    Image: record.imageId,
+    ResolvConfPath: `${world.filesDir}/resolv.conf`,
+    HostnamePath: `${world.filesDir}/hostname`,
+    HostsPath: `${world.filesDir}/hosts`,
+    LogPath: world.logPath,
+    Name: `/${record.name}`,
+    RestartCount: record.restartCount,
+    Driver: 'overlayfs',
+    Platform: 'linux',
+    MountLabel: '',
+    ProcessLabel: '',
+    AppArmorProfile: world.apparmorProfile,
+    ExecIDs: world.execIds.length > 0 ? world.execIds : null,
+    HostConfig: { ...hostConfigView(record.hostConfig, world.features), Links: world.links },
+    GraphDriver: { Name: 'overlayfs', Data: null },
+    Mounts: shownMounts(record).map(mountView),
+    Config: configView(record, world.hostname),
+    NetworkSettings: networkSettings(record, world.networkIdOf),
+  };
+}
+
+function stateView(record: ContainerRecord): Record<string, unknown> {
+  const { state } = record;
+  const health = state.health !== 'none' && {
+    Status: state.health,
+    FailingStreak: record.failingStreak,
+    Log: record.healthLog.map(({ start, end, exitCode, output }) => ({
+      Start: time(start),
+      End: time(end),
+      ExitCode: exitCode,
+      Output: output,
+    })),
+  };
+  return {
+    Status: state.status,
+    Running: ['running', 'paused', 'restarting'].includes(state.status),
+    Paused: state.status === 'paused',
+    Restarting: state.status === 'restarting',
+    OOMKilled: state.oomKilled,
+    Dead: state.status === 'dead',
+    Pid: state.pid,
+    ExitCode: state.exitCode,
+    Error: state.error,
+    StartedAt: time(state.startedAt),
+    FinishedAt: time(state.finishedAt),
+    ...(health ? { Health: health } : {}),
+  };
+}
+
+function configView(record: ContainerRecord, hostname: string): Record<string, unknown> {
+  const { config, networks } = record;
+  const noPorts = Object.keys(config.ExposedPorts ?? {}).length === 0;
+  const noVolumes = Object.keys(config.Volumes ?? {}).length === 0;
+  const { ArgsEscaped, ExposedPorts, Healthcheck, StopSignal, ...rest } = config;
+  // Of the first network, as clients know it that ask for no other.
+  const [{ MacAddress } = {}] = Object.values(networks);
+  return {
+    Domainname: '',
+    User: '',
+    AttachStdin: false,
+    AttachStdout: false,
+    AttachStderr: false,
+    Tty: false,
+    OpenStdin: false,
+    StdinOnce: false,
+    OnBuild: null,
+    ...rest,
+    ...withoutEmpty({
+      ArgsEscaped: ArgsEscaped ?? false,
+      MacAddress: MacAddress ?? '',
+      StopSignal: StopSignal ?? '',
+    }),
+    ...(Healthcheck ? { Healthcheck: withoutEmpty(Healthcheck) } : {}),
+    ...(noPorts ? {} : { ExposedPorts }),
+    Env: config.Env?.length ? config.Env : null,
+    Volumes: noVolumes ? null : config.Volumes,
+    Hostname: hostname,
+    Labels: config.Labels ?? {},
+  };
+}
+
+function mountView(mount: MountPoint): Record<string, unknown> {
+  return {
+    Type: mount.type,
+    ...(mount.name ? { Name: mount.name } : {}),
+    Source: mount.source,
+    Destination: mount.destination,
+    ...(mount.driver ? { Driver: mount.driver } : {}),
+    Mode: mount.mode,
+    RW: mount.readWrite,
+    Propagation: mount.propagation,
+  };
+}
+
+function time(milliseconds: number): string {
+  return milliseconds > 0 ? formatNanos(milliseconds) : NEVER;
+}

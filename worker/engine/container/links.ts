@@ -1,0 +1,122 @@
+import { checkAlias } from '../../../common/docker/container-names.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { HostConfig } from '../types.ts';
+import type { ContainerRecord } from './record.ts';
+import { type RecordOf, runningContainer } from './shared-namespaces.ts';
+
+const SHORT_ID = 12;
+/** Variables of a container that others have no use for. */
+const PRIVATE_VARIABLE = /^(HOME|PATH)=/;
+
+/** Another container, and what the one that is linked to it calls it. */
+interface Link {
+  readonly container: string;
+  readonly alias: string;
+}
+
+/** `web:www`, or as inspect shows it `/web:/own-name/www`. Throws SWM_INVALID_ARGUMENT. */
+export function parseLink(text: string): Link {
+  const [container = '', alias = container, ...more] = text
+    .split(':')
+    .map((part) => part.split('/').at(-1) ?? '');
+  if (!container || !alias || more.length > 0) {
+    const hint = 'Write it as CONTAINER:ALIAS.';
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `bad format for links: ${text}`, { hint });
+  }
+  checkAlias(alias);
+  return { container, alias };
+}
+
+/** The links of the default bridge lead to containers by their ids: names change. */
+export function withLinkedIds(
+  host: HostConfig,
+  idOf: (name: string) => string,
+): Pick<HostConfig, 'Links'> {
+  const links = linksOf(host);
+  if (links.length === 0) return {};
+  return { Links: links.map(({ alias, container }) => `${idOf(container)}:${alias}`) };
+}
+
+/** Lines for /etc/hosts. A container that does not run now has none. */
+export function linkedHosts(record: ContainerRecord, recordOf: RecordOf): string {
+  const lines = linksOf(record.hostConfig).flatMap(({ alias, container }) => {
+    const other = recordOf(container);
+    const address = other && bridgeAddress(other);
+    if (!address) return [];
+    const names = new Set([alias, other.name, other.id.slice(0, SHORT_ID)]);
+    return [`${address}\t${[...names].join(' ')}\n`];
+  });
+  return lines.join('');
+}
+
+/**
+ * The variables that tell a program where the containers are that it is linked to. All of them must run:
+ * throws SWM_CONFLICT or SWM_UNAVAILABLE.
+ */
+export function linkVariables(record: ContainerRecord, recordOf: RecordOf): string[] {
+  let characters = 0;
+  return linksOf(record.hostConfig).flatMap((link) => {
+    const other = runningContainer(link.container, { user: record, action: 'link to', recordOf });
+    const { ExposedPorts, Env } = other.config;
+    const address = bridgeAddress(other);
+    const name = link.alias.toUpperCase().replaceAll('-', '_');
+    const ports = Object.keys(ExposedPorts ?? {})
+      .map((spec) => {
+        const [port = '', protocol = 'tcp'] = spec.split('/');
+        return { port, protocol, url: `${protocol}://${address}:${port}` };
+      })
+      .sort((a, b) => Number(a.port) - Number(b.port));
+    const [first] = ports;
+    const variables = [
+      `${name}_NAME=/${record.name}/${link.alias}`,
+      ...(first ? [`${name}_PORT=${first.url}`] : []),
+      ...ports.flatMap(({ port, protocol, url }) => {
+        const prefix = `${name}_PORT_${port}_${protocol.toUpperCase()}`;
+        return [
+          `${prefix}=${url}`,
+          `${prefix}_ADDR=${address}`,
+          `${prefix}_PORT=${port}`,
+          `${prefix}_PROTO=${protocol}`,
+        ];
+      }),
+      ...(Env ?? [])
+        .filter((entry) => !PRIVATE_VARIABLE.test(entry))
+        .map((entry) => `${name}_ENV_${entry}`),
+    ];
+    characters += variables.reduce((sum, { length }) => sum + length, 0);
+    checkLimit(ENGINE_LIMITS.linkVariables, 'HostConfig.Links', characters);
+    return variables;
+  });
+}
+
+export function isLinkedTo(record: ContainerRecord, id: string): boolean {
+  return linksOf(record.hostConfig).some(({ container }) => container === id);
+}
+
+/** The links that are left without one. Throws SWM_NOT_FOUND. */
+export function withoutLink({ hostConfig, name }: ContainerRecord, alias: string): string[] {
+  const links = linksOf(hostConfig);
+  const others = links.filter((link) => link.alias !== alias);
+  if (others.length < links.length) return others.map((link) => `${link.container}:${link.alias}`);
+  throw new SwarmError('SWM_NOT_FOUND', `No such link: /${name}/${alias}`);
+}
+
+/** As inspect shows them, with the names that the containers have now. */
+export function shownLinks(record: ContainerRecord, recordOf: RecordOf): string[] | null {
+  const links = linksOf(record.hostConfig).map(({ alias, container }) => {
+    return `/${recordOf(container)?.name ?? container}:/${record.name}/${alias}`;
+  });
+  return links.length > 0 ? links : null;
+}
+
+/** Those of the default bridge, which has no names; on other networks the resolver knows them. */
+function linksOf({ Links, NetworkMode = '' }: HostConfig): Link[] {
+  return ['', 'default', 'bridge'].includes(NetworkMode) ? (Links ?? []).map(parseLink) : [];
+}
+
+function bridgeAddress({ sandbox }: ContainerRecord): string {
+  const endpoint = sandbox?.info.endpoints.find(({ networkName }) => networkName === 'bridge');
+  return endpoint?.addresses[0]?.split('/', 1)[0] ?? '';
+}

@@ -1,0 +1,77 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import { endsWithin } from '../../../common/async/deadline.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { thawCgroup } from '../../runtime/cgroup.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { EventBus } from '../events.ts';
+import type { ContainerEntry } from './container.ts';
+import type { HealthChecks } from './health.ts';
+import type { Starter } from './starter.ts';
+import type { ContainerTable } from './table.ts';
+
+/** The shim is asked first, so that it knows; but a stop does not wait long for one that hangs. */
+const THAW_PATIENCE_MS = 2_000;
+
+export interface PausesComponents {
+  readonly clock: Clock;
+  readonly runtime: Runtime;
+  readonly table: ContainerTable;
+  readonly starter: Starter;
+  readonly health: HealthChecks;
+  readonly events: EventBus;
+}
+
+/**
+ * Freezes and thaws containers. A shim that hangs does not keep the container's lock, which its stop needs.
+ * If it wakes up and does as it was told, that is recorded then.
+ */
+export class Pauses {
+  readonly #parts: PausesComponents;
+
+  constructor(components: PausesComponents) {
+    this.#parts = components;
+  }
+
+  async pause(entry: ContainerEntry): Promise<void> {
+    const { tasks } = this.#parts.runtime;
+    await entry.lock.run(async () => {
+      const { status } = entry.record.state;
+      if (status === 'paused') throw conflict(entry, 'is already paused');
+      if (status !== 'running') throw conflict(entry, 'is not running');
+      await entry.execStarts.run(() => this.#change(entry, tasks.pause(entry.id), 'paused'));
+    });
+  }
+
+  async unpause(entry: ContainerEntry): Promise<void> {
+    await entry.lock.run(async () => {
+      if (entry.record.state.status !== 'paused') throw conflict(entry, 'is not paused');
+      await this.#change(entry, this.#parts.runtime.tasks.resume(entry.id), 'running');
+    });
+  }
+
+  /** Lets a container that may be paused take the signal that is to end it. */
+  async thaw(entry: ContainerEntry): Promise<void> {
+    if (entry.record.state.status !== 'paused') return;
+    const { clock, runtime, starter } = this.#parts;
+    const resumed = runtime.tasks.resume(entry.id);
+    if (await endsWithin(clock, THAW_PATIENCE_MS, resumed).catch(() => false)) return;
+    await thawCgroup(starter.cgroupOf(entry.record));
+  }
+
+  #change(entry: ContainerEntry, answer: Promise<void>, status: 'paused' | 'running') {
+    const { events, health, runtime, table } = this.#parts;
+    const { run } = entry;
+    const recorded = answer.then(async () => {
+      if (entry.run !== run) throw conflict(entry, 'is not running');
+      await table.updateState(entry, { status });
+      if (status === 'paused') health.stop(entry);
+      else health.start(entry);
+      events.container(status === 'paused' ? 'pause' : 'unpause', entry.record);
+    });
+    return runtime.tasks.soon(entry.id, recorded);
+  }
+}
+
+function conflict({ id }: ContainerEntry, how: string): SwarmError {
+  return new SwarmError('SWM_CONFLICT', `container ${id} ${how}`);
+}

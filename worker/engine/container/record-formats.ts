@@ -1,0 +1,80 @@
+import * as is from '../../../common/storage/shape.ts';
+import { StoredFormat } from '../../../common/storage/stored-format.ts';
+import { endpointShape, sandboxShape } from '../../../netdriver/index.ts';
+import type { ContainerState, MountPoint, VolumeInfo } from '../types.ts';
+import type { ContainerRecord, HealthResult, InjectedPath, SwarmAttachment } from './record.ts';
+import { migrateFirstRelease } from './record-migrations.ts';
+
+const state = is.object<ContainerState>({
+  status: is.oneOf('created', 'running', 'paused', 'restarting', 'removing', 'exited', 'dead'),
+  pid: is.number,
+  exitCode: is.number,
+  error: is.string,
+  oomKilled: is.boolean,
+  startedAt: is.number,
+  finishedAt: is.number,
+  health: is.oneOf('none', 'starting', 'healthy', 'unhealthy'),
+});
+
+const mount = is.object<MountPoint>({
+  type: is.oneOf('bind', 'volume', 'tmpfs'),
+  name: is.string,
+  source: is.string,
+  destination: is.string,
+  driver: is.string,
+  mode: is.string,
+  readWrite: is.boolean,
+  propagation: is.string,
+  nonRecursive: is.boolean,
+  tmpfsOptions: is.string,
+  anonymous: is.boolean,
+});
+
+const probe = is.object<HealthResult>({
+  start: is.number,
+  end: is.number,
+  exitCode: is.number,
+  output: is.string,
+});
+
+const attachment = is.object<SwarmAttachment>({
+  id: is.string,
+  networkId: is.string,
+  network: is.string,
+  address: is.string,
+});
+
+export const CONTAINER_FORMAT = new StoredFormat({
+  migrations: [migrateFirstRelease],
+  shape: is.object<ContainerRecord>({
+    id: is.string,
+    name: is.string,
+    createdAt: is.number,
+    config: is.opaque(),
+    hostConfig: is.opaque(),
+    networks: is.opaque(),
+    imageId: is.string,
+    mounts: is.listOf(mount),
+    injected: is.listOf(is.object<InjectedPath>({ source: is.string, target: is.string })),
+    taskId: is.string,
+    taskEndpoints: is.listOf(endpointShape),
+    state,
+    healthLog: is.listOf(probe),
+    failingStreak: is.number,
+    restartCount: is.number,
+    stoppedByUser: is.boolean,
+    sandbox: is.optional(sandboxShape),
+    attachments: is.listOf(attachment),
+  }),
+});
+
+export const VOLUME_FORMAT = new StoredFormat({
+  shape: is.object<VolumeInfo>({
+    name: is.string,
+    driver: is.string,
+    mountpoint: is.string,
+    createdAt: is.number,
+    labels: is.opaque(),
+    options: is.opaque(),
+  }),
+});

@@ -1,0 +1,55 @@
+import { mkdirSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { SwarmError } from '../../../common/errors.ts';
+import { MountFlag, mount, unmount } from '../../runtime/libc.ts';
+import { isMounted } from '../../runtime/mount-table.ts';
+import { shmOptions } from '../../runtime/oci/mounts.ts';
+import type { ContainerRecord } from './record.ts';
+import { type RecordOf, sharedWith } from './shared-namespaces.ts';
+
+const HOSTS_OWN = '/dev/shm';
+
+/**
+ * /dev/shm of containers that let others into their IPC namespace. It is mounted on the host, where
+ * those others find it, and stays there while the daemon is away.
+ */
+export class SharedMemory {
+  readonly #dir: string;
+
+  constructor(init: { dir: string }) {
+    this.#dir = init.dir;
+  }
+
+  /** What the container is to see at /dev/shm; '' for memory that nobody else sees. */
+  open({ hostConfig, id }: ContainerRecord, recordOf: RecordOf): string {
+    const { IpcMode, ShmSize = 0 } = hostConfig;
+    if (IpcMode === 'host') return HOSTS_OWN;
+    const lender = sharedWith(IpcMode);
+    if (lender !== undefined) return this.#lent(lender, recordOf(lender)?.hostConfig.IpcMode);
+    if (IpcMode !== 'shareable') return '';
+    const path = join(this.#dir, id);
+    mkdirSync(this.#dir, { recursive: true, mode: 0o700 });
+    mkdirSync(path, { recursive: true });
+    const flags = MountFlag.noSuid | MountFlag.noDev | MountFlag.noExec;
+    if (!isMounted(path)) mount('shm', path, 'tmpfs', flags, shmOptions(ShmSize).join(','));
+    return path;
+  }
+
+  /** Idempotent. Containers that have it keep it. */
+  close({ hostConfig, id }: ContainerRecord): void {
+    if (hostConfig.IpcMode !== 'shareable') return;
+    const path = join(this.#dir, id);
+    if (!isMounted(path)) return;
+    unmount(path);
+    rmdirSync(path);
+  }
+
+  #lent(id: string, mode: string | undefined): string {
+    if (mode === 'host') return HOSTS_OWN;
+    const path = join(this.#dir, id);
+    if (isMounted(path)) return path;
+    throw new SwarmError('SWM_CONFLICT', `cannot join IPC namespace of container ${id}`, {
+      hint: 'It must be created with --ipc shareable.',
+    });
+  }
+}

@@ -1,0 +1,66 @@
+import { SwarmError } from '../../../common/errors.ts';
+import type { HostConfig } from '../types.ts';
+import { type ContainerRecord, isActive } from './record.ts';
+
+const PREFIX = 'container:';
+
+/** The modes that may name another container, with the kernel's name of the namespace. */
+const NAMESPACES = {
+  IpcMode: { file: 'ipc', text: 'IPC namespace' },
+  NetworkMode: { file: 'net', text: 'network' },
+  PidMode: { file: 'pid', text: 'PID namespace' },
+} as const;
+
+type SharedMode = keyof typeof NAMESPACES;
+
+/** The container that a mode such as `container:web` names; undefined for every other mode. */
+export function sharedWith(mode: string | undefined): string | undefined {
+  return mode?.startsWith(PREFIX) ? mode.slice(PREFIX.length) : undefined;
+}
+
+/** The modes that name a container, with its id: names change. */
+export function withIds(host: HostConfig, idOf: (name: string) => string): Partial<HostConfig> {
+  const modes = (Object.keys(NAMESPACES) as SharedMode[]).flatMap((key) => {
+    const name = sharedWith(host[key]);
+    return name === undefined ? [] : [[key, `${PREFIX}${idOf(name)}`]];
+  });
+  return Object.fromEntries(modes);
+}
+
+/** Finds a container by its id. */
+export type RecordOf = (id: string) => ContainerRecord | undefined;
+
+/** Where the namespace is that a container has from another one, which must run; '' for its own. */
+export function sharedNamespace(
+  user: ContainerRecord,
+  key: SharedMode,
+  recordOf: RecordOf,
+): string {
+  const id = sharedWith(user.hostConfig[key]);
+  if (id === undefined) return '';
+  const { file, text } = NAMESPACES[key];
+  const other = runningContainer(id, { user, action: `join ${text} of`, recordOf });
+  return `/proc/${other.state.pid}/ns/${file}`;
+}
+
+/**
+ * The container that another one needs. Throws SWM_CONFLICT when it does not run, or SWM_UNAVAILABLE
+ * to a user that is started by itself, and waits then.
+ */
+export function runningContainer(
+  id: string,
+  need: { user: ContainerRecord; action: string; recordOf: RecordOf },
+): ContainerRecord {
+  const { action, recordOf, user } = need;
+  const other = recordOf(id);
+  if (!other) {
+    throw new SwarmError('SWM_CONFLICT', `cannot ${action} a removed container: ${id}`, {
+      hint: `Create ${user.name} anew, with a container that exists.`,
+    });
+  }
+  if (isActive(other)) return other;
+  const code = user.state.status === 'restarting' ? 'SWM_UNAVAILABLE' : 'SWM_CONFLICT';
+  throw new SwarmError(code, `cannot ${action} a non running container: ${id}`, {
+    hint: `Start ${other.name} first.`,
+  });
+}

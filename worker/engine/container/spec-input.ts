@@ -1,0 +1,102 @@
+import { access } from 'node:fs/promises';
+import { SwarmError } from '../../../common/errors.ts';
+import { bindMount, tmpfsMount } from '../../runtime/oci/mounts.ts';
+import { type HostFeatures, INIT_PATH, type SpecInput } from '../../runtime/oci/spec.ts';
+import type { OciMount } from '../../runtime/oci/types.ts';
+import { type AccountFiles, resolveUser } from '../../runtime/oci/user.ts';
+import { etcFiles } from '../network/etc-files.ts';
+import type { MountPoint } from '../types.ts';
+import { blockLimits } from './block-limits.ts';
+import { devicesOf } from './devices.ts';
+import type { ContainerRecord } from './record.ts';
+
+/** Linked statically: an image may have no libraries, or others. */
+const INIT_PROGRAMS = [
+  '/usr/libexec/docker/docker-init',
+  '/usr/bin/docker-init',
+  '/usr/local/bin/docker-init',
+  '/usr/bin/tini-static',
+  '/sbin/tini-static',
+];
+
+/** Asks the machine everything that a container's specification needs. */
+export async function specInput(
+  record: ContainerRecord,
+  world: {
+    readonly accounts: AccountFiles;
+    readonly hostname: string;
+    readonly netnsPath: string;
+    readonly pidnsPath: string;
+    readonly ipcnsPath: string;
+    readonly shmSource: string;
+    /** Has what is mounted at /etc/hosts and its like. */
+    readonly filesDir: string;
+    readonly cgroupsPath: string;
+    readonly features: HostFeatures;
+  },
+): Promise<SpecInput> {
+  const { config, hostConfig } = record;
+  const { accounts, filesDir, ...rest } = world;
+  const [blockIo, devices, mounts] = await Promise.all([
+    blockLimits(hostConfig),
+    devicesOf(hostConfig),
+    mountsOf(record, filesDir),
+  ]);
+  return {
+    config,
+    hostConfig,
+    user: resolveUser(config.User ?? '', hostConfig.GroupAdd ?? [], accounts),
+    mounts,
+    devices,
+    blockIo,
+    ...rest,
+  };
+}
+
+async function mountsOf(record: ContainerRecord, filesDir: string): Promise<OciMount[]> {
+  const etc = etcFiles(filesDir).map(({ source, destination }) =>
+    bindMount(source, destination, { readOnly: false }),
+  );
+  const user = await Promise.all(record.mounts.map(mountOf));
+  const injected = record.injected.map(({ source, target }) =>
+    bindMount(source, target, { readOnly: true }),
+  );
+  for (const { source } of record.injected) await mustExist(source, 'secret or config');
+  const init = record.hostConfig.Init
+    ? [bindMount(await findInit(), INIT_PATH, { readOnly: true })]
+    : [];
+  // Later ones win: a user's own /etc/hosts replaces ours.
+  return [...init, ...etc, ...user, ...injected];
+}
+
+async function mountOf(point: MountPoint): Promise<OciMount> {
+  if (point.type === 'tmpfs') return tmpfsMount(point.destination, point.tmpfsOptions);
+  await mustExist(point.source, `${point.type} source`);
+  return bindMount(point.source, point.destination, {
+    readOnly: !point.readWrite,
+    propagation: point.propagation,
+    recursive: !point.nonRecursive,
+  });
+}
+
+async function mustExist(path: string, what: string): Promise<void> {
+  if (await exists(path)) return;
+  const message = `error while creating mount source path: ${what} ${path} does not exist`;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+}
+
+async function findInit(): Promise<string> {
+  for (const path of INIT_PROGRAMS) if (await exists(path)) return path;
+  throw new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    'the container asks for an init process, and this node has neither docker-init nor tini-static',
+    { hint: 'Install it: apt-get install tini. Or run the container without --init.' },
+  );
+}
+
+function exists(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,109 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { applyChanges } from '../../runtime/image/changes.ts';
+import { commitImage } from '../../runtime/image/commit.ts';
+import type { StoredImage } from '../../runtime/image/store.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { checkRequestLimits } from '../container/check-limits.ts';
+import { mergeConfig } from '../container/config-merge.ts';
+import type { ContainerEntry } from '../container/container.ts';
+import type { Pauses } from '../container/pauses.ts';
+import type { CommitOptions, ContainerConfig, ContainerStatus } from '../types.ts';
+
+export interface CommitComponents {
+  readonly clock: Clock;
+  readonly runtime: Runtime;
+  readonly pauses: Pick<Pauses, 'pause' | 'unpause'>;
+}
+
+/** What an image says of the containers that are made of it. */
+const IMAGE_FIELDS = [
+  'ArgsEscaped',
+  'Cmd',
+  'Entrypoint',
+  'Env',
+  'ExposedPorts',
+  'Healthcheck',
+  'Labels',
+  'OnBuild',
+  'Shell',
+  'StopSignal',
+  'User',
+  'Volumes',
+  'WorkingDir',
+] as const satisfies readonly (keyof ContainerConfig)[];
+
+/** Makes an image of a container as it is. */
+export async function commitContainer(
+  components: CommitComponents,
+  entry: ContainerEntry,
+  options: CommitOptions,
+): Promise<StoredImage> {
+  const { clock, pauses, runtime } = components;
+  const { config: own, imageId, state } = entry.record;
+  if (state.status === 'removing' || state.status === 'dead') {
+    throw new SwarmError('SWM_CONFLICT', `container ${entry.id} is being removed`);
+  }
+  const { author = '', changes = [], comment = '', config, pause } = options;
+  checkLimit(IMAGE_LIMITS.change, 'author', author.length);
+  checkLimit(IMAGE_LIMITS.change, 'comment', comment.length);
+  checkRequestLimits(config ?? {});
+  const image = committedConfig(own, config, changes);
+  const parent = await runtime.images.resolve(imageId);
+  return commitImage(
+    { assembler: runtime.assembler, client: runtime.client, now: () => clock.now() },
+    {
+      leaseId: runtime.newLeaseId(),
+      parent,
+      mounts: await runtime.snapshots.mounts(entry.id),
+      config: image,
+      createdBy: (own.Cmd ?? []).join(' '),
+      comment,
+      author,
+      still: async (read) => {
+        if (!pause || !hasStatus(entry, 'running')) return read();
+        const paused = await holdStill(pauses, entry);
+        try {
+          return await read();
+        } finally {
+          // Whoever stopped it meanwhile, or let it go on, has done so already.
+          if (paused && hasStatus(entry, 'paused')) await pauses.unpause(entry);
+        }
+      },
+    },
+  );
+}
+
+/** Whether it had to be paused: one that has just ended, or was paused by its user, is still already. */
+async function holdStill(
+  pauses: CommitComponents['pauses'],
+  entry: ContainerEntry,
+): Promise<boolean> {
+  try {
+    await pauses.pause(entry);
+    return true;
+  } catch (error) {
+    if (isSwarmError(error, 'SWM_CONFLICT')) return false;
+    throw error;
+  }
+}
+
+const hasStatus = ({ record }: ContainerEntry, status: ContainerStatus): boolean =>
+  record.state.status === status;
+
+/**
+ * What the container has, where neither `given` nor `changes` say otherwise. Throws
+ * SWM_INVALID_ARGUMENT.
+ */
+export function committedConfig(
+  container: ContainerConfig,
+  given: Partial<ContainerConfig> | undefined,
+  changes: readonly string[],
+): Partial<ContainerConfig> {
+  const own = applyChanges(changes, given ?? container);
+  const merged = mergeConfig({ ...own, Image: container.Image }, container);
+  const fields = IMAGE_FIELDS.filter((name) => merged[name] !== undefined);
+  return Object.fromEntries(fields.map((name) => [name, merged[name]]));
+}

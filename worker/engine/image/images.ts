@@ -1,0 +1,332 @@
+import { SwarmError } from '../../../common/errors.ts';
+import { LOCAL_ONLY_LABEL } from '../../runtime/exchange/blob-source.ts';
+import { importRootfs } from '../../runtime/image/import.ts';
+import { loadArchive } from '../../runtime/image/load.ts';
+import { registryLogin } from '../../runtime/image/login.ts';
+import { parsePlatform } from '../../runtime/image/platform.ts';
+import {
+  familiarName,
+  familiarReference,
+  isIdAsName,
+  parseReference,
+} from '../../runtime/image/reference.ts';
+import { saveArchive } from '../../runtime/image/save.ts';
+import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
+import { chainIds } from '../../runtime/image/unpack.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { ContainerRecord } from '../container/record.ts';
+import type { ContainerTable } from '../container/table.ts';
+import type { EventBus } from '../events.ts';
+import type {
+  CommitOptions,
+  ImageDetail,
+  ImageSummary,
+  ImagesApi,
+  RegistryAuth,
+} from '../types.ts';
+import { type CommitComponents, commitContainer } from './commit.ts';
+import { LayerSizes } from './layer-sizes.ts';
+import { isAmbiguous, nameFor, namesToRemove, namesToSave } from './names.ts';
+import { digestOf, imageDetail, imageSummary } from './view.ts';
+
+export interface ImagesComponents extends CommitComponents {
+  readonly events: EventBus;
+  /** The containers that exist; they keep their images from being removed. */
+  readonly table: ContainerTable;
+}
+
+type Removed = { Untagged?: string; Deleted?: string };
+
+/** Docker's image operations. */
+export class Images implements ImagesApi {
+  readonly #parts: ImagesComponents;
+  readonly sizes: LayerSizes;
+
+  constructor(components: ImagesComponents) {
+    this.#parts = components;
+    this.sizes = new LayerSizes(components.runtime);
+  }
+
+  async pull(reference: string, options: Parameters<ImagesApi['pull']>[1]): Promise<ImageDetail> {
+    const { runtime } = this.#parts;
+    const parsed = parseReference(reference);
+    const { auth, onArrival, progress, signal } = options;
+    const platform = options.platform
+      ? parsePlatform(options.platform, runtime.platform)
+      : runtime.platform;
+    const work = { platform, auth, onArrival, progress, signal };
+    const image = await runtime.puller.pull(parsed, work);
+    this.#event('pull', familiarReference(parsed), familiarName(parsed));
+    return this.inspect(image.id);
+  }
+
+  async push(reference: string, options: Parameters<ImagesApi['push']>[1]): Promise<void> {
+    const parsed = parseReference(reference);
+    await this.#parts.runtime.pusher.push(parsed, options);
+    const name = familiarName(parsed);
+    this.#event('push', parsed.tag ? familiarReference(parsed) : name, name);
+  }
+
+  async load(tar: AsyncIterable<Buffer>): Promise<string[]> {
+    const { clock, runtime } = this.#parts;
+    const components = { ...parts(runtime), now: () => clock.now() };
+    const loaded = await loadArchive(components, tar, { leaseId: runtime.newLeaseId() });
+    for (const name of loaded) {
+      const { id } = await runtime.images.resolve(name);
+      this.#event('load', id, name);
+    }
+    return loaded;
+  }
+
+  async save(references: readonly string[]): Promise<AsyncIterable<Buffer>> {
+    const { runtime } = this.#parts;
+    const known = await runtime.images.list();
+    const saved = new Map<string, { image: StoredImage; names: Set<string> }>();
+    const add = (image: StoredImage, names: readonly string[], reference: string) => {
+      const entry = saved.get(image.id) ?? { image, names: new Set() };
+      saved.set(image.id, entry);
+      for (const name of names) entry.names.add(name);
+      this.#event('save', image.id, reference);
+    };
+    for (const reference of references) {
+      const named = known.flatMap((image) => {
+        const names = namesToSave(image.names, reference);
+        return names.length > 0 ? [{ image, names }] : [];
+      });
+      for (const { image, names } of named) add(image, names, reference);
+      if (named.length === 0) add(await runtime.images.resolve(reference), [], reference);
+    }
+    const images = [...saved.values()].map(({ image, names }) => ({ image, names: [...names] }));
+    return saveArchive(runtime.content, images);
+  }
+
+  async distribution(
+    reference: string,
+    auth?: RegistryAuth,
+    { orHeld } = { orHeld: false },
+  ): ReturnType<ImagesApi['distribution']> {
+    const { puller } = this.#parts.runtime;
+    const parsed = parseReference(reference);
+    const held = () => (orHeld ? puller.held(reference) : undefined);
+    try {
+      return (isIdAsName(parsed) && (await held())) || (await puller.distribution(parsed, auth));
+    } catch (error) {
+      const found = await held();
+      if (found) return found;
+      throw error;
+    }
+  }
+
+  login(auth: RegistryAuth): Promise<void> {
+    return registryLogin(this.#parts, auth, this.#parts.runtime.registries);
+  }
+
+  async import(
+    tar: AsyncIterable<Buffer>,
+    options: Parameters<ImagesApi['import']>[1],
+  ): Promise<string> {
+    const { clock, runtime } = this.#parts;
+    const name = options.repo ? nameFor(options.repo, options.tag) : undefined;
+    const platform = parsePlatform(options.platform || 'linux', runtime.platform);
+    const components = { ...parts(runtime), platform, now: () => clock.now() };
+    const image = await importRootfs(components, tar, {
+      leaseId: runtime.newLeaseId(),
+      ...(options.message ? { message: options.message } : {}),
+      ...(options.changes ? { changes: options.changes } : {}),
+    });
+    if (name) await runtime.images.setName(name, image.manifestDescriptor);
+    this.#event('import', image.id);
+    return image.id;
+  }
+
+  async commit(container: string, options: CommitOptions): Promise<string> {
+    const { events, runtime, table } = this.#parts;
+    const entry = table.get(container);
+    const name = options.repo ? nameFor(options.repo, options.tag) : undefined;
+    const image = await commitContainer(this.#parts, entry, options);
+    const imageRef = name ? familiarReference(parseReference(name)) : '';
+    const attributes = { comment: options.comment ?? '', imageID: image.id, imageRef };
+    events.container('commit', entry.record, attributes);
+    if (name) {
+      await runtime.images.setName(name, image.manifestDescriptor);
+      this.#event('tag', image.id, imageRef);
+    }
+    return image.id;
+  }
+
+  async list(): Promise<readonly ImageSummary[]> {
+    const images = await this.#parts.runtime.images.list();
+    return Promise.all(images.map(async (image) => imageSummary(image, await this.#size(image))));
+  }
+
+  async inspect(reference: string): Promise<ImageDetail> {
+    const image = await this.#named(await this.#parts.runtime.images.resolve(reference));
+    const sizes = layersOf(image).map((chainId) => this.sizes.of(chainId));
+    return imageDetail(image, await Promise.all(sizes));
+  }
+
+  async tag(reference: string, repo: string, tag: string): Promise<void> {
+    const { images } = this.#parts.runtime;
+    const name = nameFor(repo, tag);
+    const image = await images.resolve(reference);
+    await images.setName(name, image.manifestDescriptor);
+    this.#event('tag', image.id, familiarReference(parseReference(name)));
+  }
+
+  async remove(
+    reference: string,
+    options: { force: boolean; noprune: boolean },
+  ): Promise<Removed[]> {
+    const { images } = this.#parts.runtime;
+    const image = await this.#named(await images.resolve(reference));
+    const names = namesToRemove(image.names, reference);
+    if (names.length === 0 && reference.includes('@')) return this.#forgetDigest(image, reference);
+    if (names.length === 0) return this.#removeWhole(image, reference, options);
+    const last = names.length === image.names.length;
+    if (last && !options.force) this.#checkUnused(image, reference, 'untag');
+    const removed = await this.#untag(image, names);
+    // With force the tag goes, and the image stays for the containers that have it.
+    if (!last || this.#users(image).length > 0) return removed;
+    return [...removed, await this.#delete(image)];
+  }
+
+  async diskUsage(): ReturnType<ImagesApi['diskUsage']> {
+    const images = await this.#parts.runtime.images.list();
+    const users = new Map<string, number>();
+    for (const chainId of images.flatMap(layersOf)) {
+      users.set(chainId, (users.get(chainId) ?? 0) + 1);
+    }
+    const shared = new Map<string, number>();
+    for (const image of images) {
+      const common = layersOf(image).filter((chainId) => (users.get(chainId) ?? 0) > 1);
+      shared.set(image.id, await this.sizes.sum(common));
+    }
+    return { layers: await this.sizes.sum(users.keys()), shared };
+  }
+
+  async homemadeBytes(reference: string): Promise<number> {
+    const { content, images } = this.#parts.runtime;
+    const image = await images.resolve(reference);
+    const info = await content.info(image.manifestDescriptor.digest);
+    if (!info?.labels[LOCAL_ONLY_LABEL]) return 0;
+    const packed = image.manifest.layers.reduce((sum, { size }) => sum + size, 0);
+    return packed + (await this.#size(image));
+  }
+
+  async holders(reference: string, nodeIds: readonly string[]): Promise<readonly string[]> {
+    const { digest } = parseReference(reference);
+    const { exchange } = this.#parts.runtime;
+    return digest && exchange ? exchange.holders(digest, nodeIds) : [];
+  }
+
+  async prune(
+    options: Parameters<ImagesApi['prune']>[0],
+  ): Promise<{ deleted: Removed[]; reclaimed: number }> {
+    const { images, puller } = this.#parts.runtime;
+    await puller.dropUnfinished();
+    const deleted: Removed[] = [];
+    const gone = new Set<string>();
+    for (const image of await images.list()) {
+      if (options.dangling && image.names.length > 0) continue;
+      if (!options.selects(imageSummary(image, await this.#size(image)))) continue;
+      if (this.#users(image).length > 0) continue;
+      deleted.push(...(await this.#untag(image, image.names)), await this.#delete(image));
+      for (const chainId of layersOf(image)) gone.add(chainId);
+    }
+    for (const image of await images.list()) {
+      for (const chainId of layersOf(image)) gone.delete(chainId);
+    }
+    return { deleted, reclaimed: await this.sizes.sum(gone) };
+  }
+
+  /** Under which an image was pulled that has a tag there; it stays. */
+  async #forgetDigest(image: NamedImage, reference: string): Promise<Removed[]> {
+    const { images } = this.#parts.runtime;
+    const digest = familiarReference(parseReference(reference));
+    for (const name of image.names.filter((one) => digestOf(one).includes(digest))) {
+      await images.setName(name.name, name.target, '');
+    }
+    this.#event('untag', image.id, digest);
+    return [{ Untagged: digest }];
+  }
+
+  async #removeWhole(
+    image: NamedImage,
+    reference: string,
+    options: { force: boolean },
+  ): Promise<Removed[]> {
+    if (isAmbiguous(image.names) && !options.force) {
+      throw new SwarmError(
+        'SWM_CONFLICT',
+        `conflict: unable to delete ${short(image.id)} (must be forced) - image is referenced in multiple repositories`,
+      );
+    }
+    if (!options.force) this.#checkUnused(image, reference, 'delete');
+    const running = this.#users(image).find(({ state }) => state.status === 'running');
+    if (running) {
+      throw new SwarmError(
+        'SWM_CONFLICT',
+        `conflict: unable to delete ${short(image.id)} (cannot be forced) - image is being used by running container ${running.id.slice(0, 12)}`,
+      );
+    }
+    return [...(await this.#untag(image, image.names)), await this.#delete(image)];
+  }
+
+  async #untag(image: NamedImage, names: readonly ImageName[]): Promise<Removed[]> {
+    for (const { name } of names) {
+      await this.#parts.runtime.images.removeName(name, { collect: false });
+    }
+    const left = image.names.filter((name) => !names.includes(name)).flatMap(digestOf);
+    const digests = names.flatMap(digestOf).filter((digest) => !left.includes(digest));
+    const gone = names.map(({ name }) => familiarReference(parseReference(name)));
+    return [...new Set([...gone, ...digests])].map((name) => {
+      this.#event('untag', image.id, name);
+      return { Untagged: name };
+    });
+  }
+
+  async #delete(image: StoredImage): Promise<Removed> {
+    await this.#parts.runtime.images.removeName(image.id, { collect: true });
+    this.#event('delete', image.id);
+    return { Deleted: image.id };
+  }
+
+  #checkUnused(image: StoredImage, reference: string, verb: 'untag' | 'delete'): void {
+    const [user] = this.#users(image);
+    if (!user) return;
+    const running = user.state.status === 'running';
+    const id = user.id.slice(0, 12);
+    const message =
+      verb === 'untag'
+        ? `conflict: unable to remove repository reference "${reference}" (must force) - container ${id} is using its referenced image ${short(image.id)}`
+        : `conflict: unable to delete ${short(image.id)} (${running ? 'cannot be forced' : 'must be forced'}) - image is being used by ${running ? 'running' : 'stopped'} container ${id}`;
+    throw new SwarmError('SWM_CONFLICT', message);
+  }
+
+  #users(image: StoredImage): ContainerRecord[] {
+    const records = this.#parts.table.all().map(({ record }) => record);
+    return records.filter(({ imageId }) => imageId === image.id);
+  }
+
+  async #named(image: StoredImage): Promise<NamedImage> {
+    const all = await this.#parts.runtime.images.list();
+    return all.find(({ id }) => id === image.id) ?? { ...image, names: [] };
+  }
+
+  #size(image: StoredImage): Promise<number> {
+    return this.sizes.sum(layersOf(image));
+  }
+
+  #event(action: string, id: string, name = id): void {
+    this.#parts.events.emit('image', action, id, { name });
+  }
+}
+
+const layersOf = ({ config }: StoredImage): string[] => chainIds(config.rootfs.diff_ids);
+
+function parts(runtime: Runtime) {
+  const { assembler, client, content, images, platform } = runtime;
+  return { assembler, client, content, images, platform };
+}
+
+const short = (id: string): string => id.replace('sha256:', '').slice(0, 12);

@@ -1,0 +1,58 @@
+import { familiarName, familiarReference, parseReference } from '../../runtime/image/reference.ts';
+import type { ImageName, NamedImage } from '../../runtime/image/store.ts';
+import type { ImageDetail, ImageSummary } from '../types.ts';
+
+/** As `docker images` lists it. `size` is what its layers take unpacked. */
+export function imageSummary(image: NamedImage, size: number): ImageSummary {
+  const { config, manifest, manifestDescriptor } = image;
+  const { architecture, os, variant } = config;
+  const platform = { architecture, os, ...(variant ? { variant } : {}) };
+  return {
+    id: image.id,
+    repoTags: image.names.flatMap(tagOf),
+    repoDigests: [...new Set(image.names.flatMap(digestOf))],
+    taggedAt: Object.fromEntries(
+      image.names.flatMap((name) => tagOf(name).map((tag) => [tag, name.setAt])),
+    ),
+    manifest: { ...manifestDescriptor, platform },
+    createdAt: config.created ? Date.parse(config.created) : 0,
+    size,
+    contentSize: [manifestDescriptor, manifest.config, ...manifest.layers].reduce(
+      (total, part) => total + part.size,
+      0,
+    ),
+    labels: config.config?.Labels ?? {},
+  };
+}
+
+/** `sizes` are those of its layers, from the lowest. */
+export function imageDetail(image: NamedImage, sizes: readonly number[]): ImageDetail {
+  const { architecture, author, config, history, os, rootfs } = image.config;
+  const layers = sizes.values();
+  return {
+    ...imageSummary(
+      image,
+      sizes.reduce((total, size) => total + size, 0),
+    ),
+    architecture,
+    os,
+    author: author ?? '',
+    config: config ?? {},
+    layers: rootfs.diff_ids,
+    history: (history ?? []).map((entry) => ({
+      created: entry.created ? Date.parse(entry.created) : 0,
+      createdBy: entry.created_by ?? '',
+      comment: entry.comment ?? '',
+      size: entry.empty_layer ? 0 : (layers.next().value ?? 0),
+    })),
+  };
+}
+
+function tagOf({ name }: ImageName): string[] {
+  return name.includes('@') ? [] : [familiarReference(parseReference(name))];
+}
+
+/** As users write it: where the image was pulled from, or pushed to. */
+export function digestOf({ name, repoDigest }: ImageName): string[] {
+  return repoDigest ? [`${familiarName(parseReference(name))}@${repoDigest}`] : [];
+}

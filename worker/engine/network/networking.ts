@@ -1,0 +1,156 @@
+import { checkConfigSize } from '../../../common/docker/config-size.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { EndpointInfo, NetDriverApi } from '../../../netdriver/index.ts';
+import type { ContainerEntry } from '../container/container.ts';
+import type { ContainerTable } from '../container/table.ts';
+import type { EventBus } from '../events.ts';
+import type { ContainerAttachment, EndpointSettings } from '../types.ts';
+import { checkAcceptsContainers, checkEndpoint, sandboxMode } from './plan.ts';
+import type { Sandboxes } from './sandboxes.ts';
+import type { SwarmAttachments } from './swarm-attachments.ts';
+
+export interface NetworkingComponents {
+  readonly netdriver: NetDriverApi;
+  readonly logger: Logger;
+  readonly table: ContainerTable;
+  readonly attachments: SwarmAttachments;
+  readonly sandboxes: Sandboxes;
+  readonly events: EventBus;
+}
+
+/** Connects containers to networks and back, also while they run. */
+export class Networking {
+  readonly #parts: NetworkingComponents;
+
+  constructor(components: NetworkingComponents) {
+    this.#parts = components;
+  }
+
+  async connect(entry: ContainerEntry, network: string, settings: EndpointSettings): Promise<void> {
+    const { attachments, events, sandboxes, table } = this.#parts;
+    checkConfigSize('EndpointConfig', settings);
+    checkEndpoint(settings);
+    await entry.lock.run(async () => {
+      const local = sandboxes.findLocal(network);
+      checkAcceptsContainers(local);
+      const known = [network, local?.id, local?.name];
+      const listed = Object.keys(entry.record.networks).some((name) => known.includes(name));
+      if (listed || this.#endpoint(entry, network)) {
+        throw new SwarmError(
+          'SWM_PERMISSION_DENIED',
+          `endpoint with name ${entry.record.name} already exists in network ${local?.name ?? network}`,
+          { hint: `container ${entry.id} is already attached to network ${network}` },
+        );
+      }
+      if (['host', 'joined'].includes(sandboxMode(entry.record.hostConfig))) {
+        throw new SwarmError(
+          'SWM_FAILED_PRECONDITION',
+          'container sharing network namespace with another container or host cannot be connected to any other network',
+        );
+      }
+      checkLimit(ENGINE_LIMITS.networks, 'networks', Object.keys(entry.record.networks).length + 1);
+      const name = local?.name ?? network;
+      if (!entry.active) {
+        if (!local && !attachments.attacher) throw notFound(network);
+        await table.update(entry, { networks: { ...entry.record.networks, [name]: settings } });
+        return;
+      }
+      await sandboxes.connect(entry, name, settings);
+      const networks = { ...entry.record.networks, [name]: settings };
+      await table.update(entry, { networks, ...this.#sandbox(entry) });
+      const endpoint = this.#endpoint(entry, name);
+      const id = endpoint?.networkId ?? name;
+      events.emit('network', 'connect', id, {
+        container: entry.id,
+        name: endpoint?.networkName ?? name,
+      });
+    });
+  }
+
+  async disconnect(entry: ContainerEntry, network: string): Promise<void> {
+    const { attachments, events, sandboxes, table } = this.#parts;
+    await entry.lock.run(async () => {
+      const endpoint = this.#endpoint(entry, network);
+      const local = sandboxes.findLocal(network);
+      const names = [network, local?.id, local?.name, endpoint?.networkId, endpoint?.networkName];
+      const listed = Object.keys(entry.record.networks).filter((name) => names.includes(name));
+      if (!endpoint && listed.length === 0) {
+        throw new SwarmError(
+          'SWM_FAILED_PRECONDITION',
+          `container ${entry.id} is not connected to network ${network}`,
+        );
+      }
+      if (endpoint) await sandboxes.disconnect(entry, endpoint.networkId);
+      // One that is to run again has its addresses of the swarm all the same.
+      for (const { network: name, networkId } of entry.record.attachments) {
+        if (listed.includes(name)) await attachments.release(entry, networkId);
+      }
+      const networks = Object.fromEntries(
+        Object.entries(entry.record.networks).filter(([name]) => !listed.includes(name)),
+      );
+      await table.update(entry, { networks, ...this.#sandbox(entry) });
+      if (!endpoint) return;
+      const { networkId, networkName } = endpoint;
+      events.emit('network', 'disconnect', networkId, { container: entry.id, name: networkName });
+    });
+  }
+
+  attachments(): ContainerAttachment[] {
+    return this.#parts.table.all().flatMap((entry) =>
+      entry.record.attachments.map(({ id, networkId }) => ({
+        id,
+        containerId: entry.id,
+        ...(this.#isUnplugged(entry, networkId) ? { isUnplugged: true as const } : {}),
+      })),
+    );
+  }
+
+  /** See `EngineApi`. */
+  async reattach({ id, containerId, isUnplugged }: ContainerAttachment): Promise<void> {
+    const { logger, sandboxes, table } = this.#parts;
+    const entry = table.byId(containerId);
+    await entry?.lock.run(async () => {
+      const { attachments } = entry.record;
+      const lost = attachments.find((one) => one.id === id);
+      if (!lost) return;
+      // A `network connect` that held the lock has finished meanwhile.
+      if (isUnplugged && !this.#isUnplugged(entry, lost.networkId)) return;
+      try {
+        // One that does not run asks with its next start.
+        if (entry.active) await sandboxes.reconnect(entry, lost);
+        else await table.update(entry, { attachments: attachments.filter((one) => one !== lost) });
+      } catch (error) {
+        if (!isSwarmError(error, 'SWM_NOT_FOUND', 'SWM_PERMISSION_DENIED')) throw error;
+        logger.warn({ ...lost, id: entry.id, err: error }, 'a container has lost its network');
+        await table.update(entry, { attachments: attachments.filter((one) => one !== lost) });
+      }
+      await table.update(entry, this.#sandbox(entry));
+    });
+  }
+
+  #isUnplugged(entry: ContainerEntry, networkId: string): boolean {
+    const sandbox = entry.active ? this.#parts.netdriver.sandbox(entry.id) : undefined;
+    return sandbox?.endpoints.every(({ network }) => network.id !== networkId) ?? false;
+  }
+
+  /** By name, id or id prefix of the network. */
+  #endpoint(entry: ContainerEntry, network: string): EndpointInfo | undefined {
+    const endpoints = entry.record.sandbox?.info.endpoints ?? [];
+    return (
+      endpoints.find(({ networkId, networkName }) => [networkId, networkName].includes(network)) ??
+      endpoints.find(({ networkId }) => networkId.startsWith(network))
+    );
+  }
+
+  #sandbox(entry: ContainerEntry) {
+    const sandbox = this.#parts.netdriver.sandbox(entry.id);
+    return sandbox ? { sandbox } : {};
+  }
+}
+
+function notFound(network: string): SwarmError {
+  return new SwarmError('SWM_NOT_FOUND', `network ${network} not found`);
+}

@@ -1,0 +1,227 @@
+import { isIP } from 'node:net';
+import { HOST_BINDING_OPTION } from '../../../common/docker/bridge-options.ts';
+import { checkAlias } from '../../../common/docker/container-names.ts';
+import { checkEndpointOptions } from '../../../common/docker/endpoint-options.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { canonicalBindTarget } from '../../../common/net/published-ports.ts';
+import type {
+  EndpointConfig,
+  LocalNetwork,
+  NetworkConfig,
+  PortBinding,
+} from '../../../netdriver/index.ts';
+import { parseLink } from '../container/links.ts';
+import { sharedWith } from '../container/shared-namespaces.ts';
+import type { ContainerConfig, EndpointSettings, HostConfig } from '../types.ts';
+
+const MAC_ADDRESS = /^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i;
+
+/** `joined` has the network of another container. */
+export type SandboxMode = 'container' | 'host' | 'none' | 'joined';
+
+export function sandboxMode(host: HostConfig): SandboxMode {
+  const mode = host.NetworkMode ?? '';
+  if (mode === 'host' || mode === 'none') return mode;
+  return sharedWith(mode) === undefined ? 'container' : 'joined';
+}
+
+/**
+ * By id, name, or the beginning of an id with four digits at least. Fewer are rather the name of a network
+ * of the swarm, such as `db`, which this node cannot know.
+ */
+export function findNetwork(
+  local: readonly LocalNetwork[],
+  wanted: string,
+): LocalNetwork | undefined {
+  const exact = local.find(({ id }) => id === wanted) ?? local.find(({ name }) => name === wanted);
+  if (exact || !/^[0-9a-f]{4,}$/.test(wanted)) return exact;
+  const matches = local.filter(({ id }) => id.startsWith(wanted));
+  return matches.length === 1 ? matches[0] : undefined;
+}
+
+/** Throws SWM_PERMISSION_DENIED for a network that only holds settings for others. */
+export function checkAcceptsContainers(network: LocalNetwork | undefined): void {
+  if (!network?.configOnly) return;
+  const message = 'cannot create endpoint on configuration-only network';
+  throw new SwarmError('SWM_PERMISSION_DENIED', message, {
+    hint: `Create a network from it: --config-from ${network.name}.`,
+  });
+}
+
+/** What belongs to a network is for the container that has it. Throws SWM_INVALID_ARGUMENT. */
+export function checkNetworkMode(config: ContainerConfig, host: HostConfig): void {
+  const mode = sandboxMode(host);
+  if (mode !== 'container' && host.Links?.length) {
+    const message = `conflicting options: links and the network mode ${host.NetworkMode}`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  }
+  if (mode !== 'joined') return;
+  const settings = {
+    '--add-host': host.ExtraHosts,
+    '--dns': host.Dns,
+    '--dns-option': host.DnsOptions,
+    '--dns-search': host.DnsSearch,
+    '--domainname': config.Domainname,
+    '--hostname': config.Hostname,
+    '--publish': host.PortBindings,
+    '--publish-all': host.PublishAllPorts,
+    '--sysctl net.*': Object.keys(host.Sysctls ?? {}).filter((key) => /^net[./]/.test(key)),
+  };
+  const [given] = Object.entries(settings).find(([, value]) => isGiven(value)) ?? [];
+  if (given) throw joinedAlready(given);
+}
+
+function joinedAlready(option: string): SwarmError {
+  const message = `conflicting options: ${option} and the network of another container`;
+  const hint = 'Give it to the container that has the network.';
+  return new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+}
+
+function isGiven(value: unknown): boolean {
+  return typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : Boolean(value);
+}
+
+/**
+ * The networks of a standalone container by name or id: the one of its network mode, then those of
+ * its endpoints' configuration. Throws SWM_INVALID_ARGUMENT.
+ */
+export function requestedNetworks(
+  host: HostConfig,
+  endpoints: Readonly<Record<string, EndpointSettings | null>>,
+): Record<string, EndpointSettings> {
+  const mode = sandboxMode(host);
+  if (mode === 'joined') checkJoinedEndpoints(endpoints);
+  if (mode !== 'container') return {};
+  const first = host.NetworkMode ?? '';
+  const primary = first === '' || first === 'default' ? 'bridge' : first;
+  const networks: Record<string, EndpointSettings> = {};
+  // The CLI calls the default network "default" in both places.
+  for (const [name, settings] of Object.entries({ [primary]: null, ...endpoints })) {
+    checkEndpoint(settings ?? {});
+    networks[name === 'default' ? 'bridge' : name] = settings ?? {};
+  }
+  const Links = [...new Set([...(host.Links ?? []), ...(networks[primary]?.Links ?? [])])];
+  if (Links.length === 0 || primary === 'bridge') return networks;
+  return { ...networks, [primary]: { ...networks[primary], Links } };
+}
+
+/** Some clients send an empty one for the mode itself. */
+function checkJoinedEndpoints(endpoints: Readonly<Record<string, EndpointSettings | null>>): void {
+  for (const [name, settings] of Object.entries(endpoints)) {
+    if (sharedWith(name) === undefined) throw joinedAlready(`network ${name}`);
+    const [given] = Object.entries(settings ?? {}).find(([, value]) => isGiven(value)) ?? [];
+    if (given) throw joinedAlready(given);
+  }
+}
+
+/** The names and addresses that a container wants on a network. Throws SWM_INVALID_ARGUMENT. */
+export function checkEndpoint(settings: EndpointSettings): void {
+  const { Aliases, IPAMConfig, Links, MacAddress } = settings;
+  checkEndpointOptions(settings.DriverOpts ?? {});
+  checkLimit(ENGINE_LIMITS.aliases, 'Aliases', Aliases?.length ?? 0);
+  checkLimit(ENGINE_LIMITS.links, 'Links', Links?.length ?? 0);
+  for (const alias of Aliases ?? []) checkAlias(alias);
+  for (const link of Links ?? []) parseLink(link);
+  if (MacAddress && !MAC_ADDRESS.test(MacAddress)) {
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid MAC address: "${MacAddress}"`);
+  }
+  if (MacAddress && /^(.[13579bdf]|[0:-]+$)/i.test(MacAddress)) {
+    throw new SwarmError(
+      'SWM_INVALID_ARGUMENT',
+      `invalid MAC address: no device can have ${MacAddress}`,
+      {
+        hint: 'Choose one that is not all zeros and whose first number is even, such as 02:….',
+      },
+    );
+  }
+  for (const address of [IPAMConfig?.IPv4Address, IPAMConfig?.IPv6Address]) {
+    if (!address || isIP(address)) continue;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid IP address: "${address}"`);
+  }
+}
+
+/** Published ports in the network driver's terms. Throws SWM_INVALID_ARGUMENT. */
+export function portBindings(config: ContainerConfig, host: HostConfig): PortBinding[] {
+  const bound: PortBinding[] = [];
+  for (const [spec, bindings] of Object.entries(host.PortBindings ?? {})) {
+    const { port, protocol } = parsePort(spec);
+    const hosts = bindings && bindings.length > 0 ? bindings : [{}];
+    for (const { HostIp = '', HostPort = '', IfPresent } of hosts) {
+      const hostIp = canonicalBindTarget(HostIp);
+      const binding = { protocol, containerPort: port, ...parseHostPort(HostPort), hostIp };
+      bound.push(IfPresent ? { ...binding, ifPresent: true } : binding);
+    }
+  }
+  if (!host.PublishAllPorts) return bound;
+  const known = new Set(bound.map(portKey));
+  for (const spec of Object.keys(config.ExposedPorts ?? {})) {
+    const { port, protocol } = parsePort(spec);
+    const binding = { protocol, containerPort: port, hostPort: 0, hostIp: '' };
+    if (!known.has(portKey(binding))) bound.push(binding);
+    known.add(portKey(binding));
+  }
+  return bound;
+}
+
+function portKey({ containerPort, protocol }: PortBinding): string {
+  return `${containerPort}/${protocol}`;
+}
+
+/** The networks of a container, those first that it prefers as its way outside. */
+export function byPriority(endpoints: readonly EndpointConfig[]): NetworkConfig[] {
+  return [...endpoints]
+    .sort((a, b) => (b.gatewayPriority ?? 0) - (a.gatewayPriority ?? 0))
+    .map(({ network }) => network);
+}
+
+/** Ports without an address have the one that their bridge names, if it does. */
+export function withDefaultAddress(
+  ports: readonly PortBinding[],
+  networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'options'>[],
+): readonly PortBinding[] {
+  const bridge = networks.find(({ driver, internal }) => driver === 'bridge' && !internal);
+  const named = bridge?.options[HOST_BINDING_OPTION];
+  // As Docker takes it: its default bridge says this, and means both families.
+  if (!named || named === '0.0.0.0') return ports;
+  return ports.map((port) => ({ ...port, hostIp: port.hostIp || canonicalBindTarget(named) }));
+}
+
+/** Nothing leads clients of IPv6 to a container whose way outside has IPv4 alone. Throws SWM_INVALID_ARGUMENT. */
+export function checkIpv6Ports(
+  ports: readonly PortBinding[],
+  networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'name' | 'subnets'>[],
+): void {
+  // Files that name each family are meant to work wherever they are started.
+  const onIpv4 = new Set(ports.filter(({ hostIp }) => isIP(hostIp) !== 6).map(portKey));
+  const isHalfOfBoth = (one: PortBinding) => one.hostIp === '::' && onIpv4.has(portKey(one));
+  const port = ports.find((one) => isIP(one.hostIp) === 6 && !isHalfOfBoth(one));
+  const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
+  const [first] = bridges;
+  if (!port || !first || bridges.some(({ subnets }) => subnets.some(({ ipv6 }) => ipv6))) return;
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `cannot publish port ${port.containerPort} on ${port.hostIp}: network ${first.name} has no IPv6`,
+    { hint: 'Use an overlay, or a bridge that was made with --ipv6; or name an IPv4 address.' },
+  );
+}
+
+function parsePort(spec: string): { port: number; protocol: PortBinding['protocol'] } {
+  const [number = '', protocol = 'tcp'] = spec.split('/');
+  const port = Number(number);
+  const known = protocol === 'tcp' || protocol === 'udp' || protocol === 'sctp';
+  if (!known || !Number.isInteger(port) || port < 1 || port > 65_535) {
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${spec}"`);
+  }
+  return { port, protocol };
+}
+
+function parseHostPort(text: string): Pick<PortBinding, 'hostPort' | 'hostPortEnd'> {
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text || '0') ?? [];
+  const [hostPort, hostPortEnd] = [Number(first), Number(last)];
+  if (hostPort <= hostPortEnd && hostPortEnd <= 65_535) {
+    return hostPort === hostPortEnd ? { hostPort } : { hostPort, hostPortEnd };
+  }
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${text}"`);
+}

@@ -1,0 +1,88 @@
+import { SwarmError } from '../../../common/errors.ts';
+import type { EndpointConfig } from '../../../netdriver/index.ts';
+import type { ContainerEntry } from '../container/container.ts';
+import type { SwarmAttachment } from '../container/record.ts';
+import type { ContainerTable } from '../container/table.ts';
+import type { SwarmAttacher } from '../types.ts';
+
+/** How a container wants to be known on a network. */
+interface Wanted {
+  readonly network: string;
+  readonly aliases: readonly string[];
+  /** IP addresses without prefix; any will do when empty. */
+  readonly addresses: readonly string[];
+}
+
+/**
+ * The addresses that containers have of the swarm. The record of a container always says which: what
+ * no record names is given back by the agent, see `EngineApi.attachments`.
+ */
+export class SwarmAttachments {
+  readonly #table: ContainerTable;
+  attacher: SwarmAttacher | undefined;
+
+  constructor(components: { readonly table: ContainerTable }) {
+    this.#table = components.table;
+  }
+
+  /** Takes an address: the one that the record names, while the managers count it. */
+  async take(entry: ContainerEntry, wanted: Wanted): Promise<Omit<EndpointConfig, 'endpointId'>> {
+    const { network } = wanted;
+    const isWaiting = entry.record.state.status === 'restarting';
+    if (!this.attacher) throw noSwarm(network, isWaiting);
+    if (isWaiting) {
+      await this.#table.updateState(entry, { error: `waits for an address on network ${network}` });
+    }
+    const held = entry.record.attachments.map(({ id }) => id);
+    const request = { ...wanted, containerId: entry.id, held };
+    const attaching = new AbortController();
+    entry.attaching = attaching;
+    try {
+      const taken = await this.attacher.attach(request, attaching.signal);
+      const { attachmentId: id, endpoint } = taken;
+      const networkId = endpoint.network.id;
+      // One is enough to ask for the same again: that of the other family follows from it.
+      const address = endpoint.addresses[0]?.split('/', 1)[0] ?? '';
+      await this.#put(entry, { id, networkId, network, address });
+      return endpoint;
+    } finally {
+      entry.attaching = undefined;
+    }
+  }
+
+  /** Gives back everything, or what the container has on one network. */
+  async release(entry: ContainerEntry, networkId?: string): Promise<void> {
+    const isMeant = (one: SwarmAttachment) => !networkId || one.networkId === networkId;
+    const released = entry.record.attachments.filter(isMeant);
+    if (released.length === 0) return;
+    const attachments = entry.record.attachments.filter((one) => !isMeant(one));
+    await this.#table.note(entry, { attachments });
+    await Promise.all(released.map(({ id }) => this.attacher?.detach(id)));
+  }
+
+  /** Gives back what the container has on other networks than these: it left them in its sleep. */
+  async keepOnly(entry: ContainerEntry, networkIds: readonly string[]): Promise<void> {
+    for (const { networkId } of entry.record.attachments) {
+      if (!networkIds.includes(networkId)) await this.release(entry, networkId);
+    }
+  }
+
+  /** Puts what the record had before back, so that it is noticed that the managers do not know it. */
+  async restore(entry: ContainerEntry, lost: SwarmAttachment): Promise<void> {
+    await this.release(entry, lost.networkId);
+    await this.#put(entry, lost);
+  }
+
+  async #put(entry: ContainerEntry, attachment: SwarmAttachment): Promise<void> {
+    const { networkId } = attachment;
+    const others = entry.record.attachments.filter((one) => one.networkId !== networkId);
+    await this.#table.update(entry, { attachments: [...others, attachment] });
+  }
+}
+
+/** A node that comes up may join its swarm yet, or have to be unlocked. */
+function noSwarm(network: string, isWaiting: boolean): SwarmError {
+  if (!isWaiting) return new SwarmError('SWM_NOT_FOUND', `network ${network} not found`);
+  const message = `waits for network ${network}: it is none of this node, which is in no swarm yet`;
+  return new SwarmError('SWM_UNAVAILABLE', message);
+}

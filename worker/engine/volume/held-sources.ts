@@ -1,0 +1,63 @@
+import { mkdirSync, mkdtempSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { SwarmError } from '../../../common/errors.ts';
+import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import { unmount } from '../../runtime/libc.ts';
+import { bindMount } from '../../runtime/rootfs.ts';
+import type { MountPoint } from '../types.ts';
+import type { Volumes } from './volumes.ts';
+
+/**
+ * Sources of mounts that cannot be exchanged. runc looks a source up by its name; below a volume,
+ * other containers could have it find something else than we did. So what we found is mounted at a
+ * place of our own in `dir`, until the container has it and `release` is called.
+ */
+export class HeldSources {
+  readonly points: readonly MountPoint[];
+  readonly #places: { path: string; isDirectory: boolean }[] = [];
+
+  constructor(points: readonly MountPoint[], init: { volumes: Volumes; dir: string }) {
+    try {
+      this.points = points.map((point) => {
+        if (!init.volumes.contains(point.source)) return point;
+        return { ...point, source: this.#hold(point, init.volumes, init.dir) };
+      });
+    } catch (error) {
+      this.release();
+      throw error;
+    }
+  }
+
+  release(): void {
+    for (const { isDirectory, path } of this.#places.splice(0)) {
+      try {
+        unmount(path);
+      } catch {
+        // It was the mount that had failed.
+      }
+      // Never with what is inside: should it still be mounted, that is the volume's.
+      if (isDirectory) rmdirSync(path);
+      else unlinkSync(path);
+      rmdirSync(dirname(path));
+    }
+  }
+
+  #hold({ source, type }: MountPoint, volumes: Volumes, dir: string): string {
+    const file = unlessMissing(() => volumes.hold(source));
+    if (!file) {
+      const message = `error while creating mount source path: ${type} source ${source} does not exist`;
+      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    }
+    try {
+      const path = join(mkdtempSync(join(dir, 'source-')), 'place');
+      const isDirectory = file.stats().isDirectory();
+      if (isDirectory) mkdirSync(path);
+      else writeFileSync(path, '');
+      this.#places.push({ path, isDirectory });
+      bindMount(file.path, path, () => HeldFile.at(path));
+      return path;
+    } finally {
+      file.close();
+    }
+  }
+}

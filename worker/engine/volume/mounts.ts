@@ -1,0 +1,228 @@
+import { posix } from 'node:path';
+import { SwarmError } from '../../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { checkPath } from '../container/check-limits.ts';
+import type { ContainerRecord } from '../container/record.ts';
+import { checkVolumeName } from '../names.ts';
+import type { ContainerConfig, HostConfig, MountConfig, MountPoint } from '../types.ts';
+
+/** A mount that was asked for; a volume without a name gets one when it is made. */
+export interface MountRequest {
+  readonly type: 'bind' | 'volume' | 'tmpfs';
+  readonly source: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+  readonly mode: string;
+  readonly propagation: string;
+  readonly nonRecursive: boolean;
+  /** Make a missing bind source, as -v does and --mount does not. */
+  readonly createSource: boolean;
+  readonly noCopy: boolean;
+  readonly subpath: string;
+  readonly driver: string;
+  readonly driverOptions: Readonly<Record<string, string>>;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly tmpfsOptions: string;
+}
+
+const OPTIONS = { bind: 'BindOptions', volume: 'VolumeOptions', tmpfs: 'TmpfsOptions' } as const;
+/** How Docker marks a volume that containers share; no labels of SELinux are set here. */
+const SHARED = 'z';
+const DEFAULT_TMPFS = 'mode=1777';
+const PROPAGATIONS = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
+/** The last three are for file systems that cannot keep up with two kernels; here all is consistent. */
+const BIND_WORDS = [
+  ...['ro', 'rw', 'z', 'Z', 'nocopy', 'volume-nocopy'],
+  ...['consistent', 'cached', 'delegated'],
+];
+/** Options of mount(8) that say how a tmpfs is used, and nothing of other mounts. */
+const TMPFS_FLAG =
+  /^(defaults|ro|rw|a?sync|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime))$/;
+const TMPFS_SETTING = /^(size|mode|uid|gid|nr_inodes|nr_blocks|mpol)=[^\s=]+$/;
+
+/**
+ * All mounts of a container: binds, mounts, tmpfs, those `inherited` from other containers, and the
+ * image's volumes that none of these replaces. Throws SWM_INVALID_ARGUMENT with Docker's words.
+ */
+export function mountRequests(
+  config: ContainerConfig,
+  host: HostConfig,
+  inherited: readonly MountRequest[] = [],
+): MountRequest[] {
+  const own = [
+    ...(host.Binds ?? []).map(parseBind),
+    ...(host.Mounts ?? []).map(fromMount),
+    ...Object.entries(host.Tmpfs ?? {}).map(([target, options]) =>
+      request({ type: 'tmpfs', target, tmpfsOptions: checkedTmpfs(options) || DEFAULT_TMPFS }),
+    ),
+  ];
+  const targets = new Set<string>();
+  for (const { target } of own) {
+    if (targets.has(target)) throw invalid(`Duplicate mount point: ${target}`);
+    targets.add(target);
+  }
+  const requests = [...own, ...inherited.filter(({ target }) => !targets.has(target))];
+  for (const { target } of requests) targets.add(target);
+  const volumes = Object.keys(config.Volumes ?? {}).map((path) => posix.normalize(path));
+  const missing = volumes.filter((target) => !targets.has(target));
+  checkLimit(ENGINE_LIMITS.mounts, 'Mounts', requests.length + missing.length);
+  return [...requests, ...missing.map((target) => request({ type: 'volume', target }))];
+}
+
+/** The mounts that the API lists: memory that `HostConfig.Tmpfs` names is told there alone. */
+export function shownMounts({ hostConfig, mounts }: ContainerRecord): MountPoint[] {
+  const named = new Set(Object.keys(hostConfig.Tmpfs ?? {}).map(cleanPath));
+  return mounts.filter(({ destination, type }) => type !== 'tmpfs' || !named.has(destination));
+}
+
+const cleanPath = (path: string) => posix.normalize(path).replace(/(.)\/$/, '$1');
+
+/** What `--volumes-from` takes from another container: its volumes and binds. */
+export function inheritedMounts(
+  points: readonly MountPoint[],
+  init: { readOnly: boolean; mountpointOf: (volume: string) => string },
+): MountRequest[] {
+  return points.flatMap((point) => {
+    if (point.type === 'tmpfs') return [];
+    const { destination, name, nonRecursive, propagation, source, type } = point;
+    const readOnly = init.readOnly || !point.readWrite;
+    const from = type === 'volume' ? name : source;
+    const more =
+      type === 'bind'
+        ? { propagation, nonRecursive }
+        : { subpath: posix.relative(init.mountpointOf(name), source) };
+    return [request({ type, source: from, target: destination, readOnly, ...more })];
+  });
+}
+
+/** `source:target[:mode]`, `volume:target` or just `target` for an anonymous volume. */
+export function parseBind(text: string): MountRequest {
+  const parts = text.split(':');
+  if (parts.length > 3 || parts.some((part) => part === '')) throw invalidSpec(text);
+  const [source, target, mode = ''] = parts.length === 1 ? ['', parts[0]] : parts;
+  const words = mode.split(',').filter(Boolean);
+  const unknown = words.filter((word) => ![...BIND_WORDS, ...PROPAGATIONS].includes(word));
+  if (unknown.length > 0) throw invalid(`invalid mode: ${mode}`);
+  const isPath = (source as string).startsWith('/');
+  if (!isPath && source) checkVolumeName(source);
+  return request({
+    type: isPath ? 'bind' : 'volume',
+    source: source as string,
+    target: target as string,
+    readOnly: words.includes('ro'),
+    mode: mode || (isPath ? '' : SHARED),
+    propagation: words.find((word) => PROPAGATIONS.includes(word)) ?? '',
+    createSource: true,
+    noCopy: words.includes('nocopy'),
+  });
+}
+
+function fromMount(mount: MountConfig): MountRequest {
+  const {
+    Type: type,
+    Source: source = '',
+    Target: target = '',
+    ReadOnly: readOnly = false,
+  } = mount;
+  if (!['bind', 'volume', 'tmpfs'].includes(type)) {
+    throw invalidMount(`mount type unknown: "${type}"`);
+  }
+  if (!target) throw invalidMount('field Target must not be empty');
+  for (const [of, options] of Object.entries(OPTIONS)) {
+    if (of === type || !mount[options]) continue;
+    throw invalid(`${options} must not be specified on mount type "${type}"`);
+  }
+  const common = { type, source, target, readOnly };
+  if (type === 'tmpfs') {
+    if (source) throw invalidMount('field Source must not be specified');
+    return request({ ...common, tmpfsOptions: tmpfsOptions(mount) });
+  }
+  if (type === 'bind') {
+    if (!source) throw invalidMount('field Source must not be empty');
+    if (!source.startsWith('/')) {
+      throw invalid(`invalid mount path: '${source}' mount path must be absolute`);
+    }
+    const {
+      Propagation = '',
+      NonRecursive = false,
+      CreateMountpoint = false,
+    } = mount.BindOptions ?? {};
+    return request({
+      ...common,
+      propagation: Propagation,
+      nonRecursive: NonRecursive,
+      createSource: CreateMountpoint,
+    });
+  }
+  if (source) checkVolumeName(source);
+  const options = mount.VolumeOptions ?? {};
+  return request({
+    ...common,
+    mode: SHARED,
+    noCopy: options.NoCopy ?? false,
+    subpath: subpathOf(options.Subpath ?? ''),
+    driver: options.DriverConfig?.Name ?? '',
+    driverOptions: options.DriverConfig?.Options ?? {},
+    labels: options.Labels ?? {},
+  });
+}
+
+function subpathOf(path: string): string {
+  if (path === '') return '';
+  const clean = posix.normalize(path);
+  if (!posix.isAbsolute(clean) && !/^\.\.(\/|$)/.test(clean)) return clean;
+  throw invalidMount(`subpath ${path} has to be a relative path within the volume`);
+}
+
+function checkedTmpfs(options: string): string {
+  const isKnown = (word: string) => TMPFS_FLAG.test(word) || TMPFS_SETTING.test(word);
+  const unknown = options.split(',').find((word) => word !== '' && !isKnown(word));
+  if (unknown) throw invalid(`invalid tmpfs option ${JSON.stringify(unknown)}`);
+  return options;
+}
+
+function tmpfsOptions({ TmpfsOptions, ReadOnly }: MountConfig): string {
+  const words: string[] = [];
+  if (TmpfsOptions?.SizeBytes) words.push(`size=${TmpfsOptions.SizeBytes}`);
+  words.push(`mode=${(TmpfsOptions?.Mode ?? 0o1777).toString(8)}`);
+  if (ReadOnly) words.push('ro');
+  return words.join(',');
+}
+
+function request(
+  parts: Partial<MountRequest> & { type: MountRequest['type']; target: string },
+): MountRequest {
+  for (const field of ['source', 'target', 'subpath'] as const) {
+    checkPath(`mount ${field}`, parts[field] ?? '');
+  }
+  if (!parts.target.startsWith('/')) {
+    throw invalid(`invalid mount path: '${parts.target}' mount path must be absolute`);
+  }
+  const target = cleanPath(parts.target);
+  if (target === '/') throw invalid("invalid specification: destination can't be '/'");
+  return {
+    source: '',
+    readOnly: false,
+    mode: '',
+    propagation: '',
+    nonRecursive: false,
+    createSource: false,
+    noCopy: false,
+    subpath: '',
+    driver: '',
+    driverOptions: {},
+    labels: {},
+    tmpfsOptions: '',
+    ...parts,
+    target,
+  };
+}
+
+function invalid(message: string): SwarmError {
+  return new SwarmError('SWM_INVALID_ARGUMENT', message);
+}
+
+const invalidMount = (why: string) => invalid(`invalid mount config: ${why}`);
+
+const invalidSpec = (text: string) => invalid(`invalid volume specification: '${text}'`);

@@ -1,0 +1,81 @@
+import { existsSync } from 'node:fs';
+import { readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import { errorCode } from '../../common/system-errors.ts';
+
+const CGROUP_ROOT = '/sys/fs/cgroup';
+/** What is written where, in version 1 and in version 2. */
+const THAWED = { 'freezer.state': 'THAWED', 'cgroup.freeze': '0' };
+const POLL_MS = 20;
+/** After SIGKILL only the kernel can be in the way. */
+const KILL_TIMEOUT_MS = 10_000;
+
+/**
+ * Kills all processes of a control group until it, and all below it, can be removed, in every
+ * hierarchy. `path` begins with a slash. Throws EBUSY when that takes more than 10 s.
+ */
+export async function killCgroup(clock: Clock, path: string): Promise<void> {
+  for (const root of [CGROUP_ROOT, ...(await hierarchies())]) {
+    const group = join(root, path);
+    if (existsSync(group)) await endGroup(clock, group);
+  }
+}
+
+/** Without the help of runc. Nothing happens where there is no such group. */
+export async function thawCgroup(path: string): Promise<void> {
+  for (const root of [CGROUP_ROOT, ...(await hierarchies())]) await thaw(join(root, path));
+}
+
+/** False when `pid` is not, or no longer, a process of the control group, or of one below it. */
+export async function signalMember(path: string, pid: number, signal: number): Promise<boolean> {
+  const groups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => '');
+  if (!groups.includes(`:${path}\n`) && !groups.includes(`:${path}/`)) return false;
+  return kill(pid, signal);
+}
+
+/** Version 1 has one tree for each controller. */
+async function hierarchies(): Promise<string[]> {
+  const entries = await readdir(CGROUP_ROOT, { withFileTypes: true });
+  return entries.flatMap((entry) => (entry.isFile() ? [] : [join(CGROUP_ROOT, entry.name)]));
+}
+
+async function endGroup(clock: Clock, group: string): Promise<void> {
+  const deadline = clock.monotonic() + KILL_TIMEOUT_MS;
+  for (;;) {
+    try {
+      return await removeGroup(group);
+    } catch (error) {
+      if (errorCode(error) !== 'EBUSY' || clock.monotonic() > deadline) throw error;
+    }
+    await sleep(clock, POLL_MS);
+  }
+}
+
+async function removeGroup(group: string): Promise<void> {
+  for (const entry of await readdir(group, { withFileTypes: true }).catch(() => [])) {
+    if (entry.isDirectory()) await removeGroup(join(group, entry.name));
+  }
+  const processes = await readFile(join(group, 'cgroup.procs'), 'utf8').catch(() => '');
+  for (const pid of processes.split('\n').map(Number)) if (pid > 0) kill(pid);
+  // In version 1 a frozen process dies only when it is thawed.
+  await thaw(group);
+  await rmdir(group).catch((error) => {
+    if (errorCode(error) !== 'ENOENT') throw error;
+  });
+}
+
+async function thaw(group: string): Promise<void> {
+  for (const [file, word] of Object.entries(THAWED)) {
+    await writeFile(join(group, file), word, { flag: 'r+' }).catch(() => {});
+  }
+}
+
+/** False when it has ended. */
+export function kill(pid: number, signal: number | 'SIGKILL' = 'SIGKILL'): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch {
+    return false;
+  }
+}

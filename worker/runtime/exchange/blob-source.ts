@@ -1,0 +1,166 @@
+import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../../common/async/clock.ts';
+import { endsWithin } from '../../../common/async/deadline.ts';
+import { PluginsRequest } from '../../../proto/gen/containerd/introspection.ts';
+import type { ContainerdClient } from '../containerd/client.ts';
+import type { ContentStore } from '../image/content.ts';
+import type { ImageStore } from '../image/store.ts';
+import type { Download, Downloads } from './downloads.ts';
+import { keyOf } from './proof.ts';
+
+const PIECE_BYTES = 256 * 1024;
+/** Who waits for more has found another source long before. */
+const SILENCE_MS = 20_000;
+/** On a manifest or index that a registry gave to somebody who logged in. */
+export const PRIVATE_LABEL = 'swarm/private';
+/** On one that no registry gave: it was built, loaded or imported on a node of the swarm. */
+export const LOCAL_ONLY_LABEL = 'swarm/homemade';
+
+export interface BlobSourceComponents {
+  readonly client: ContainerdClient;
+  readonly content: ContentStore;
+  readonly images: ImageStore;
+  readonly downloads: Downloads;
+  readonly clock: Clock;
+}
+
+/** Something that another member may read. */
+export interface SharedBlob {
+  readonly digest: string;
+  readonly size: number;
+  read(start: number): AsyncGenerator<Buffer>;
+}
+
+/**
+ * What this node has for other members: the content of its images, and of the images that are on their
+ * way. It is read from containerd's files: its API gives no blob before it is whole.
+ */
+export class BlobSource {
+  readonly #parts: BlobSourceComponents;
+  /** By `keyOf` them; some may have been removed since. */
+  readonly #known = new Map<string, { readonly digest: string; readonly isDocument: boolean }>();
+  #root: Promise<string> | undefined;
+
+  constructor(components: BlobSourceComponents) {
+    this.#parts = components;
+  }
+
+  /** For a blob that has come: its image may not be complete yet. */
+  add(digest: string): void {
+    this.#known.set(keyOf(digest), { digest, isDocument: false });
+  }
+
+  /** Which of the blobs are here whole. */
+  async has(keys: readonly string[]): Promise<string[]> {
+    const sizes = await Promise.all(keys.map((key) => this.#whole(key)));
+    return keys.filter((_, index) => sizes[index]);
+  }
+
+  async find(key: string): Promise<SharedBlob | undefined> {
+    const download = this.#parts.downloads.get(key);
+    if (!download) return this.#whole(key);
+    const { digest, size } = download;
+    return { digest, size, read: (start) => this.#follow(download, start) };
+  }
+
+  async #whole(key: string): Promise<SharedBlob | undefined> {
+    if (!this.#known.has(key)) await this.#look();
+    const { digest, isDocument } = this.#known.get(key) ?? {};
+    if (!digest) return undefined;
+    const info = await this.#parts.content.info(digest);
+    if (!info) this.#known.delete(key);
+    if (!info || (isDocument && info.labels[PRIVATE_LABEL])) return undefined;
+    return { digest, size: info.size, read: (start) => this.#read(digest, start, info.size) };
+  }
+
+  async #look(): Promise<void> {
+    const add = (digest: string, isDocument: boolean) =>
+      this.#known.set(keyOf(digest), { digest, isDocument });
+    for (const { manifest, manifestDescriptor, names } of await this.#parts.images.list()) {
+      for (const { digest } of [manifest.config, ...manifest.layers]) add(digest, false);
+      add(manifestDescriptor.digest, true);
+      for (const { repoDigest } of names) if (repoDigest) add(repoDigest, true);
+    }
+  }
+
+  async *#read(digest: string, start: number, end: number): AsyncGenerator<Buffer> {
+    const file = await this.#openWhole(digest);
+    try {
+      for (let at = start; at < end; ) {
+        const piece = await pieceOf(file, at, end);
+        at += piece.length;
+        yield piece;
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Ends early when the download does, or stands still. */
+  async *#follow(download: Download, start: number): AsyncGenerator<Buffer> {
+    const { clock } = this.#parts;
+    let file: FileHandle | undefined;
+    try {
+      for (let at = start; at < download.size; ) {
+        if (download.end <= at) {
+          if (download.isOver) return;
+          if (!(await endsWithin(clock, SILENCE_MS, download.change()))) return;
+          continue;
+        }
+        file ??= await this.#openPart(download.digest);
+        const piece = await pieceOf(file, at, download.end);
+        at += piece.length;
+        yield piece;
+      }
+    } finally {
+      await file?.close();
+    }
+  }
+
+  async #openWhole(digest: string): Promise<FileHandle> {
+    const root = await this.#contentRoot();
+    return open(join(root, 'blobs', digest.replace(':', '/')));
+  }
+
+  /** An unfinished write has a folder with its data and its name. The data keep their file when it ends. */
+  async #openPart(digest: string): Promise<FileHandle> {
+    const ingest = join(await this.#contentRoot(), 'ingest');
+    for (const folder of await readdir(ingest)) {
+      const name = await readFile(join(ingest, folder, 'ref'), 'utf8').catch(() => '');
+      if (!name.endsWith(`/layer-${digest}`)) continue;
+      const file = await open(join(ingest, folder, 'data')).catch(() => undefined);
+      if (file) return file;
+    }
+    return this.#openWhole(digest);
+  }
+
+  #contentRoot(): Promise<string> {
+    this.#root ??= this.#askForRoot();
+    this.#root.catch(() => {
+      this.#root = undefined;
+    });
+    return this.#root;
+  }
+
+  async #askForRoot(): Promise<string> {
+    const { client } = this.#parts;
+    const request = PluginsRequest.fromPartial({ filters: ['type==io.containerd.content.v1'] });
+    const { plugins } = await client.call(
+      client.introspection,
+      client.introspection.plugins,
+      request,
+    );
+    const root = plugins[0]?.exports['root'];
+    if (root) return root;
+    throw new Error('containerd does not say where its content is');
+  }
+}
+
+/** Throws when the file ends early. */
+async function pieceOf(file: FileHandle, start: number, end: number): Promise<Buffer> {
+  const length = Math.min(PIECE_BYTES, end - start);
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, start);
+  if (bytesRead === 0) throw new Error('the file has ended early');
+  return buffer.subarray(0, bytesRead);
+}

@@ -1,0 +1,13 @@
+import { errorMessage, SwarmError } from '../../../common/errors.ts';
+
+/** Whether a disk is full: nothing gets better by another try. */
+export function isDiskFull(error: unknown): boolean {
+  return /no space left on device|disk quota exceeded/i.test(errorMessage(error));
+}
+
+/** What containerd says of it names a file of its own, and not what to do. */
+export function diskFullFor(image: string, error: unknown): unknown {
+  if (!isDiskFull(error)) return error;
+  const message = `no space left on the disk of this node for ${image}: make room there, with "image prune -a" for example`;
+  return new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { cause: error });
+}
