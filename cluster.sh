@@ -1,36 +1,37 @@
 #!/usr/bin/env bash
-# A whole swarm on one machine: every host has its own network, mount, UTS and PID namespace, its own
-# swarmd and its own containerd. They meet on a bridge that lives in a namespace of its own, so the
-# machine's own network is not touched.
+# Runs a swarm on one machine. Each host has its own network, mount, UTS and PID namespaces, swarmd and
+# containerd. The bridge between the hosts is in a namespace too, so the machine's network is untouched.
 #
-#   ./cluster.sh up [--managers N] [--workers N] [--bare]   start hosts, make a swarm, deploy the demo
-#                                               (--bare: hosts with swarmd only, no swarm, no demo;
-#                                               --disk 96m: the state of each on a file system so large;
-#                                               --ipv6: hosts, client and registry without IPv4 addresses;
-#                                               --clocks: each swarmd with a clock that can be set;
-#                                               --no-registry: without the lab's registry and its images;
-#                                               --checkout DIR: run the programs of another built checkout)
-#   ./cluster.sh down                           stop everything and remove every trace
-#   ./cluster.sh status                         one line per host
-#   ./cluster.sh exec HOST COMMAND...           run a command inside a host; swarmctl is on its PATH
-#   ./cluster.sh env HOST                       print the exports that point docker and swarmctl at it
-#   ./cluster.sh logs HOST [-f]                 what its swarmd logged
-#   ./cluster.sh add manager|worker [--bare]    one more host
-#   ./cluster.sh kill HOST                      SIGKILL to its swarmd; containers go on
-#   ./cluster.sh restart HOST                   start its swarmd again (after kill or poweroff)
-#   ./cluster.sh install HOST [DIR]             give it the programs of a built checkout (default: this one);
-#                                               its swarmd changes with the next restart
-#   ./cluster.sh freeze HOST | thaw HOST        SIGSTOP and SIGCONT to all its processes
-#   ./cluster.sh partition HOST | heal HOST     pull and plug its network cable
-#   ./cluster.sh poweroff HOST                  everything of that host dies at once
-#   ./cluster.sh clock HOST +SECONDS|-SECONDS   set the clock of its swarmd so far off that of this machine
-#   ./cluster.sh client COMMAND...              run a command on 192.168.77.1 and fd77::1, a machine outside the swarm
-#   ./cluster.sh prepare                        install and build only
+#   ./cluster.sh up [OPTIONS]                   start hosts, create a swarm, deploy the demo service
+#       --managers N, --workers N               number of hosts (default 1 and 2)
+#       --bare                                  only start swarmd: no swarm, no demo
+#       --disk SIZE                             put each state directory on a tmpfs of this size, e.g. 96m
+#       --ipv6                                  IPv6-only hosts, client and registry
+#       --clocks                                give each swarmd an adjustable clock
+#       --no-registry                           do not start the lab's registry (requires --bare)
+#       --checkout DIR                          run the programs of another built checkout
+#   ./cluster.sh down                           stop and remove everything
+#   ./cluster.sh status                         print one line per host
+#   ./cluster.sh exec HOST COMMAND...           run a command on a host, with swarmctl on its PATH
+#   ./cluster.sh env HOST                       print the exports that point docker and swarmctl at a host
+#   ./cluster.sh logs HOST [-f]                 print the log of its swarmd
+#   ./cluster.sh add manager|worker [--bare]    add a host
+#   ./cluster.sh kill HOST                      send SIGKILL to its swarmd; containers keep running
+#   ./cluster.sh restart HOST                   restart its swarmd, or boot it after poweroff
+#   ./cluster.sh install HOST [DIR]             install the programs of a built checkout (default: this one);
+#                                               takes effect at the next restart
+#   ./cluster.sh freeze HOST | thaw HOST        send SIGSTOP or SIGCONT to all its processes
+#   ./cluster.sh partition HOST | heal HOST     disconnect it from the network, or reconnect it
+#   ./cluster.sh poweroff HOST                  simulate a power cut
+#   ./cluster.sh clock HOST +SECONDS|-SECONDS   offset the clock of its swarmd
+#   ./cluster.sh client COMMAND...              run a command outside the swarm, on 192.168.77.1 and fd77::1
+#   ./cluster.sh prepare                        only install dependencies and build
 #
-# SWARM_PACKAGE=FOLDER, for up: runs the programs of a package that is unpacked there, and not those built here.
-# SWARM_LAB names the lab (default "swarm"): two labs with different names do not see each other.
-# SWARM_LAB_PREPARED=1 looks neither for programs to install nor for changed sources.
-# Files are in /var/tmp/<name>-lab (SWARM_LAB_DIR). No step may take longer than SWARM_LAB_DEADLINE seconds (60).
+# SWARM_PACKAGE=DIR        run the programs of a package unpacked in DIR (for up)
+# SWARM_LAB=NAME           name of the lab (default "swarm"); labs with different names are isolated
+# SWARM_LAB_DIR=DIR        its files (default /var/tmp/NAME-lab)
+# SWARM_LAB_PREPARED=1     skip installing and building
+# SWARM_LAB_DEADLINE=N     timeout of each step in seconds (default 60)
 set -euo pipefail
 
 REPO=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -41,11 +42,11 @@ IPV4_PREFIX=192.168.77.
 IPV6_PREFIX=fd77:: # of hosts and client, each with the last number of its IPv4 address
 DEADLINE=${SWARM_LAB_DEADLINE:-60}
 PAUSE=0.1
-[ "$DEADLINE" -lt 600 ] || PAUSE=$((DEADLINE / 600)) # Where all takes long, so does to ask.
+[ "$DEADLINE" -lt 600 ] || PAUSE=$((DEADLINE / 600)) # Poll less often under emulation.
 
 die() { echo "cluster.sh: $*" >&2; exit 1; }
 say() { echo "==> $*"; }
-# What the hosts know each other, the client and the registry by is of one family.
+# Hosts, client and registry all use one address family.
 is_ipv6() { [ -f "$DIR/ipv6" ]; }
 address() { if is_ipv6; then echo "$IPV6_PREFIX$1"; else echo "$IPV4_PREFIX$1"; fi; } # address LAST-NUMBER
 in_url() { case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac }
@@ -61,7 +62,7 @@ first_manager() { hosts | grep -E '^manager' | sort -V | head -1; }
 wait_for() {
   local what=$1 end=$((SECONDS + DEADLINE)); shift
   until "$@" >/dev/null 2>&1; do
-    [ "$SECONDS" -lt "$end" ] || die "gave up waiting for $what after $DEADLINE s: $*"
+    [ "$SECONDS" -lt "$end" ] || die "timed out waiting for $what after $DEADLINE s: $*"
     sleep "$PAUSE"
   done
 }
@@ -245,7 +246,7 @@ start_daemon() {
   rm -f "$home/run/swarm/swarmd.pid"
   # The daemon must be a child of the host's PID 1, not of nsenter: a parent outside would be stopped
   # with it by freeze, and would then keep the host from ending.
-  # shellcheck disable=SC2016
+  # shellcheck disable=SC2086 # SWARMD_FLAGS holds several words.
   in_host "$name" sh -c 'setsid sh -c "echo \$\$ >/run/swarm/swarmd.pid; exec \"\$@\"" swarmd "$@" &' swarmd \
     "$home/bin/swarmd" --state-dir /var/lib/swarm --run-dir /run/swarm \
     --cgroup-parent "/$LAB-lab/$name" --insecure-registry "$(registry)" ${SWARMD_FLAGS:-} \
@@ -266,7 +267,7 @@ stop_host() {
   wait_for "$name to end" is_off "$name"
 }
 
-# With version 1 of control groups, the processes of a paused container die only when they are thawed.
+# With cgroup v1, the processes of a paused container die only when they are thawed.
 thaw_cgroups() {
   local state
   for state in "/sys/fs/cgroup/freezer$1"/*/freezer.state; do
@@ -335,7 +336,7 @@ deploy_demo() {
 
 client() { in_switch "$@"; }
 
-### Verbs
+### Commands
 
 up() {
   local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' clocks='' checkout='' name names images
@@ -353,8 +354,8 @@ up() {
     esac
   done
   [[ $managers =~ ^[1-9][0-9]*$ && $workers =~ ^[0-9]+$ ]] || die "--managers and --workers take a number, at least one manager"
-  [ -z "$no_registry" ] || [ -n "$bare" ] || die "the demo takes an image of the registry: --no-registry goes with --bare"
-  [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). End it with: ./cluster.sh down"
+  [ -z "$no_registry" ] || [ -n "$bare" ] || die "--no-registry requires --bare: the demo pulls from the registry"
+  [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). Stop it with: ./cluster.sh down"
   prepare up
   mkdir -p "$DIR/hosts"
   [ -z "$checkout" ] || realpath "$checkout" >"$DIR/checkout"
@@ -364,13 +365,13 @@ up() {
   [ -z "$no_registry" ] || touch "$DIR/no-registry"
   start_switch
   push_images & images=$!
-  names=$(host_names manager "$managers"; host_names worker "$workers")
-  for name in $names; do number_host "$name"; done
-  say "starting" $names
-  each start_host $names
-  wait "$images" || die "the lab's registry did not take its images"
+  mapfile -t names < <(host_names manager "$managers"; host_names worker "$workers")
+  for name in "${names[@]}"; do number_host "$name"; done
+  say "starting ${names[*]}"
+  each start_host "${names[@]}"
+  wait "$images" || die "pushing the images to the lab's registry failed"
   [ -n "$bare" ] && return
-  for name in $names; do
+  for name in "${names[@]}"; do
     join_host "$name" "${name%%-*}" >"$DIR/hosts/$name/join.log" || die "$name did not join: $(cat "$DIR/hosts/$name/join.log")"
   done
   swarmctl_on "$(first_manager)" node ls
@@ -383,8 +384,9 @@ up() {
 }
 
 down() {
-  local name
-  each power_off $(hosts)
+  local name names
+  mapfile -t names < <(hosts)
+  each power_off "${names[@]}"
   alive "$(cat "$DIR/registry.pid" 2>/dev/null || true)" && kill "$(cat "$DIR/registry.pid")" 2>/dev/null || true
   if [ -e "/run/netns/$SWITCH" ]; then
     ip netns pids "$SWITCH" | xargs -r kill -9 2>/dev/null || true
@@ -411,7 +413,7 @@ status() {
 
 add() {
   local role=${1:-} n=1 name
-  [[ $role = manager || $role = worker ]] || die "add what? ./cluster.sh add manager|worker"
+  [[ $role = manager || $role = worker ]] || die "missing role; usage: ./cluster.sh add manager|worker"
   is_up
   prepare add
   while [ -d "$DIR/hosts/$role-$n" ]; do n=$((n + 1)); done
@@ -447,8 +449,8 @@ daemon_gone() { ! in_host "$1" kill -0 "$2" 2>/dev/null; }
 
 set_clock() { # set_clock HOST OFFSET
   local file=$DIR/hosts/$1/clock
-  [ -f "$DIR/clocks" ] || die "the hosts have the clock of this machine; start the lab with: ./cluster.sh up --clocks"
-  [[ $2 =~ ^[+-][0-9]+$ ]] || die "by how many seconds, with a sign? ./cluster.sh clock $1 +3600"
+  [ -f "$DIR/clocks" ] || die "the hosts share the clock of this machine; start the lab with: ./cluster.sh up --clocks"
+  [[ $2 =~ ^[+-][0-9]+$ ]] || die "the offset must be signed seconds, as in: ./cluster.sh clock $1 +3600"
   echo "$2" >"$file.new" && mv "$file.new" "$file"
 }
 
@@ -461,7 +463,7 @@ case $verb in
   prepare) prepare prepare ;;
   add) add "$@" ;;
   client) client "$@" ;;
-  exec) is_host "${1:-}"; [ $# -gt 1 ] || die "exec what? ./cluster.sh exec $1 COMMAND..."; in_host "$@" ;;
+  exec) is_host "${1:-}"; [ $# -gt 1 ] || die "missing command; usage: ./cluster.sh exec $1 COMMAND..."; in_host "$@" ;;
   env)
     is_host "${1:-}"
     echo "export DOCKER_HOST=unix://$DIR/hosts/$1/run/swarm/swarmd.sock"
@@ -479,5 +481,5 @@ case $verb in
   clock) is_host "${1:-}"; set_clock "$1" "${2:-}" ;;
   poweroff) is_host "${1:-}"; power_off "$1" ;;
   '' | help | -h | --help) sed -n '2,/^set -euo/p' "${BASH_SOURCE[0]}" | sed '$d; s/^# \{0,1\}//' ;;
-  *) die "there is no verb '$verb'; ./cluster.sh alone lists them" ;;
+  *) die "unknown command '$verb'; see ./cluster.sh --help" ;;
 esac

@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { STATE_FORMAT } from '../swarmd/machine/state-format.ts';
 import { buildDeb, tarballOf } from './deb.ts';
-import { type Architecture, addNative, PROCESSORS, writeCommon } from './tree.ts';
+import { type Architecture, addNative, NODE_ARCHITECTURES, writeCommon } from './tree.ts';
 
 const root = resolve(import.meta.dirname, '..');
 const out = join(root, 'dist/package');
@@ -25,7 +25,7 @@ const { values: flags, positionals: wanted } = parseArgs({
   allowPositionals: true,
 });
 const compression = flags.quick ? ['-Zzstd', '-z1'] : ['-Zxz'];
-const all = Object.keys(PROCESSORS) as Architecture[];
+const all = Object.keys(NODE_ARCHITECTURES) as Architecture[];
 const unknown = wanted.filter((name) => !all.some((architecture) => architecture === name));
 if (unknown.length > 0) {
   console.error(`There is no package for ${unknown.join(', ')}, only for ${all.join(' and ')}.`);

@@ -6,9 +6,9 @@ import { bundle } from './bundle.ts';
 import { extract, fetchPackage, type Pin } from './downloads.ts';
 import { licensesOf } from './licenses.ts';
 
-/** What Debian and Node call the same processor. */
-export const PROCESSORS = { amd64: 'x64', arm64: 'arm64' } as const;
-export type Architecture = keyof typeof PROCESSORS;
+/** Node's name for each Debian architecture. */
+export const NODE_ARCHITECTURES = { amd64: 'x64', arm64: 'arm64' } as const;
+export type Architecture = keyof typeof NODE_ARCHITECTURES;
 
 /** The newest release with long support. */
 const NODE_VERSION = '24.24.0';
@@ -43,7 +43,7 @@ const GENERATED = [
 const LIBRARY = 'usr/lib/swarm-ts';
 const DOCUMENTS = 'usr/share/doc/swarm-ts';
 
-/** Writes to `target` what an installation has on every processor, where it is to be below /. */
+/** Writes the architecture-independent files to `target`, laid out as below /. */
 export async function writeCommon(root: string, target: string): Promise<void> {
   cpSync(join(root, 'packaging/root'), target, { recursive: true });
   const packages = await bundle(root, join(target, LIBRARY));
@@ -60,19 +60,19 @@ export async function writeCommon(root: string, target: string): Promise<void> {
   put(join(target, DOCUMENTS, 'licenses-npm.gz'), compressed(licensesOf(packages)));
 }
 
-/** Adds what is made for one kind of processor: Node.js, and the native code of two packages. */
+/** Adds the architecture-specific files: Node.js, and the native code of two packages. */
 export function addNative(
   init: { root: string; downloads: string; architecture: Architecture },
   target: string,
 ): void {
   const { root, downloads, architecture } = init;
-  const processor = PROCESSORS[architecture];
+  const arch = NODE_ARCHITECTURES[architecture];
   const library = join(target, LIBRARY);
   const node = fetchPackage(NODE[architecture], downloads);
   put(join(library, 'node'), extract(node, 'bin/node'), 0o755);
   put(join(target, DOCUMENTS, 'licenses-node.gz'), compressed(extract(node, 'LICENSE')));
-  const koffi = fetchPackage(locked(root, `@koromix/koffi-linux-${processor}`), downloads);
-  put(join(library, 'koffi.node'), extract(koffi, `linux_${processor}/koffi.node`));
+  const koffi = fetchPackage(locked(root, `@koromix/koffi-linux-${arch}`), downloads);
+  put(join(library, 'koffi.node'), extract(koffi, `linux_${arch}/koffi.node`));
   const prebuilds = join(root, 'node_modules/classic-level/prebuilds');
   put(join(library, 'classic-level.node'), readFileSync(join(prebuilds, LEVELDB[architecture])));
 }
@@ -84,7 +84,7 @@ function put(path: string, content: string | Buffer, mode = 0o644): void {
 
 const compressed = (content: string | Buffer) => gzipSync(content, { level: 9 });
 
-/** The release of a package that package-lock.json names, also for processors other than this one. */
+/** The release of a package that package-lock.json names, also for other architectures. */
 function locked(root: string, name: string): Pin {
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
   const { version, integrity } = lock.packages[`node_modules/${name}`];

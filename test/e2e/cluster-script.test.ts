@@ -123,8 +123,8 @@ test('up again, unknown hosts and unknown verbs are refused with what to do', {
     (await script('exec', 'nobody', 'true')).stderr,
     /no host named 'nobody'; there are:/,
   );
-  assert.match((await script('bogus')).stderr, /there is no verb 'bogus'/);
-  assert.match((await script('exec', 'manager')).stderr, /exec what\?/);
+  assert.match((await script('bogus')).stderr, /unknown command 'bogus'/);
+  assert.match((await script('exec', 'manager')).stderr, /missing command/);
 });
 
 test('a host can be added, and env points a client at it', { skip }, async () => {
