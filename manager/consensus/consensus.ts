@@ -353,7 +353,7 @@ export class Consensus implements ConsensusApi, Startable {
   #onDiskFailed(error: unknown): void {
     if (this.#ended || this.#stopping) return;
     this.#components.logger.error({ err: error }, 'the raft log cannot be written');
-    this.#handOver().then(() => {
+    void this.#handOver().then(() => {
       if (this.#ended || this.#stopping) return;
       const { voters } = this.#replica.loop.confState;
       this.#readsAlone = voters.length === 1 && voters[0] === this.raftId;

@@ -242,7 +242,7 @@ export class Replica {
   }
 
   #takeSnapshot(): void {
-    this.snapshotter.take(this.#appliedState());
+    void this.snapshotter.take(this.#appliedState());
   }
 
   #appliedState(): AppliedState {

@@ -334,7 +334,7 @@ export class Overlays {
     const settling = overlay.announce(identity);
     const refresh = () => this.refresh(overlay.network.id);
     settling.then(refresh, refresh);
-    refresh();
+    void refresh();
   }
 
   async #removeIfUnused(networkId: string): Promise<void> {
@@ -372,6 +372,6 @@ export class Overlays {
     const overlay = this.#present.get(networkId);
     if (!overlay) return;
     const isNew = await this.#balancers.follow(overlay, this.#attachments.get(networkId));
-    if (isNew) this.refresh(networkId);
+    if (isNew) void this.refresh(networkId);
   }
 }

@@ -105,7 +105,7 @@ export class RelayProcess implements PortRelay {
     socket.once('close', () => {
       relays.delete(path);
       // Unless it had nothing left to do.
-      if (path === this.#own && this.#plan?.ports.some(needsRelay)) this.#try();
+      if (path === this.#own && this.#plan?.ports.some(needsRelay)) void this.#try();
     });
   }
 

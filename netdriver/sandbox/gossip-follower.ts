@@ -59,7 +59,7 @@ export class GossipFollower {
   #follow(networkId: string, endpointsChanged: boolean): void {
     const { names, overlays } = this.#components;
     if (endpointsChanged) names.invalidate(networkId);
-    overlays.refresh(networkId);
+    void overlays.refresh(networkId);
     if (!endpointsChanged || networkId !== overlays.ingress?.network.id) return;
     this.#syncClientRoutes(networkId);
   }

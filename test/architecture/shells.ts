@@ -75,6 +75,14 @@ function isUsed({ parent }: ts.Node): boolean {
   if (ts.isConditionalExpression(parent) || ts.isParenthesizedExpression(parent)) {
     return isUsed(parent);
   }
+  // A list of allowed values: `['rr', 'sh'].includes(scheduler)`.
+  const outer = parent.parent;
+  if (
+    ts.isArrayLiteralExpression(parent) &&
+    ts.isPropertyAccessExpression(outer) &&
+    outer.name.text === 'includes'
+  )
+    return false;
   return (
     ts.isArrayLiteralExpression(parent) ||
     ts.isCallExpression(parent) ||

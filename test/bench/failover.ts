@@ -75,7 +75,7 @@ async function round(swarm: SwarmUnderTest, breakIt: Break): Promise<number> {
 async function nextWrite(swarm: SwarmUnderTest, host: string): Promise<void> {
   const accepted = new AbortController();
   for (let i = 0; i < DEADLINE_MS / PAUSE_MS && !accepted.signal.aborted; i++) {
-    write(swarm, host).then((ok) => ok && accepted.abort());
+    void write(swarm, host).then((ok) => ok && accepted.abort());
     await sleep(PAUSE_MS, undefined, { signal: accepted.signal }).catch(() => undefined);
   }
   if (!accepted.signal.aborted) throw new Error(`${host} accepted nothing in ${DEADLINE_MS} ms`);

@@ -29,7 +29,7 @@ const lab = await Lab.up({ managers: 1, workers: 0 });
 const apis = new Map<string, Api>();
 const figures: Figure[] = [];
 const stop = () => {
-  lab.down().finally(() => process.exit(130));
+  void lab.down().finally(() => process.exit(130));
 };
 process.once('SIGINT', stop);
 process.once('SIGTERM', stop);

@@ -86,7 +86,7 @@ export class Clients {
     while (!this.#stopped) {
       const adding = this.#add(host);
       this.#underWay.add(adding);
-      adding.finally(() => this.#underWay.delete(adding));
+      void adding.finally(() => this.#underWay.delete(adding));
       await sleep(PACE_MS);
     }
   }

@@ -51,7 +51,8 @@ inside ip link set lo up
 inside ip link add uplink type veth peer name other
 inside ip addr add 192.0.2.1/24 dev uplink
 inside ip link set uplink up
-export PATH="$dir/pkg/usr/sbin:$dir/pkg/usr/bin:$PATH" LD_LIBRARY_PATH="$dir/pkg/lib/$(uname -m)-linux-gnu"
+LD_LIBRARY_PATH="$dir/pkg/lib/$(uname -m)-linux-gnu"
+export PATH="$dir/pkg/usr/sbin:$dir/pkg/usr/bin:$PATH" LD_LIBRARY_PATH
 inside unshare --mount bash -c "mount -t tmpfs run /run && exec dockerd --iptables=false --bridge=none \
   --data-root '$dir/data' --exec-root '$dir/exec' --pidfile '$dir/pid' -H 'unix://$dir/socket'" >>log 2>&1 &
 export DOCKER_HOST="unix://$dir/socket"

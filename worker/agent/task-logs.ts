@@ -85,7 +85,7 @@ export class TaskLogs {
       if (!container || this.#reading.has(task.id) || !this.#selects(task)) continue;
       this.#reading.add(task.id);
       this.#active++;
-      this.#readTask(task, container, options, signal).finally(() => {
+      void this.#readTask(task, container, options, signal).finally(() => {
         this.#active--;
         this.#changed.fire();
       });

@@ -133,7 +133,7 @@ export class LogDisk {
     const written = this.#db.put(key, this.#vault.seal(key, data), { sync: true });
     const settled = written.catch(() => undefined);
     this.#chunksUnderWay.add(settled);
-    settled.then(() => this.#chunksUnderWay.delete(settled));
+    void settled.then(() => this.#chunksUnderWay.delete(settled));
     return written;
   }
 

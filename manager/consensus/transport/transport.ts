@@ -104,7 +104,7 @@ export class Transport {
   #resolve(raftId: number): void {
     if (this.#resolving.has(raftId)) return;
     this.#resolving.add(raftId);
-    this.#askPeers(raftId)
+    void this.#askPeers(raftId)
       .then((addr) => {
         if (addr && !this.#closed && !this.#peers.has(raftId)) {
           this.#place(raftId, { nodeId: '', addr });

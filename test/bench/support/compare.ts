@@ -33,7 +33,7 @@ async function measureOn(
 ): Promise<Measured> {
   const swarm = await up();
   const stop = () => {
-    swarm.down().finally(() => process.exit(130));
+    void swarm.down().finally(() => process.exit(130));
   };
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);

@@ -270,7 +270,7 @@ it('a proposal too large, and those above what may wait, are refused', () => {
   );
   for (let index = 1; index <= room / largest; index++) {
     proposals.checkRoom(largest);
-    proposals.add(index, largest);
+    void proposals.add(index, largest);
   }
   assert.throws(
     () => proposals.checkRoom(1),
