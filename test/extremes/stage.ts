@@ -233,12 +233,17 @@ export class Stage {
 
   /** Waits until the service has the tasks that it wants, and one of them has got as far as it can. */
   async #tasksOf(id: string): Promise<void> {
-    type Service = { ServiceStatus: { DesiredTasks: number } };
+    type Service = {
+      Spec: { Mode: { ReplicatedJob?: { TotalCompletions: number } } };
+      ServiceStatus: { DesiredTasks: number };
+    };
     type Task = { Status: { State: string; Err?: string } };
     await converges(async () => {
       const query = `status=1&filters={"id":["${id}"]}`;
       const [service] = await this.leader.call<Service[]>('GET', `/services?${query}`);
-      const wanted = service?.ServiceStatus.DesiredTasks ?? 0;
+      // A job's DesiredTasks is its concurrency, even if it needs fewer completions.
+      const completions = service?.Spec.Mode.ReplicatedJob?.TotalCompletions ?? Infinity;
+      const wanted = Math.min(service?.ServiceStatus.DesiredTasks ?? 0, completions);
       if (wanted > 1) return assert.ok((await this.#taskCount()) >= wanted, 'tasks are missing');
       const tasks = await this.leader.call<Task[]>('GET', `/tasks?filters={"service":["${id}"]}`);
       const isFar = ({ Status }: Task) => Status.Err || FAR_STATES.includes(Status.State);
