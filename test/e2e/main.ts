@@ -9,6 +9,7 @@ import { runFiles } from '../support/run-files.ts';
 const [wanted = ''] = process.argv.slice(2);
 /** The longest first, so that none of them is left alone at the end. */
 const LONG = [
+  'extreme-values',
   'walkthroughs-ipv6',
   'upgrade',
   'lock',
