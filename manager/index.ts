@@ -26,6 +26,7 @@ export { isConntrackFull } from './dispatcher/node-condition.ts';
 export { Manager } from './manager.ts';
 export type { ManagerComponents, ManagerInit, ManagerMode } from './manager-init.ts';
 export { isDirty } from './orchestrator/dirty.ts';
+export { splitConstraint } from './scheduler/constraint.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';

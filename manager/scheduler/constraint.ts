@@ -67,12 +67,22 @@ export function formatConstraint({ key, operator, value }: Constraint): string {
   return `${key}${operator}${value}`;
 }
 
-function parse(expression: string): Constraint {
-  const operator = expression.includes('==') ? '==' : '!=';
+/** Splits at the first `operator`, if any. Key and value are neither trimmed nor validated. */
+export function splitConstraint(
+  expression: string,
+  operator: Constraint['operator'],
+): Constraint | undefined {
   const at = expression.indexOf(operator);
-  if (at < 0) throw invalid('constraint expected one operator from ==, !=', expression);
-  const key = expression.slice(0, at).trim();
-  const value = expression.slice(at + operator.length).trim();
+  if (at < 0) return undefined;
+  return { key: expression.slice(0, at), operator, value: expression.slice(at + operator.length) };
+}
+
+function parse(expression: string): Constraint {
+  const parts = splitConstraint(expression, '==') ?? splitConstraint(expression, '!=');
+  if (!parts) throw invalid('constraint expected one operator from ==, !=', expression);
+  const { operator } = parts;
+  const key = parts.key.trim();
+  const value = parts.value.trim();
   if (!KEY.test(key)) throw invalid(`key '${key}' is invalid`, expression);
   if (!VALUE.test(value)) throw invalid(`value '${value}' is invalid`, expression);
   return { key, operator, value };

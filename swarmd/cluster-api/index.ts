@@ -13,8 +13,9 @@ import {
 import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
 import { networkTraceRoutes } from '../diagnostics/trace/route.ts';
 import { NodeApiClient } from '../node-rpc/client.ts';
-import { type KeepImage, requestCopy, type WantedImage } from '../node-rpc/image-copy.ts';
+import { requestCopy } from '../node-rpc/image-copy.ts';
 import { Locator } from '../node-rpc/locator.ts';
+import { type KeepImage, LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
 import { NodeApiServer } from '../node-rpc/server.ts';
 import { containerRoutes } from './routes/containers.ts';
 import { eventRoutes } from './routes/events.ts';
@@ -24,7 +25,7 @@ import { systemRoutes } from './routes/system.ts';
 import { usageRoutes } from './routes/usage.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 
-export type { WantedImage } from '../node-rpc/image-copy.ts';
+export type { WantedImage } from '../node-rpc/protocol.ts';
 
 const ROUTES = [
   systemRoutes,
@@ -62,8 +63,8 @@ export function createClusterApi(
   { listen }: { readonly listen: readonly ListenAddress[] },
 ): ClusterApi {
   const { clock, links, logger, node, route } = components;
-  const door = new NodeApiServer(components);
-  const engines = new NodeApiClient({ links, door, ownId: () => node.state().nodeId });
+  const server = new NodeApiServer(components);
+  const engines = new NodeApiClient({ links, server, ownId: () => node.state().nodeId });
   const app = emptyApp(logger);
   const parts = { node, engines, clock, logger, locator: new Locator() };
   for (const routes of ROUTES) routes(app, parts);
@@ -80,7 +81,7 @@ export function createClusterApi(
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
     async start() {
       await app.ready();
-      links.serve('swarm-engine/1', door.accept);
+      links.serve(LINK_PROTOCOL, server.accept);
       for (const listener of listeners) await listener.start();
     },
     async stop() {

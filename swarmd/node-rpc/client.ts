@@ -1,14 +1,15 @@
 import { Agent, type ClientRequestArgs, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { MemberLinks } from '../../netdriver/index.ts';
-import { KEEP_ALIVE_MS, type NodeApiServer } from './server.ts';
+import { KEEP_ALIVE_MS, LINK_PROTOCOL } from './protocol.ts';
+import type { NodeApiServer } from './server.ts';
 
 /** Kept for the next request; it may have been lost unnoticed when it is older. */
 const IDLE_MS = 30_000;
 
 export interface NodeApiClientComponents {
   readonly links: MemberLinks;
-  readonly door: NodeApiServer;
+  readonly server: NodeApiServer;
   /** This node's; '' outside a swarm. */
   readonly ownId: () => string;
 }
@@ -25,12 +26,12 @@ export class NodeApiClient {
 
   /** Fails with SWM_UNAVAILABLE when the node is not reached. */
   request(nodeId: string, options: Pick<ClientRequestArgs, 'method' | 'path' | 'headers'>) {
-    const { door, ownId } = this.#components;
-    const way =
+    const { server, ownId } = this.#components;
+    const transport =
       nodeId === ownId()
-        ? { createConnection: () => door.connect(nodeId) }
+        ? { createConnection: () => server.connect(nodeId) }
         : { agent: this.#agent, host: nodeId };
-    return request({ ...options, ...way });
+    return request({ ...options, ...transport });
   }
 
   stop(): void {
@@ -53,7 +54,7 @@ class LinkAgent extends Agent {
   ): undefined {
     // The transport has a time limit of its own.
     const { signal } = new AbortController();
-    this.#links.dial(host ?? '', 'swarm-engine/1', signal).then(
+    this.#links.dial(host ?? '', LINK_PROTOCOL, signal).then(
       (connection) => callback(null, connection.setKeepAlive(true, KEEP_ALIVE_MS)),
       (error: Error) => callback(error, undefined as unknown as Duplex),
     );

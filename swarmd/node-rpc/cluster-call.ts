@@ -10,7 +10,7 @@ import type { SwarmNodeApi } from '../api/index.ts';
 import type { NodeApiClient } from './client.ts';
 import { nodesNamed } from './names.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from './nodes.ts';
-import { CALLER_HEADER } from './server.ts';
+import { CALLER_HEADER } from './protocol.ts';
 
 /** Whoever has not answered by then is left out, and named. */
 const ANSWER_MS = 2_000;

@@ -2,23 +2,9 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { NodeApiClient } from './client.ts';
+import { COPY_PATH, type WantedImage } from './protocol.ts';
 
-/**
- * Answers when the image is there. With `bytes` it is a spare copy, which leaves room on the disk; without,
- * a container needs it, and it takes what there is, as for a task.
- */
-export const COPY_PATH = '/cluster/image-copy';
-
-/** An image that no registry has, of which a node is to keep a copy. */
-export interface WantedImage {
-  readonly reference: string;
-  readonly bytes: number;
-}
-
-/** Resolves when the image is on this node. Throws when its disk would be too full. */
-export type KeepImage = (image: WantedImage, signal?: AbortSignal) => Promise<void>;
-
-/** Resolves when the image is on that node, and rejects with its reason when it will not be. */
+/** Resolves once the node has stored the image; rejects with the node's error otherwise. */
 export async function requestCopy(
   engines: NodeApiClient,
   nodeId: string,
@@ -33,7 +19,8 @@ export async function requestCopy(
     request.end();
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     const answer = await text(response);
-    if (response.statusCode !== 200) throw new Error(`node ${nodeId} has no copy: ${answer}`);
+    if (response.statusCode !== 200)
+      throw new Error(`node ${nodeId} failed to replicate the image: ${answer}`);
   } finally {
     signal.removeEventListener('abort', end);
   }

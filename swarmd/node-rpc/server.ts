@@ -7,23 +7,26 @@ import { withoutVersion } from '../api/http/api-version.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
-import { serveTracer, TRACER_PATH } from '../diagnostics/trace/remote-tracer.ts';
 import { nodeFacts } from './facts.ts';
-import { COPY_PATH, imageWanted, type KeepImage } from './image-copy.ts';
+import { imageWanted } from './image-copy.ts';
+import {
+  CALLER_HEADER,
+  COPY_PATH,
+  FACTS_PATH,
+  KEEP_ALIVE_MS,
+  type KeepImage,
+  NETWORK_PATH,
+  TRACER_PATH,
+  USAGE_PATH,
+} from './protocol.ts';
+import { serveTracer } from './serve-tracer.ts';
 
-/** Who asked the manager, for the log of the node. */
-export const CALLER_HEADER = 'x-swarm-asked-by';
-/** The questions that are not of the Engine API, which has nothing below `/cluster`. */
-export const FACTS_PATH = '/cluster/facts';
-export const USAGE_PATH = '/cluster/usage';
-/** With `?network=ID`, or the ingress network without it. */
-export const NETWORK_PATH = '/cluster/network';
-type Question = (
+type Handler = (
   node: SwarmNodeApi,
   query: URLSearchParams,
   components: NodeApiServerComponents,
 ) => Promise<object>;
-const QUESTIONS: Readonly<Record<string, Question>> = {
+const HANDLERS: Readonly<Record<string, Handler>> = {
   [FACTS_PATH]: nodeFacts,
   [USAGE_PATH]: ({ engine }) => engine.usage(),
   [NETWORK_PATH]: async ({ netdriver }, query) => ({
@@ -40,8 +43,6 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     return {};
   },
 };
-/** Of idle connections: one whose other end vanished is noticed by this alone. */
-export const KEEP_ALIVE_MS = 15_000;
 
 export interface NodeApiServerComponents {
   readonly node: SwarmNodeApi;
@@ -59,7 +60,7 @@ export class NodeApiServer {
 
   constructor(components: NodeApiServerComponents) {
     this.#components = components;
-    this.#server = unboundApiServer((request, response) => this.#answer(request, response));
+    this.#server = unboundApiServer((request, response) => this.#handle(request, response));
   }
 
   /** For the connections of members. */
@@ -72,22 +73,22 @@ export class NodeApiServer {
     // Who has ended the input of a container still gets its output.
     connection.allowHalfOpen = true;
     connection.setKeepAlive(true, KEEP_ALIVE_MS);
-    this.#take(connection, peer.nodeId);
+    this.#serve(connection, peer.nodeId);
   };
 
   /** A connection of the manager that this node itself is. */
   connect(nodeId: string): Duplex {
     const [ours, theirs] = duplexPair();
-    this.#take(theirs, nodeId);
+    this.#serve(theirs, nodeId);
     return ours;
   }
 
-  #take(connection: Duplex, manager: string): void {
+  #serve(connection: Duplex, manager: string): void {
     this.#managers.set(connection, manager);
     this.#server.emit('connection', connection);
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #handle(request: IncomingMessage, response: ServerResponse): void {
     const { method, url = '', headers, socket } = request;
     const { logger, node, route } = this.#components;
     const manager = this.#managers.get(socket);
@@ -98,9 +99,9 @@ export class NodeApiServer {
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
       'a manager asks this engine',
     );
-    const question = QUESTIONS[path];
-    if (question) {
-      question(node, new URLSearchParams(query), this.#components).then(
+    const handler = HANDLERS[path];
+    if (handler) {
+      handler(node, new URLSearchParams(query), this.#components).then(
         (answer) => response.end(JSON.stringify(answer)),
         (error) => {
           const { status, message } = httpErrorOf(error);

@@ -2,8 +2,8 @@ import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall, NodeResponse } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import type { ImageSummary } from '../merge/images.ts';
+import type { Candidate } from '../placement/candidates.ts';
 import { candidatesOf } from '../placement/candidates.ts';
-import type { Candidate } from '../placement/placement.ts';
 import { spellings } from './resolve.ts';
 import { serviceImages } from './service-images.ts';
 

@@ -4,9 +4,9 @@ import { httpErrorOf, notFound } from '../../api/http/errors.ts';
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import type { ImageFacts } from '../../node-rpc/facts.ts';
-import { COPY_PATH } from '../../node-rpc/image-copy.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import type { Candidate } from '../placement/placement.ts';
+import { COPY_PATH } from '../../node-rpc/protocol.ts';
+import type { Candidate } from '../placement/candidates.ts';
 
 /** What registries answer to who has no login. */
 const REFUSED = [401, 403, 404];

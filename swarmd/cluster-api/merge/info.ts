@@ -1,4 +1,5 @@
-import { active, type Candidate, reserved } from '../placement/placement.ts';
+import type { Candidate } from '../placement/candidates.ts';
+import { active, reserved } from '../placement/placement.ts';
 
 /** What GET /info says of one engine, where it is another thing for all of them. */
 export function clusterInfo(reports: readonly Candidate[]) {

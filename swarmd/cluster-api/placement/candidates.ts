@@ -1,10 +1,18 @@
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import type { NodeFacts } from '../../node-rpc/facts.ts';
-import { FACTS_PATH } from '../../node-rpc/server.ts';
-import type { Candidate } from './placement.ts';
+import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { FACTS_PATH } from '../../node-rpc/protocol.ts';
 
-/** All nodes, with what those tell that answer. */
+export interface Candidate {
+  readonly node: ClusterNode;
+  /** Undefined if the node is unreachable. */
+  readonly facts?: NodeFacts | undefined;
+  /** Why `facts` is missing. */
+  readonly error?: string | undefined;
+}
+
+/** All nodes, with the facts of those that respond. */
 export async function candidatesOf(call: ClusterCall): Promise<Candidate[]> {
   const { answers, away } = await call.askAll({ path: FACTS_PATH });
   return call.nodes.map((node) => {

@@ -3,6 +3,7 @@ import type { ContainerFacts, NodeFacts } from '../../node-rpc/facts.ts';
 import { choose } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { matchesReference, resolveImage, spellings } from '../images/resolve.ts';
+import type { Candidate } from './candidates.ts';
 import { reasonsByNode } from './reasons.ts';
 import type { Rule } from './rules.ts';
 
@@ -20,14 +21,6 @@ export interface PlacementRequest {
   readonly networks: readonly string[];
   /** The id of the container that ends before this one starts, or ''. */
   readonly replaced: string;
-}
-
-export interface Candidate {
-  readonly node: ClusterNode;
-  /** Undefined when it is away. */
-  readonly facts?: NodeFacts | undefined;
-  /** Why there are no facts. */
-  readonly error?: string | undefined;
 }
 
 const ENDED = ['exited', 'dead'];

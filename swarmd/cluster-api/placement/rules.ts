@@ -1,5 +1,6 @@
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { splitConstraint } from '../../../manager/index.ts';
 import { badRequest } from '../../api/http/errors.ts';
 
 /** What a container wants of its node, as first Swarm spelled it: `storage!=disk`, `node==~worker-*`. */
@@ -22,6 +23,8 @@ export interface Rules {
 }
 
 const LABEL = 'com.docker.swarm.';
+/** Unlike a service constraint's key, this one may be a single character or start with a digit. */
+const KEY = /^\w[\w.-]*\s*$/;
 const KINDS = { constraint: 'constraints', affinity: 'affinities' } as const;
 
 export function parseRules(field: string, texts: readonly string[]): Rule[] {
@@ -32,16 +35,19 @@ export function parseRules(field: string, texts: readonly string[]): Rule[] {
 /** `KEY==VALUE` or `KEY!=VALUE`. A value may have `*`, or be a regular expression between slashes. */
 export function parseRule(text: string): Rule {
   checkLimit(REQUEST_LIMITS.pattern, 'constraint or affinity', text.length);
-  const [, key, operator, soft, value] = /^([\w][\w.-]*)\s*(==|!=)(~?)\s*(.+)$/.exec(text) ?? [];
-  if (!key || !value) {
+  const parts = [splitConstraint(text, '=='), splitConstraint(text, '!=')].find(
+    (split) => split && KEY.test(split.key),
+  );
+  const [, soft, value] = /^(~?)\s*(.+)$/.exec(parts?.value ?? '') ?? [];
+  if (!parts || !value) {
     throw badRequest(
       `"${text}" is no rule: write KEY==VALUE or KEY!=VALUE, with ~ after it a wish`,
     );
   }
   const pattern = patternOf(value, text);
-  const isEqual = operator === '==';
+  const isEqual = parts.operator === '==';
   return {
-    key,
+    key: parts.key.trim(),
     text,
     value,
     isSoft: soft === '~',

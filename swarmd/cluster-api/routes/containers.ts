@@ -28,10 +28,10 @@ import {
   sampleInCluster,
   summaryInCluster,
 } from '../merge/containers.ts';
-import { candidatesOf } from '../placement/candidates.ts';
+import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { readCreateRequest } from '../placement/create-request.ts';
 import { refuseIngressPorts } from '../placement/ingress-ports.ts';
-import { type Candidate, placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';
+import { placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';
 import { swarmNetwork } from './networks.ts';
 import { ensureVolumes } from './volumes.ts';
 

@@ -20,8 +20,8 @@ import { removeImage } from '../images/remove.ts';
 import { resolveImage } from '../images/resolve.ts';
 import { serviceImages } from '../images/service-images.ts';
 import { type ImageSummary, mergeImages } from '../merge/images.ts';
-import { candidatesOf } from '../placement/candidates.ts';
-import { type Candidate, meetsConstraint } from '../placement/placement.ts';
+import { type Candidate, candidatesOf } from '../placement/candidates.ts';
+import { meetsConstraint } from '../placement/placement.ts';
 import { parseRules, type Rule } from '../placement/rules.ts';
 
 interface ByWildcard {

@@ -3,7 +3,7 @@ import type { NodeUsage } from '../../../common/docker/usage.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
-import { USAGE_PATH } from '../../node-rpc/server.ts';
+import { USAGE_PATH } from '../../node-rpc/protocol.ts';
 
 /** One node in the answer: `usage`, or why there is none. */
 interface NodeReading {

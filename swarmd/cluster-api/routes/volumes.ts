@@ -15,9 +15,9 @@ import { choose, type Found, namesToFilter, readReference } from '../../node-rpc
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withFilters, withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
-import { candidatesOf } from '../placement/candidates.ts';
+import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { withFields } from '../placement/create-request.ts';
-import { type Candidate, placeVolume } from '../placement/placement.ts';
+import { placeVolume } from '../placement/placement.ts';
 import { parseRules, rulesOfLabels } from '../placement/rules.ts';
 
 interface ByWildcard {

@@ -7,7 +7,7 @@ import { Query } from '../../api/http/query.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
-import { NETWORK_PATH } from '../../node-rpc/server.ts';
+import { NETWORK_PATH } from '../../node-rpc/protocol.ts';
 import { findingsOf, type NodeReport, type Problem } from '../problems.ts';
 import { DestinationResolver } from '../trace/destinations.ts';
 import { Tracing } from '../trace/tracing.ts';

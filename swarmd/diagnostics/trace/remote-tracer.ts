@@ -1,48 +1,33 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import type { TracerApi } from '../../../netdriver/index.ts';
-import { badRequest } from '../../api/http/errors.ts';
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
+import {
+  TRACER_PATH,
+  type TracerMethod,
+  type TracerResponse,
+  type TracerResult,
+} from '../../node-rpc/protocol.ts';
 
-/** With `?method=` and its arguments as JSON in `?args=`. */
-export const TRACER_PATH = '/cluster/tracer';
+/** An unreachable DNS server, or path MTU discovery on a slow path, takes several seconds. */
+const TRACER_TIMEOUT_MS = 20_000;
 
-type Method = keyof TracerApi;
-type Answer<M extends Method> = Awaited<ReturnType<TracerApi[M]>>;
-
-const METHODS: Readonly<Record<Method, true>> = {
-  ...{ attempt: true, destination: true, detours: true, entry: true, lookUp: true },
-  ...{ pastDamage: true, shortages: true, station: true, watch: true, watching: true },
-};
-/** A name server that is away, or the largest packet on a slow path, takes some seconds. */
-const PATIENCE_MS = 20_000;
-
-/** Asks the tracer of a node. */
-export async function callTracer<M extends Method>(
+/** Calls a method of a node's tracer. */
+export async function callTracer<M extends TracerMethod>(
   { call, clock }: { readonly call: ClusterCall; readonly clock: Clock },
   node: ClusterNode,
   method: M,
   ...args: Parameters<TracerApi[M]>
-): Promise<Answer<M>> {
+): Promise<TracerResult<M>> {
   const query = new URLSearchParams({ method, args: JSON.stringify(args) });
   const late = () => new NodeUnreachableError(node);
-  const question = { path: `${TRACER_PATH}?${query}`, isSlow: true, isForDown: true };
-  // Whether a node that is down hears anybody is known soon.
+  const request = { path: `${TRACER_PATH}?${query}`, isSlow: true, isForDown: true };
+  // Fail fast if a node that is marked down is also unreachable.
   if (!node.isUp) await call.ask(node, { path: '/version', isForDown: true });
-  const answer = await within(clock, { ms: PATIENCE_MS, late }, () => call.ask(node, question));
-  return contentOf<{ result: Answer<M> }>(answer).result;
-}
-
-/** The node's side of it. */
-export async function serveTracer(
-  tracer: TracerApi,
-  query: URLSearchParams,
-): Promise<{ result: unknown }> {
-  const method = query.get('method') ?? '';
-  if (!Object.hasOwn(METHODS, method)) throw badRequest(`a tracer has no "${method}"`);
-  const args = JSON.parse(query.get('args') ?? '[]') as unknown[];
-  const ask = tracer[method as Method] as (...args: unknown[]) => unknown;
-  return { result: await ask.apply(tracer, args) };
+  const answer = await within(clock, { ms: TRACER_TIMEOUT_MS, late }, () =>
+    call.ask(node, request),
+  );
+  return contentOf<TracerResponse<M>>(answer).result;
 }

@@ -33,7 +33,7 @@ export async function testCluster(t: TestContext, clock = systemClock): Promise<
   const [manager, worker] = [await apiBench(), await apiBench({ swarm: false })];
   await addNode(manager.control, WORKER_ID, 'host2', NodeRole.WORKER);
   await Promise.all([manager.app.ready(), worker.app.ready()]);
-  const door = new NodeApiServer({
+  const nodeApi = new NodeApiServer({
     node: worker.node,
     logger: silentLogger,
     route: (request, response) => worker.app.routing(request, response),
@@ -44,7 +44,7 @@ export async function testCluster(t: TestContext, clock = systemClock): Promise<
   });
   const asker = GossipPeer.fromPartial({ nodeId: NODE_ID, isManager: true });
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    door.accept(asker, socket as TLSSocket);
+    nodeApi.accept(asker, socket as TLSSocket);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -6,13 +6,14 @@ import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { type Logger, pino } from 'pino';
 import { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
-import { CALLER_HEADER, NodeApiServer } from '../../../swarmd/node-rpc/server.ts';
+import { CALLER_HEADER } from '../../../swarmd/node-rpc/protocol.ts';
+import { NodeApiServer } from '../../../swarmd/node-rpc/server.ts';
 import { FakeNode } from '../api/bench.ts';
 
 test('only managers get in, and the node writes down who asks', async () => {
   const lines: string[] = [];
   const logger: Logger = pino({ base: null }, { write: (line) => void lines.push(line) });
-  const door = new NodeApiServer({
+  const server = new NodeApiServer({
     node: new FakeNode(),
     logger,
     route: (_request, response) => response.end('answer'),
@@ -22,7 +23,7 @@ test('only managers get in, and the node writes down who asks', async () => {
     const [ours, theirs] = duplexPair();
     const connection = Object.assign(theirs, { setKeepAlive: () => theirs });
     const peer = GossipPeer.fromPartial({ nodeId: 'asker', isManager });
-    door.accept(peer, connection as unknown as TLSSocket);
+    server.accept(peer, connection as unknown as TLSSocket);
     return { ours, theirs };
   };
   assert.equal(enter(false).theirs.destroyed, true);

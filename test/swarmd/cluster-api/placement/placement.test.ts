@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Candidate } from '../../../../swarmd/cluster-api/placement/candidates.ts';
 import {
-  type Candidate,
   type PlacementRequest,
   place,
   placeVolume,

@@ -1,0 +1,39 @@
+// The node-to-node API: the Engine API over member links, plus the paths below `/cluster`.
+// Nodes of different releases exchange all of these, so no value or field may be renamed.
+import type { TracerApi } from '../../netdriver/index.ts';
+
+export const LINK_PROTOCOL = 'swarm-engine/1';
+/** TCP keepalive, the only way to detect that the peer of an idle connection is gone. */
+export const KEEP_ALIVE_MS = 15_000;
+/** Identifies the manager's client in the node's audit log. */
+export const CALLER_HEADER = 'x-swarm-asked-by';
+
+/** Returns `NodeFacts`. */
+export const FACTS_PATH = '/cluster/facts';
+/** Returns the engine's resource usage. */
+export const USAGE_PATH = '/cluster/usage';
+/** Checks the paths to all peers over `?network=ID` (default: the ingress network). */
+export const NETWORK_PATH = '/cluster/network';
+/** Calls the tracer: `?method=`, with a JSON array in `?args=`. Returns `TracerResponse`. */
+export const TRACER_PATH = '/cluster/tracer';
+/**
+ * Fetches the image `?reference=` and responds once it is stored. With `?bytes=` it is a replica, which
+ * must leave disk space free; without, a container needs it and it is pulled as for a task.
+ */
+export const COPY_PATH = '/cluster/image-copy';
+
+export type TracerMethod = keyof TracerApi;
+export type TracerResult<M extends TracerMethod> = Awaited<ReturnType<TracerApi[M]>>;
+
+export interface TracerResponse<M extends TracerMethod = TracerMethod> {
+  readonly result: TracerResult<M>;
+}
+
+/** A local-only image that a node is asked to replicate. */
+export interface WantedImage {
+  readonly reference: string;
+  readonly bytes: number;
+}
+
+/** Stores a replica on this node. Rejects if there is not enough disk space. */
+export type KeepImage = (image: WantedImage, signal?: AbortSignal) => Promise<void>;
