@@ -2,60 +2,60 @@
 # "systemctl reload swarmd" applies the options marked (reload). The others require "systemctl
 # restart swarmd", which leaves containers running.
 
-# what must survive a reboot
+# directory for persistent state
 #state-dir: /var/lib/swarm
 
-# sockets and what may be lost at a reboot
+# directory for sockets and runtime state that need not survive a reboot
 #run-dir: /run/swarm
 
-# where the API is served: unix:///path, tcp://host:port, or fd:// for the sockets that systemd
-# passes (default: these if there are any, or else swarmd.sock in --run-dir)
+# API listen address: unix:///path, tcp://host:port, or fd:// for systemd socket activation
+# (default: the sockets passed by systemd, otherwise swarmd.sock in --run-dir)
 #host: [unix:///run/swarm/swarmd.sock, "tcp://127.0.0.1:2375"]
 
-# who may use the API beside root; that makes them root (default: swarm, if there is such a group)
+# group that may use the API sockets; membership is equivalent to root access (default: swarm, if
+# it exists)
 #group: swarm
 
-# clients of tcp hosts must have a certificate of this CA
+# CA certificate used to verify client certificates on TCP listeners
 #tlscacert: /etc/swarm/ca.pem
 
-# certificate of tcp hosts
+# server certificate for TCP listeners
 #tlscert: /etc/swarm/cert.pem
 
-# its key
+# private key of the server certificate
 #tlskey: /etc/swarm/key.pem
 
-# use this containerd instead of starting one
+# socket of an existing containerd (default: start a private one)
 #containerd: /run/containerd/containerd.sock
 
-# host[:port] or CIDR: a registry reached without verified TLS, or without TLS (reload)
+# registry, as host[:port] or CIDR, that may use unverified TLS or plain HTTP (reload)
 #insecure-registry: ["registry.example:5000", 10.1.0.0/16]
 
-# engine label of this node (reload)
+# set an engine label on this node (reload)
 #label: {rack: a12, disk: ssd}
 
-# what services can reserve here: gpu=GPU-1 names one, disk=3 is an amount (reload)
+# generic resource that services can reserve on this node: named (gpu=GPU-1) or counted (disk=3)
+# (reload)
 #node-generic-resource: {gpu: [GPU-1, GPU-2], disk: 3}
 
-# where containers have their control groups
+# parent cgroup of all containers
 #cgroup-parent: /swarm
 
-# what chooses a task for a connection to a service; ipvs takes a kernel with the module ip_vs
+# load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module
 #balancer: nftables
 
-# port of gossip
+# port for gossip between nodes, 1 to 65535
 #gossip-port: 7946
 
-# whether managers may use the engine of this node, and, on a manager, whether the engines of all
-# nodes are served as one: on cluster.sock in --run-dir, and 1000 ports above each tcp host with
-# TLS
+# let managers use this node's engine; on a manager, also serve the cluster API on cluster.sock in
+# --run-dir and on the port of each TLS listener plus 1000
 #cluster-api: true
 
-# whether this node takes images from the other nodes and gives them its own; without it, all come
-# from registries
+# exchange images with other nodes; if false, images are pulled from registries only
 #image-exchange: true
 
-# serve /metrics, and nothing else, on a tcp port too
+# also serve /metrics on this TCP address, without the rest of the API
 #metrics-addr: 127.0.0.1:9323
 
-# what is logged: trace, debug, info, warn, error (reload)
+# log level: trace, debug, info, warn, error (reload)
 #log-level: info

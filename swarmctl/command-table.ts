@@ -68,7 +68,7 @@ const PROGRAM: Table = {
     },
   },
   container: {
-    description: 'Manage containers of this node',
+    description: 'Manage containers on this node',
     commands: {
       ...CONTAINERS,
       'ls list ps': () => import('./commands/container/list.ts'),
@@ -80,7 +80,7 @@ const PROGRAM: Table = {
   top: () => import('./commands/system/top.ts'),
   ps: () => import('./commands/container/list.ts'),
   image: {
-    description: 'Manage images of this node',
+    description: 'Manage images on this node',
     commands: {
       'pull push rm remove tag': () => import('./commands/image/image.ts'),
       'ls list': () => import('./commands/image/list.ts'),
@@ -95,7 +95,7 @@ const PROGRAM: Table = {
   volume: () => import('./commands/volume.ts'),
   'secret config': () => import('./commands/secret.ts'),
   system: {
-    description: 'Look at the node and its daemon',
+    description: 'Inspect this node and its daemon',
     commands: {
       ...SYSTEM,
       df: () => import('./commands/system/disk-usage.ts'),

@@ -1,9 +1,18 @@
-import { Command, type Option } from 'commander';
+import { Command, type Help, type Option } from 'commander';
 
 /** Commander's command, with Docker's `--flag=true` and `--flag=false` for options without value. */
 export class CliCommand extends Command {
   override createCommand(name?: string): CliCommand {
     return new CliCommand(name);
+  }
+
+  /** Repeatable options default to an empty list, which commander would print as `default: []`. */
+  override createHelp(): Help {
+    const help = super.createHelp();
+    const describe = help.optionDescription.bind(help);
+    help.optionDescription = (option) =>
+      describe(option).replace('(default: [])', '(repeatable)').replace(' (default: "")', '');
+    return help;
   }
 
   override parseOptions(argv: string[]): ReturnType<Command['parseOptions']> {

@@ -28,8 +28,8 @@ export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T
   const command = parent
     .command('prune')
     .description(init.description)
-    .option('--filter <key=value>', 'label=…, until=…', collect, [])
-    .option('-f, --force', 'do not ask');
+    .option('--filter <key=value>', 'filter by label=… or until=…', collect, [])
+    .option('-f, --force', 'do not prompt for confirmation');
   if (init.all) command.option('-a, --all', init.all);
   command.action(async (flags: PruneFlags) => {
     if (!flags.force && !(await confirm(context, `WARNING! ${init.warning(flags)}`))) return;

@@ -57,38 +57,42 @@ export function register(program: Command, context: Context): void {
     .description('List nodes')
     .option(
       '-f, --filter <key=value>',
-      'id, label, membership, name, node.label or role',
+      'filter by id, label, membership, name, node.label or role',
       collect,
       [],
     )
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('-q, --quiet', 'only ids')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print IDs only')
     .action((flags) => list(context, flags));
   node
     .command('inspect')
-    .description('Show nodes in detail')
-    .argument('<node...>', '"self" is this one')
-    .option('-f, --format <template>', 'Go template or "json"')
-    .option('--pretty', 'for people')
+    .description('Show details of nodes')
+    .argument('<node...>', 'node name or ID, or "self" for this node')
+    .option('-f, --format <template>', 'output format: a Go template or "json"')
+    .option('--pretty', 'print a human-readable summary')
     .action((names: string[], flags) => inspect(context, names, flags));
   node
     .command('ps')
     .description('List tasks on nodes')
-    .argument('[node...]', 'default: this one')
-    .option('-f, --filter <key=value>', 'id, label, name or desired-state', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-resolve', 'ids instead of names')
-    .option('--no-trunc', 'whole ids and errors')
-    .option('-q, --quiet', 'only ids')
+    .argument('[node...]', 'node name or ID (default: this node)')
+    .option('-f, --filter <key=value>', 'filter by id, label, name or desired-state', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-resolve', 'print IDs instead of names')
+    .option('--no-trunc', 'do not truncate IDs and errors')
+    .option('-q, --quiet', 'print IDs only')
     .action((names: string[], flags) => ps(context, names, flags));
   node
     .command('update')
-    .description('Change a node')
+    .description('Update a node')
     .argument('<node>')
-    .option('--availability <state>', 'active, pause or drain', parseAvailability)
-    .option('--label-add <key=value>', 'add or change a label', collect, [])
+    .option(
+      '--availability <state>',
+      'scheduling availability: active, pause or drain',
+      parseAvailability,
+    )
+    .option('--label-add <key=value>', 'add or update a label', collect, [])
     .option('--label-rm <key>', 'remove a label', collect, [])
-    .option('--role <role>', 'worker or manager', parseRole)
+    .option('--role <role>', 'node role: worker or manager', parseRole)
     .action((name: string, flags) => update(context, name, flags));
   addRoleCommand(node, context, 'promote', 'manager');
   addRoleCommand(node, context, 'demote', 'worker');
@@ -97,7 +101,7 @@ export function register(program: Command, context: Context): void {
     .alias('remove')
     .description('Remove nodes from the swarm')
     .argument('<node...>')
-    .option('-f, --force', 'also when the node is not down')
+    .option('-f, --force', 'remove the node even if it is not down')
     .action((names: string[], flags) =>
       forEachName(context, names, async (name) => {
         await context.api.delete(`/nodes/${name}`, flags.force ? { force: 1 } : {});
@@ -183,7 +187,7 @@ function addRoleCommand(
 ) {
   parent
     .command(verb)
-    .description(verb === 'promote' ? 'Make nodes managers' : 'Make managers workers')
+    .description(verb === 'promote' ? 'Promote workers to managers' : 'Demote managers to workers')
     .argument('<node...>')
     .action((names: string[]) =>
       forEachName(context, names, async (name) => {

@@ -39,15 +39,15 @@ const DATA_BYTES_MAX = 1000 * 1024;
 /** `swarmctl secret …` and `swarmctl config …`, which differ in little. */
 export function register(program: Command, context: Context): void {
   for (const kind of ['secret', 'config'] as const) {
-    const group = program.command(kind).description(`Manage ${kind}s of the swarm`);
+    const group = program.command(kind).description(`Manage ${kind}s`);
     addCreate(group, context, kind);
     addList(group, context, kind);
     group
       .command('inspect')
-      .description(`Show ${kind}s in detail`)
+      .description(`Show details of ${kind}s`)
       .argument(`<${kind}...>`)
-      .option('-f, --format <template>', 'Go template or "json"')
-      .option('--pretty', 'for people')
+      .option('-f, --format <template>', 'output format: a Go template or "json"')
+      .option('--pretty', 'print a human-readable summary')
       .action((names: string[], flags: InspectFlags) => inspect(context, kind, names, flags));
     group
       .command('rm')
@@ -66,15 +66,16 @@ export function register(program: Command, context: Context): void {
 function addCreate(group: Command, context: Context, kind: Kind): void {
   const command = group
     .command('create')
-    .description(`Create a ${kind} from a file, or from standard input (-)`)
+    .description(`Create a ${kind} from a file or from stdin (-)`)
     .argument(`<${kind}>`)
     .argument(kind === 'secret' ? '[file|-]' : '<file|->')
-    .option('-l, --label <key=value>', 'label', collect, [])
+    .option('-l, --label <key=value>', 'set a label', collect, [])
     .option(
       '--template-driver <name>',
-      'golang: templates in the data are filled in for each task',
+      'template driver; "golang" expands the data as a Go template for each task',
     );
-  if (kind === 'secret') command.option('-d, --driver <name>', 'driver that knows the data');
+  if (kind === 'secret')
+    command.option('-d, --driver <name>', 'external secret driver that provides the data');
   command.action((name: string, file: string | undefined, flags: CreateFlags) =>
     create(context, kind, name, file, flags),
   );
@@ -119,9 +120,9 @@ function addList(group: Command, context: Context, kind: Kind): void {
     .command('ls')
     .alias('list')
     .description(`List ${kind}s`)
-    .option('-f, --filter <key=value>', 'id, label or name', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('-q, --quiet', 'only ids')
+    .option('-f, --filter <key=value>', 'filter by id, label or name', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print IDs only')
     .action(async (flags: { filter: string[]; format?: string; quiet?: boolean }) => {
       const query = filtersQuery(flags.filter);
       const objects = await context.api.get<SecretObject[]>(`/${kind}s`, query);

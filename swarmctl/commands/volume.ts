@@ -40,23 +40,23 @@ const COLUMNS: readonly Column<VolumeObject>[] = [
 ];
 
 export function register(program: Command, context: Context): void {
-  const volume = program.command('volume').description('Manage volumes of this node');
+  const volume = program.command('volume').description('Manage volumes on this node');
   volume
     .command('create')
     .description('Create a volume')
-    .argument('[volume]', 'its name; without, one is made up')
+    .argument('[volume]', 'volume name (default: generated)')
     .option('-d, --driver <driver>', 'volume driver', 'local')
-    .option('--label <key=value>', 'label', collect, [])
-    .option('--name <name>', 'older way to give the name')
-    .option('-o, --opt <key=value>', 'option of the driver', collect, [])
+    .option('--label <key=value>', 'set a label', collect, [])
+    .option('--name <name>', 'volume name; deprecated alternative to the argument')
+    .option('-o, --opt <key=value>', 'set a driver option', collect, [])
     .action((name: string | undefined, flags: CreateFlags) => create(context, name, flags));
   volume
     .command('ls')
     .alias('list')
     .description('List volumes')
-    .option('-f, --filter <key=value>', 'name, label, driver or dangling', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('-q, --quiet', 'only names')
+    .option('-f, --filter <key=value>', 'filter by name, label, driver or dangling', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print names only')
     .action((flags) => list(context, flags));
   addInspect(volume, context, {
     kind: 'volume',
@@ -68,7 +68,7 @@ export function register(program: Command, context: Context): void {
     .alias('remove')
     .description('Remove volumes')
     .argument('<volume...>')
-    .option('-f, --force', 'no error when it does not exist')
+    .option('-f, --force', 'do not fail if the volume does not exist')
     .action((names: string[], flags: { force?: boolean }) =>
       forEachName(context, names, async (name) => {
         await context.api.delete(volumePath(name), { force: flags.force ? 1 : undefined });
@@ -81,8 +81,8 @@ export function register(program: Command, context: Context): void {
 function addVolumePrune(volume: Command, context: Context): void {
   addPrune(volume, context, {
     path: '/volumes/prune',
-    description: 'Remove volumes that no container uses',
-    all: 'not only those without a name',
+    description: 'Remove unused volumes',
+    all: 'remove all unused volumes, not only anonymous ones',
     warning: ({ all }) =>
       `This will remove ${all ? 'all' : 'anonymous'} local volumes not used by at least one container.`,
     filters: ({ all }) => (all ? ['all=true'] : []),

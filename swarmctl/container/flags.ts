@@ -101,7 +101,7 @@ export interface RunFlags extends CreateFlags {
 
 export const DETACH_KEYS = [
   '--detach-keys <keys>',
-  'keys that leave the container to itself (default: ctrl-p,ctrl-q)',
+  'key sequence that detaches from the container (default: ctrl-p,ctrl-q)',
   checkDetachKeys,
 ] as const;
 
@@ -116,7 +116,7 @@ function checkDetachKeys(text: string): string {
 
 export function addSigProxy(command: Command): Command {
   return command.addOption(
-    new Option('--sig-proxy <bool>', 'pass signals on to the process')
+    new Option('--sig-proxy <bool>', 'forward signals to the container process')
       .argParser(parseBoolean)
       .default(true),
   );
@@ -124,7 +124,7 @@ export function addSigProxy(command: Command): Command {
 
 export function addRunFlags(command: Command): Command {
   const withCreate = addCreateFlags(command)
-    .option('-d, --detach', 'run in the background, and print the id')
+    .option('-d, --detach', 'run in the background and print the container ID')
     .option(...DETACH_KEYS);
   return addSigProxy(withCreate);
 }
@@ -140,53 +140,81 @@ export function addCreateFlags(command: Command): Command {
 
 function addProcessFlags(command: Command): void {
   command
-    .option('-a, --attach <stream>', 'stdin, stdout or stderr', collectParsed(parseStream), [])
-    .option('--cidfile <file>', 'write the id of the container to a file')
-    .option('--entrypoint <command>', "instead of the image's entrypoint")
-    .option('-e, --env <key=value>', 'environment; KEY alone takes yours', collect, [])
-    .option('--env-file <file>', 'file of environment variables', collect, [])
-    .option('--init', 'an init in the container that reaps processes')
-    .option('-i, --interactive', 'keep standard input open')
-    .option('-l, --label <key=value>', 'label', collect, [])
-    .option('--label-file <file>', 'file of labels', collect, [])
-    .option('--log-driver <name>', 'json-file, local or none')
-    .option('--log-opt <key=value>', 'option of it: max-size, max-file', collect, [])
-    .option('--name <name>', 'name of the container')
-    .option('--platform <os/arch>', 'platform of the image')
-    .addOption(
-      new Option('--pull <when>', 'pull the image').choices(PULL_POLICIES).default('missing'),
+    .option(
+      '-a, --attach <stream>',
+      'attach to a stream: stdin, stdout or stderr',
+      collectParsed(parseStream),
+      [],
     )
-    .option('-q, --quiet', 'no progress of pulling')
-    .option('--restart <policy>', 'no, always, unless-stopped or on-failure[:n]', parseRestart)
-    .option('--rm', 'remove the container when it has ended')
-    .option('--stop-signal <signal>', 'signal that stops the container')
-    .option('--stop-timeout <seconds>', 'wait before SIGKILL', parseInteger)
-    .option('-t, --tty', 'a pseudo terminal')
-    .option('-u, --user <name|uid[:group|gid]>', 'who runs it')
-    .option('-w, --workdir <path>', 'working directory');
+    .option('--cidfile <file>', 'write the container ID to a file')
+    .option('--entrypoint <command>', "override the image's ENTRYPOINT")
+    .option(
+      '-e, --env <key=value>',
+      'set an environment variable; KEY alone copies its value from the current environment',
+      collect,
+      [],
+    )
+    .option('--env-file <file>', 'read environment variables from a file', collect, [])
+    .option('--init', 'run an init process that reaps zombies')
+    .option('-i, --interactive', 'keep stdin open')
+    .option('-l, --label <key=value>', 'set a label', collect, [])
+    .option('--label-file <file>', 'read labels from a file', collect, [])
+    .option('--log-driver <name>', 'log driver: json-file, local or none')
+    .option('--log-opt <key=value>', 'set a log driver option: max-size, max-file', collect, [])
+    .option('--name <name>', 'container name')
+    .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
+    .addOption(
+      new Option('--pull <when>', 'image pull policy').choices(PULL_POLICIES).default('missing'),
+    )
+    .option('-q, --quiet', 'do not print pull progress')
+    .option(
+      '--restart <policy>',
+      'restart policy: no (default), always, unless-stopped or on-failure[:MAX-RETRIES]',
+      parseRestart,
+    )
+    .option('--rm', 'remove the container when it exits')
+    .option('--stop-signal <signal>', 'signal sent to stop the container')
+    .option(
+      '--stop-timeout <seconds>',
+      'seconds to wait after the stop signal before SIGKILL',
+      parseInteger,
+    )
+    .option('-t, --tty', 'allocate a pseudo-terminal (TTY)')
+    .option('-u, --user <name|uid[:group|gid]>', 'user, and optionally group, to run as')
+    .option('-w, --workdir <path>', 'working directory in the container');
 }
 
 function addNetworkFlags(command: Command): void {
   command
-    .option('--add-host <host:ip>', 'line of /etc/hosts', collectParsed(parseHost), [])
-    .option('--dns <ip>', 'DNS server', collect, [])
-    .option('--dns-option <option>', 'DNS option', collect, [])
-    .option('--dns-search <domain>', 'DNS search domain', collect, [])
+    .option('--add-host <host:ip>', 'add an /etc/hosts entry', collectParsed(parseHost), [])
+    .option('--dns <ip>', 'add a DNS server', collect, [])
+    .option('--dns-option <option>', 'add a resolv.conf option', collect, [])
+    .option('--dns-search <domain>', 'add a DNS search domain', collect, [])
     .option('--domainname <name>', 'NIS domain name')
-    .option('--expose <port>', 'port or range that it listens on', collectExpose, [])
-    .option('-h, --hostname <name>', 'host name')
-    .option('--ip <address>', 'IPv4 address')
-    .option('--ip6 <address>', 'IPv6 address')
+    .option(
+      '--expose <port>',
+      'expose a port or port range without publishing it',
+      collectExpose,
+      [],
+    )
+    .option('-h, --hostname <name>', 'container hostname')
+    .option('--ip <address>', 'static IPv4 address')
+    .option('--ip6 <address>', 'static IPv6 address')
     .option('--mac-address <address>', 'MAC address')
     .option(
       '--network <network>',
-      'name, or name=…,alias=…,ip=…',
+      'connect to a network: NAME, or name=…,alias=…,ip=…',
       collectParsed(parseContainerNetwork),
       [],
     )
-    .option('--network-alias <name>', 'another name on the network', collect, [])
-    .option('-p, --publish <port>', '[[IP:][HOST]:]CONTAINER[/PROTOCOL]', collectMappings, [])
-    .option('-P, --publish-all', 'publish all exposed ports on ports of the node’s choice');
+    .option('--network-alias <name>', 'add a DNS alias on the network', collect, [])
+    .option(
+      '-p, --publish <port>',
+      'publish a port: [[IP:][HOST]:]CONTAINER[/PROTOCOL]',
+      collectMappings,
+      [],
+    )
+    .option('-P, --publish-all', 'publish all exposed ports on ephemeral host ports');
 }
 
 const collectExpose = (value: string, before: string[] = []) => [...before, ...parseExpose(value)];
@@ -198,30 +226,54 @@ const collectMappings = (value: string, before: PortMapping[] = []) => [
 
 function addStorageFlags(command: Command): void {
   command
-    .option('--device <device>', 'HOST[:CONTAINER][:rwm]', collectParsed(parseDevice), [])
-    .option('--mount <mount>', 'type=…,source=…,target=…', collectParsed(parseMount), [])
-    .option('--read-only', 'read-only root file system')
-    .option('--shm-size <bytes>', 'size of /dev/shm', parseBytes)
-    .option('--tmpfs <path[:options]>', 'file system in memory', collect, [])
-    .option('-v, --volume <volume>', '[SOURCE:]TARGET[:OPTIONS]', collectParsed(parseVolume), []);
+    .option(
+      '--device <device>',
+      'add a host device: HOST[:CONTAINER][:rwm]',
+      collectParsed(parseDevice),
+      [],
+    )
+    .option(
+      '--mount <mount>',
+      'add a mount: type=…,source=…,target=…',
+      collectParsed(parseMount),
+      [],
+    )
+    .option('--read-only', 'mount the root file system read-only')
+    .option('--shm-size <bytes>', 'size of /dev/shm, e.g. 128m (default: 64m)', parseBytes)
+    .option('--tmpfs <path[:options]>', 'mount a tmpfs', collect, [])
+    .option(
+      '-v, --volume <volume>',
+      'mount a volume or host path: [SOURCE:]TARGET[:OPTIONS]',
+      collectParsed(parseVolume),
+      [],
+    );
 }
 
 function addResourceFlags(command: Command): void {
   command
-    .option('--cpu-period <µs>', 'period of the CPU quota', parseCount)
-    .option('--cpu-quota <µs>', 'CPU time in each period', parseInteger)
-    .option('-c, --cpu-shares <n>', 'relative weight', parseCount)
-    .option('--cpus <decimal>', 'most CPUs', parseCpus)
-    .option('--cpuset-cpus <list>', 'CPUs it may run on: 0-3, 0,1')
-    .option('--cpuset-mems <list>', 'memory nodes it may use')
-    .option('-m, --memory <bytes>', 'most memory', parseBytes)
-    .option('--memory-reservation <bytes>', 'memory when it is short', parseBytes)
-    .option('--memory-swap <bytes>', 'memory and swap together, -1 is no limit', parseSwap)
-    .option('--memory-swappiness <percent>', 'readiness to swap, 0 to 100', parseInteger)
-    .option('--oom-kill-disable', 'not ended when memory is short')
-    .option('--oom-score-adj <n>', "the host's preference when memory is short", parseInteger)
-    .option('--pids-limit <n>', 'most processes, -1 is no limit', parseInteger)
-    .option('--ulimit <name=soft[:hard]>', 'ulimit', collectParsed(parseUlimit), []);
+    .option('--cpu-period <µs>', 'CFS period in microseconds', parseCount)
+    .option('--cpu-quota <µs>', 'CPU time allowed per CFS period, in microseconds', parseInteger)
+    .option('-c, --cpu-shares <n>', 'relative CPU weight', parseCount)
+    .option('--cpus <decimal>', 'CPU limit in cores, e.g. 1.5', parseCpus)
+    .option('--cpuset-cpus <list>', 'CPUs the container may run on, e.g. 0-3 or 0,1')
+    .option('--cpuset-mems <list>', 'NUMA memory nodes the container may use, e.g. 0-3 or 0,1')
+    .option('-m, --memory <bytes>', 'memory limit, e.g. 512m or 2g', parseBytes)
+    .option('--memory-reservation <bytes>', 'soft memory limit, e.g. 256m', parseBytes)
+    .option(
+      '--memory-swap <bytes>',
+      'limit on memory plus swap, e.g. 1g; -1 for unlimited swap',
+      parseSwap,
+    )
+    .option('--memory-swappiness <percent>', 'memory swappiness (0 to 100)', parseInteger)
+    .option('--oom-kill-disable', 'exempt the container from the OOM killer')
+    .option('--oom-score-adj <n>', 'OOM score adjustment (-1000 to 1000)', parseInteger)
+    .option('--pids-limit <n>', 'maximum number of processes; -1 for no limit', parseInteger)
+    .option(
+      '--ulimit <name=soft[:hard]>',
+      'set a resource limit, e.g. nofile=1024:2048',
+      collectParsed(parseUlimit),
+      [],
+    );
 }
 
 const parseSwap = (text: string): number => (text === '-1' ? -1 : parseBytes(text));
@@ -230,8 +282,13 @@ function addSecurityFlags(command: Command): void {
   command
     .option('--cap-add <capability>', 'add a Linux capability', collect, [])
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
-    .option('--group-add <group>', 'additional group', collect, [])
-    .option('--privileged', 'all capabilities and devices')
-    .option('--security-opt <option>', 'no-new-privileges, seccomp=…', collect, [])
-    .option('--sysctl <key=value>', 'kernel parameter', collect, []);
+    .option('--group-add <group>', 'add a supplementary group', collect, [])
+    .option('--privileged', 'grant all Linux capabilities and access to host devices')
+    .option(
+      '--security-opt <option>',
+      'set a security option: no-new-privileges, seccomp=…',
+      collect,
+      [],
+    )
+    .option('--sysctl <key=value>', 'set a kernel parameter (sysctl)', collect, []);
 }

@@ -12,7 +12,8 @@ export interface PullOptions {
   readonly progress: ProgressTarget | undefined;
 }
 
-export const CONSTRAINT_HELP = 'on all nodes that meet it, such as node==worker-* or storage!=disk';
+export const CONSTRAINT_HELP =
+  'run on every node that matches the constraint, e.g. node==worker-* or storage!=disk';
 
 /** One engine would ignore constraints. */
 export async function apiFor(

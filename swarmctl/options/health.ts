@@ -16,13 +16,33 @@ export interface HealthFlags {
 
 export function addHealthFlags(command: Command): Command {
   return command
-    .option('--health-cmd <command>', 'command that tells its health')
-    .option('--health-interval <duration>', 'time between checks', parseDuration)
-    .option('--health-retries <n>', 'failures in a row that make it unhealthy', parseCount)
-    .option('--health-start-interval <duration>', 'interval while it starts', parseDuration)
-    .option('--health-start-period <duration>', 'time before failures count', parseDuration)
-    .option('--health-timeout <duration>', 'longest time of a check', parseDuration)
-    .option('--no-healthcheck', "without the image's health check");
+    .option('--health-cmd <command>', 'health check command')
+    .option(
+      '--health-interval <duration>',
+      'time between health checks (default: 30s)',
+      parseDuration,
+    )
+    .option(
+      '--health-retries <n>',
+      'consecutive failures before the container is unhealthy (default: 3)',
+      parseCount,
+    )
+    .option(
+      '--health-start-interval <duration>',
+      'time between health checks during the start period (default: 5s)',
+      parseDuration,
+    )
+    .option(
+      '--health-start-period <duration>',
+      'startup time during which failed checks do not count (default: 0s)',
+      parseDuration,
+    )
+    .option(
+      '--health-timeout <duration>',
+      'timeout of one health check (default: 30s)',
+      parseDuration,
+    )
+    .option('--no-healthcheck', "disable the image's health check");
 }
 
 /** The API's `Healthcheck` with what the flags set; the rest is taken from `before`. */

@@ -16,9 +16,9 @@ export function addInspect(
   const { fetch, kind, missing } = init;
   return parent
     .command('inspect')
-    .description(`Show ${kind}s in detail`)
+    .description(`Show details of ${kind}s`)
     .argument(`<${kind}...>`)
-    .option('-f, --format <template>', 'Go template or "json"')
+    .option('-f, --format <template>', 'output format: a Go template or "json"')
     .action((names: string[], flags) =>
       inspectAll(context, names, flags.format, (name) => fetch(name, flags), missing),
     );

@@ -65,49 +65,107 @@ export interface CommonFlags extends HealthFlags {
 
 export function addCommonFlags(command: Command): Command {
   return addHealthFlags(command)
-    .option('-d, --detach', 'do not wait until the service has converged')
-    .option('-q, --quiet', 'no progress')
-    .addOption(oneOf('--endpoint-mode <mode>', 'how its name is answered', ['vip', 'dnsrr']))
-    .option('--entrypoint <command>', "instead of the image's entrypoint")
-    .option('--hostname <name>', 'host name of the containers')
-    .option('--init', 'an init in each container that reaps processes')
-    .option('--limit-cpu <decimal>', 'most CPUs', parseCpus)
-    .option('--limit-memory <bytes>', 'most memory', parseBytes)
-    .option('--limit-pids <n>', 'most processes, 0 is no limit', parseCount)
-    .option('--log-driver <name>', 'log driver')
-    .option('--log-opt <key=value>', 'option of it', collect)
-    .option('--max-concurrent <n>', 'tasks of a job at a time', parseCount)
-    .option('--no-resolve-image', 'do not ask the registry for the digest')
-    .option('--oom-score-adj <n>', "the host's preference when memory is short", parseInteger)
-    .option('--read-only', 'read-only root file system')
-    .option('--replicas <n>', 'number of tasks', parseCount)
-    .option('--replicas-max-per-node <n>', 'most tasks per node, 0 is no limit', parseCount)
-    .option('--reserve-cpu <decimal>', 'CPUs to reserve', parseCpus)
-    .option('--reserve-memory <bytes>', 'memory to reserve', parseBytes)
+    .option('-d, --detach', 'return without waiting for the service to converge')
+    .option('-q, --quiet', 'do not print progress')
     .addOption(
-      oneOf('--restart-condition <when>', 'when a task is replaced', ['none', 'on-failure', 'any']),
+      oneOf(
+        '--endpoint-mode <mode>',
+        'service discovery mode: one VIP (the default) or DNS round robin',
+        ['vip', 'dnsrr'],
+      ),
     )
-    .option('--restart-delay <duration>', 'wait before that', parseDuration)
-    .option('--restart-max-attempts <n>', 'give up after', parseCount)
-    .option('--restart-window <duration>', 'attempts within this time count', parseDuration)
-    .option('--stop-grace-period <duration>', 'wait before SIGKILL', parseDuration)
-    .option('--stop-signal <signal>', 'signal that stops the container')
-    .option('-t, --tty', 'a pseudo terminal')
-    .option('-u, --user <name|uid[:group|gid]>', 'who runs it')
-    .option('--with-registry-auth', 'pass your registry login on to the nodes')
-    .option('-w, --workdir <path>', 'working directory');
+    .option('--entrypoint <command>', "override the image's ENTRYPOINT")
+    .option('--hostname <name>', 'hostname of the containers')
+    .option('--init', 'run an init process in each container to reap zombies')
+    .option('--limit-cpu <decimal>', 'CPU limit per task in cores, e.g. 0.5', parseCpus)
+    .option('--limit-memory <bytes>', 'memory limit per task, e.g. 512m or 2g', parseBytes)
+    .option('--limit-pids <n>', 'maximum number of processes per task; 0 for no limit', parseCount)
+    .option('--log-driver <name>', 'log driver for the containers')
+    .option('--log-opt <key=value>', 'set a log driver option', collect)
+    .option('--max-concurrent <n>', 'maximum number of job tasks that run concurrently', parseCount)
+    .option('--no-resolve-image', 'do not resolve the image tag to a digest at the registry')
+    .option('--oom-score-adj <n>', 'OOM score adjustment (-1000 to 1000)', parseInteger)
+    .option('--read-only', 'mount the root file system read-only')
+    .option('--replicas <n>', 'number of tasks to run', parseCount)
+    .option(
+      '--replicas-max-per-node <n>',
+      'maximum number of tasks per node; 0 for no limit',
+      parseCount,
+    )
+    .option('--reserve-cpu <decimal>', 'CPU reservation per task in cores, e.g. 0.5', parseCpus)
+    .option('--reserve-memory <bytes>', 'memory reservation per task, e.g. 256m', parseBytes)
+    .addOption(
+      oneOf(
+        '--restart-condition <when>',
+        'when to restart a task; defaults to any, or on-failure for jobs',
+        ['none', 'on-failure', 'any'],
+      ),
+    )
+    .option(
+      '--restart-delay <duration>',
+      'delay before a task is restarted (default: 5s)',
+      parseDuration,
+    )
+    .option(
+      '--restart-max-attempts <n>',
+      'maximum number of restart attempts; 0 (the default) for no limit',
+      parseCount,
+    )
+    .option(
+      '--restart-window <duration>',
+      'time window in which restart attempts are counted, e.g. 2m',
+      parseDuration,
+    )
+    .option(
+      '--stop-grace-period <duration>',
+      'time to wait after the stop signal before SIGKILL (default: 10s)',
+      parseDuration,
+    )
+    .option('--stop-signal <signal>', 'signal sent to stop the container')
+    .option('-t, --tty', 'allocate a pseudo-terminal (TTY)')
+    .option('-u, --user <name|uid[:group|gid]>', 'user, and optionally group, to run as')
+    .option('--with-registry-auth', 'send your registry credentials to the nodes')
+    .option('-w, --workdir <path>', 'working directory in the container');
 }
 
 /** `--update-…` and `--rollback-…`. */
 export function addUpdateFlags(command: Command): Command {
   for (const kind of ['update', 'rollback']) {
     command
-      .option(`--${kind}-delay <duration>`, `wait between tasks of the ${kind}`, parseDuration)
-      .addOption(oneOf(`--${kind}-failure-action <action>`, `when the ${kind} fails`, ACTIONS))
-      .option(`--${kind}-max-failure-ratio <ratio>`, 'failures to tolerate', parseDecimal)
-      .option(`--${kind}-monitor <duration>`, 'how long to watch each task', parseDuration)
-      .addOption(oneOf(`--${kind}-order <order>`, 'which comes first', ORDERS))
-      .option(`--${kind}-parallelism <n>`, 'tasks at a time, 0 is all', parseCount);
+      .option(
+        `--${kind}-delay <duration>`,
+        `delay between ${kind} batches, e.g. 10s (default: 0s)`,
+        parseDuration,
+      )
+      .addOption(
+        oneOf(
+          `--${kind}-failure-action <action>`,
+          `action when the ${kind} fails; defaults to pause`,
+          ACTIONS,
+        ),
+      )
+      .option(
+        `--${kind}-max-failure-ratio <ratio>`,
+        `fraction of tasks that may fail during the ${kind}, 0 to 1 (default: 0)`,
+        parseDecimal,
+      )
+      .option(
+        `--${kind}-monitor <duration>`,
+        'time to monitor each new task for failure (default: 5s)',
+        parseDuration,
+      )
+      .addOption(
+        oneOf(
+          `--${kind}-order <order>`,
+          'stop the old task first (the default), or start the new task first',
+          ORDERS,
+        ),
+      )
+      .option(
+        `--${kind}-parallelism <n>`,
+        'number of tasks replaced at a time; 0 for all (default: 1)',
+        parseCount,
+      );
   }
   return command;
 }

@@ -9,9 +9,10 @@ import { collectParsed, parseFields } from '../options/parse.ts';
 export type ExternalCaFlag = ExternalCa;
 
 export function externalCaOption(): Option {
-  return new Option('--external-ca <spec>', 'protocol=cfssl,url=https://…[,cacert=FILE]').argParser(
-    collectParsed(parseExternalCa),
-  );
+  return new Option(
+    '--external-ca <spec>',
+    'external signing CA: protocol=cfssl,url=https://…[,cacert=FILE]',
+  ).argParser(collectParsed(parseExternalCa));
 }
 
 /** Reads the files that the flags name. One that names none signs for `rootPem`. */

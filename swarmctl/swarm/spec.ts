@@ -18,17 +18,33 @@ export interface SpecFlags {
 export function addSpecOptions(command: Command): Command {
   return command
     .addOption(
-      new Option('--autolock [true|false]', 'lock managers with a key that restarts ask for')
+      new Option('--autolock [true|false]', 'require an unlock key to restart a manager')
         .argParser(parseBoolean)
         .preset('true'),
     )
-    .option('--no-autolock', 'do not lock managers')
-    .option('--cert-expiry <duration>', 'validity of node certificates', parseDuration)
-    .option('--dispatcher-heartbeat <duration>', 'time between heartbeats', parseDuration)
+    .option('--no-autolock', 'disable autolock')
+    .option(
+      '--cert-expiry <duration>',
+      'validity period of node certificates, e.g. 720h (initially 2160h)',
+      parseDuration,
+    )
+    .option(
+      '--dispatcher-heartbeat <duration>',
+      'interval between node heartbeats (initially 5s)',
+      parseDuration,
+    )
     .addOption(externalCaOption())
-    .option('--max-snapshots <n>', 'old Raft snapshots to keep', parseCount)
-    .option('--snapshot-interval <n>', 'log entries between Raft snapshots', parseCount)
-    .option('--task-history-limit <n>', 'ended tasks to keep for each slot', parseInteger);
+    .option('--max-snapshots <n>', 'number of old Raft snapshots to keep (initially 0)', parseCount)
+    .option(
+      '--snapshot-interval <n>',
+      'number of log entries between Raft snapshots (initially 10000)',
+      parseCount,
+    )
+    .option(
+      '--task-history-limit <n>',
+      'number of terminated tasks to keep per slot (initially 5)',
+      parseInteger,
+    );
 }
 
 type Spec = Swarm['Spec'];

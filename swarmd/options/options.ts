@@ -40,16 +40,20 @@ const LEVELS = ['trace', 'debug', 'info', 'warn', 'error'];
 
 /** What the flags, the keys of the file, the help and the manual are made of. */
 export const daemonOptions: readonly DaemonOption[] = [
-  new DaemonOption('--state-dir <path>', 'what must survive a reboot', {
+  new DaemonOption('--state-dir <path>', 'directory for persistent state', {
     value: '/var/lib/swarm',
   }),
-  new DaemonOption('--run-dir <path>', 'sockets and what may be lost at a reboot', {
-    value: '/run/swarm',
-  }),
+  new DaemonOption(
+    '--run-dir <path>',
+    'directory for sockets and runtime state that need not survive a reboot',
+    {
+      value: '/run/swarm',
+    },
+  ),
   new DaemonOption(
     '-H, --host <address>',
-    'where the API is served: unix:///path, tcp://host:port, or fd:// for the sockets that systemd ' +
-      'passes (default: these if there are any, or else swarmd.sock in --run-dir)',
+    'API listen address: unix:///path, tcp://host:port, or fd:// for systemd socket activation ' +
+      '(default: the sockets passed by systemd, otherwise swarmd.sock in --run-dir)',
     {
       isList: true,
       check: checkHost,
@@ -58,24 +62,30 @@ export const daemonOptions: readonly DaemonOption[] = [
   ),
   new DaemonOption(
     '--group <name>',
-    'who may use the API beside root; that makes them root (default: swarm, if there is such a group)',
+    'group that may use the API sockets; membership is equivalent to root access (default: swarm, if it exists)',
     { example: 'swarm' },
   ),
   new DaemonOption(
     '--tlscacert <file>',
-    'clients of tcp hosts must have a certificate of this CA',
+    'CA certificate used to verify client certificates on TCP listeners',
     { example: '/etc/swarm/ca.pem' },
   ),
-  new DaemonOption('--tlscert <file>', 'certificate of tcp hosts', {
+  new DaemonOption('--tlscert <file>', 'server certificate for TCP listeners', {
     example: '/etc/swarm/cert.pem',
   }),
-  new DaemonOption('--tlskey <file>', 'its key', { example: '/etc/swarm/key.pem' }),
-  new DaemonOption('--containerd <socket>', 'use this containerd instead of starting one', {
-    example: '/run/containerd/containerd.sock',
+  new DaemonOption('--tlskey <file>', 'private key of the server certificate', {
+    example: '/etc/swarm/key.pem',
   }),
   new DaemonOption(
+    '--containerd <socket>',
+    'socket of an existing containerd (default: start a private one)',
+    {
+      example: '/run/containerd/containerd.sock',
+    },
+  ),
+  new DaemonOption(
     '--insecure-registry <host>',
-    'host[:port] or CIDR: a registry reached without verified TLS, or without TLS',
+    'registry, as host[:port] or CIDR, that may use unverified TLS or plain HTTP',
     {
       isList: true,
       isLive: true,
@@ -83,7 +93,7 @@ export const daemonOptions: readonly DaemonOption[] = [
       example: '["registry.example:5000", 10.1.0.0/16]',
     },
   ),
-  new DaemonOption('--label <key=value>', 'engine label of this node', {
+  new DaemonOption('--label <key=value>', 'set an engine label on this node', {
     isList: true,
     isLive: true,
     check: checkLabel,
@@ -91,7 +101,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   }),
   new DaemonOption(
     '--node-generic-resource <kind=value>',
-    'what services can reserve here: gpu=GPU-1 names one, disk=3 is an amount',
+    'generic resource that services can reserve on this node: named (gpu=GPU-1) or counted (disk=3)',
     {
       isList: true,
       isLive: true,
@@ -99,33 +109,35 @@ export const daemonOptions: readonly DaemonOption[] = [
       example: '{gpu: [GPU-1, GPU-2], disk: 3}',
     },
   ),
-  new DaemonOption('--cgroup-parent <path>', 'where containers have their control groups', {
+  new DaemonOption('--cgroup-parent <path>', 'parent cgroup of all containers', {
     value: '/swarm',
   }),
   new DaemonOption(
     '--balancer <nftables|ipvs>',
-    'what chooses a task for a connection to a service; ipvs takes a kernel with the module ip_vs',
+    'load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module',
     { value: 'nftables', check: checkBalancer },
   ),
-  new DaemonOption('--gossip-port <port>', 'port of gossip', { value: 7946, check: checkPort }),
+  new DaemonOption('--gossip-port <port>', 'port for gossip between nodes, 1 to 65535', {
+    value: 7946,
+    check: checkPort,
+  }),
   new DaemonOption(
     '--cluster-api <true|false>',
-    'whether managers may use the engine of this node, and, on a manager, whether the engines of all ' +
-      'nodes are served as one: on cluster.sock in --run-dir, and 1000 ports above each tcp host with TLS',
+    "let managers use this node's engine; on a manager, also serve the cluster API on cluster.sock " +
+      'in --run-dir and on the port of each TLS listener plus 1000',
     { value: 'true', check: checkTruth },
   ),
   new DaemonOption(
     '--image-exchange <true|false>',
-    'whether this node takes images from the other nodes and gives them its own; without it, all come ' +
-      'from registries',
+    'exchange images with other nodes; if false, images are pulled ' + 'from registries only',
     { value: 'true', check: checkTruth },
   ),
   new DaemonOption(
     '--metrics-addr <host:port>',
-    'serve /metrics, and nothing else, on a tcp port too',
+    'also serve /metrics on this TCP address, without the rest of the API',
     { check: (value) => void metricsAddress(value), example: '127.0.0.1:9323' },
   ),
-  new DaemonOption('--log-level <level>', `what is logged: ${LEVELS.join(', ')}`, {
+  new DaemonOption('--log-level <level>', `log level: ${LEVELS.join(', ')}`, {
     value: 'info',
     isLive: true,
     check: checkLevel,
@@ -134,14 +146,12 @@ export const daemonOptions: readonly DaemonOption[] = [
 
 export function createDaemonCommand(): Command {
   const command = new Command('swarmd')
-    .description(
-      'The daemon of one node: runs its containers, joins it to a swarm, serves the API.',
-    )
+    .description('Run a swarm node: manage its containers and swarm membership, and serve the API.')
     .version(VERSION, '--version', 'print the version')
     .option(
       '--config <file>',
-      `a file of these options in YAML (default: ${DEFAULT_FILE}, if it is there); ` +
-        'an option of the command line takes the place of the same one there, also of a list',
+      `YAML configuration file (default: ${DEFAULT_FILE}, if it exists); ` +
+        'a command-line option overrides the same key in the file, and replaces a list entirely',
     );
   for (const option of daemonOptions) command.addOption(option);
   return command;

@@ -25,10 +25,10 @@ interface StartFlags {
 export function register(parent: Command, context: Context): void {
   const attachCommand = parent
     .command('attach')
-    .description('Join the input and output of a running container')
+    .description('Attach the terminal to a running container')
     .argument('<container>')
     .option(...DETACH_KEYS)
-    .option('--no-stdin', 'only its output');
+    .option('--no-stdin', 'attach to stdout and stderr only');
   addSigProxy(attachCommand).action((name: string, flags: AttachFlags) =>
     attach(context, name, flags),
   );
@@ -36,9 +36,9 @@ export function register(parent: Command, context: Context): void {
     .command('start')
     .description('Start stopped containers')
     .argument('<container...>')
-    .option('-a, --attach', 'join its output, and pass signals on')
+    .option('-a, --attach', 'attach to stdout and stderr, and forward signals')
     .option(...DETACH_KEYS)
-    .option('-i, --interactive', 'join its input')
+    .option('-i, --interactive', 'attach to stdin')
     .action((names: string[], flags: StartFlags) => start(context, names, flags));
 }
 

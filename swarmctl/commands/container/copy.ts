@@ -15,12 +15,15 @@ interface CopyFlags {
 export function register(parent: Command, context: Context): void {
   parent
     .command('cp')
-    .description('Copy files between a container and this machine')
-    .argument('<source>', 'CONTAINER:PATH, PATH, or - for a tar from standard input')
-    .argument('<destination>', 'CONTAINER:PATH, PATH, or - for a tar to standard output')
-    .option('-a, --archive', 'keep users and groups')
-    .option('-L, --follow-link', 'copy what the source links to')
-    .option('-q, --quiet', 'say nothing')
+    .description('Copy files between a container and the local file system')
+    .argument('<source>', 'CONTAINER:PATH, a local PATH, or - to read a tar archive from stdin')
+    .argument(
+      '<destination>',
+      'CONTAINER:PATH, a local PATH, or - to write a tar archive to stdout',
+    )
+    .option('-a, --archive', 'preserve file ownership (UID and GID)')
+    .option('-L, --follow-link', 'follow a symbolic link in the source path')
+    .option('-q, --quiet', 'do not print the copy summary')
     .action((source: string, destination: string, flags: CopyFlags) =>
       copy(context, source, destination, flags),
     );

@@ -41,13 +41,18 @@ export function register(parent: Command, context: Context): void {
     .passThroughOptions()
     .option('-d, --detach', 'run in the background')
     .option(...DETACH_KEYS)
-    .option('-e, --env <key=value>', 'environment; KEY alone takes yours', collect, [])
-    .option('--env-file <file>', 'file of environment variables', collect, [])
-    .option('-i, --interactive', 'keep standard input open')
-    .option('--privileged', 'all capabilities')
-    .option('-t, --tty', 'a pseudo terminal')
-    .option('-u, --user <name|uid[:group|gid]>', 'who runs it')
-    .option('-w, --workdir <path>', 'working directory')
+    .option(
+      '-e, --env <key=value>',
+      'set an environment variable; KEY alone copies its value from the current environment',
+      collect,
+      [],
+    )
+    .option('--env-file <file>', 'read environment variables from a file', collect, [])
+    .option('-i, --interactive', 'keep stdin open')
+    .option('--privileged', 'grant all Linux capabilities')
+    .option('-t, --tty', 'allocate a pseudo-terminal (TTY)')
+    .option('-u, --user <name|uid[:group|gid]>', 'user, and optionally group, to run as')
+    .option('-w, --workdir <path>', 'working directory in the container')
     .action((container: string, command: string[], flags: ExecFlags) =>
       exec(context, container, command, flags),
     );

@@ -9,5 +9,5 @@ export function register(container: Command, context: Context): void {
     fetch: (name, { size }) =>
       context.api.get(containerPath(name, 'json'), { size: size ? 1 : undefined }),
     missing: (name) => `Error response from daemon: No such container: ${name}`,
-  }).option('-s, --size', 'with the size of their files');
+  }).option('-s, --size', 'include disk usage');
 }

@@ -45,14 +45,24 @@ export function register(parent: Command, context: Context): void {
     .command(below ? 'ls' : 'ps')
     .aliases(below ? ['list', 'ps'] : [])
     .description('List containers')
-    .option('-a, --all', 'also those that do not run')
-    .option('-f, --filter <key=value>', 'name, status, label, ancestor, network, …', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('-n, --last <n>', 'the newest so many, whatever their state', parseInteger, -1)
-    .option('-l, --latest', 'the newest one, whatever its state')
-    .option('--no-trunc', 'whole ids and commands')
-    .option('-q, --quiet', 'only ids')
-    .option('-s, --size', 'with the size of their files')
+    .option('-a, --all', 'include stopped containers')
+    .option(
+      '-f, --filter <key=value>',
+      'filter by name, status, label, ancestor, network, …',
+      collect,
+      [],
+    )
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(
+      '-n, --last <n>',
+      'list the n newest containers in any state; -1 for no limit',
+      parseInteger,
+      -1,
+    )
+    .option('-l, --latest', 'list only the newest container, in any state')
+    .option('--no-trunc', 'do not truncate IDs and commands')
+    .option('-q, --quiet', 'print IDs only')
+    .option('-s, --size', 'include disk usage')
     .action((flags: ListFlags) => list(context, flags));
 }
 

@@ -17,14 +17,17 @@ interface LogsFlags {
 export function register(parent: Command, context: Context): void {
   parent
     .command('logs')
-    .description('Show what a container printed')
+    .description('Print the logs of a container')
     .argument('<container>')
-    .option('--details', 'with the attributes of the log driver')
-    .option('-f, --follow', 'go on with what it prints')
-    .option('--since <time>', 'from this time (2024-01-02T13:23:37Z) or so long ago (42m)')
-    .option('-n, --tail <lines>', 'only so many from the end', 'all')
-    .option('-t, --timestamps', 'with the time of each line')
-    .option('--until <time>', 'up to this time, or so long ago')
+    .option('--details', 'include log driver attributes')
+    .option('-f, --follow', 'keep streaming new log output')
+    .option(
+      '--since <time>',
+      'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
+    )
+    .option('-n, --tail <lines>', 'number of most recent lines to print', 'all')
+    .option('-t, --timestamps', 'prefix each line with its timestamp')
+    .option('--until <time>', 'stop at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)')
     .action((name: string, flags: LogsFlags) => logs(context, name, flags));
 }
 

@@ -5,9 +5,9 @@ import { type Context, forEachName, print } from '../../context.ts';
 export function register(parent: Command, context: Context): void {
   parent
     .command('port')
-    .description('Show where ports of a container are published')
+    .description('List the published ports of a container')
     .argument('<container>')
-    .argument('[port]', 'PORT[/PROTOCOL] of the container')
+    .argument('[port]', 'container port, as PORT[/PROTOCOL]')
     .action(async (name: string, port?: string) => {
       const { NetworkSettings } = await inspectContainer(context, name);
       const wanted = port && (port.includes('/') ? port : `${port}/tcp`);

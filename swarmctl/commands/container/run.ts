@@ -19,7 +19,7 @@ export function register(parent: Command, context: Context): void {
     .command('run')
     .description('Create and run a new container')
     .argument('<image>')
-    .argument('[command...]', 'command and arguments, instead of the image’s')
+    .argument('[command...]', "command and arguments; overrides the image's CMD")
     .passThroughOptions();
   addRunFlags(run).action((image: string, command: string[], flags: RunFlags) =>
     runContainer(context, image, command, flags),
@@ -28,7 +28,7 @@ export function register(parent: Command, context: Context): void {
     .command('create')
     .description('Create a new container')
     .argument('<image>')
-    .argument('[command...]', 'command and arguments, instead of the image’s')
+    .argument('[command...]', "command and arguments; overrides the image's CMD")
     .passThroughOptions();
   addCreateFlags(create).action((image: string, command: string[], flags: CreateFlags) =>
     createOnly(context, image, command, flags),

@@ -20,15 +20,19 @@ interface RemoveFlags {
 export function register(parent: Command, context: Context): void {
   for (const [name, text] of [
     ['stop', 'Stop running containers'],
-    ['restart', 'Stop and start containers'],
+    ['restart', 'Restart containers'],
   ] as const) {
     parent
       .command(name)
       .description(text)
       .argument('<container...>')
-      .option('-s, --signal <signal>', "instead of the container's stop signal")
-      .option('-t, --timeout <seconds>', 'wait before SIGKILL, -1 is for ever', parseInteger)
-      .option('--time <seconds>', 'older name of --timeout', parseInteger)
+      .option('-s, --signal <signal>', "signal to send (default: the container's stop signal)")
+      .option(
+        '-t, --timeout <seconds>',
+        'seconds to wait before SIGKILL; -1 waits indefinitely',
+        parseInteger,
+      )
+      .option('--time <seconds>', 'deprecated alias of --timeout', parseInteger)
       .action((names: string[], { signal, timeout, time }: StopFlags) =>
         post(context, names, name, { signal, t: timeout ?? time }),
       );
@@ -37,11 +41,11 @@ export function register(parent: Command, context: Context): void {
     .command('kill')
     .description('Send a signal to running containers')
     .argument('<container...>')
-    .option('-s, --signal <signal>', 'which (default: SIGKILL)')
+    .option('-s, --signal <signal>', 'signal to send (default: SIGKILL)')
     .action((names: string[], { signal }) => post(context, names, 'kill', { signal }));
   for (const [name, text] of [
-    ['pause', 'Freeze all processes of containers'],
-    ['unpause', 'Let the processes of containers go on'],
+    ['pause', 'Suspend all processes in containers'],
+    ['unpause', 'Resume paused containers'],
   ] as const) {
     parent
       .command(name)
@@ -72,9 +76,9 @@ function addRemove(parent: Command, context: Context): void {
     .alias('remove')
     .description('Remove containers')
     .argument('<container...>')
-    .option('-f, --force', 'also when it runs (SIGKILL)')
-    .option('-l, --link', 'only the link of this name')
-    .option('-v, --volumes', 'its anonymous volumes too')
+    .option('-f, --force', 'kill a running container (SIGKILL) before removing it')
+    .option('-l, --link', 'remove the named link instead of the container')
+    .option('-v, --volumes', 'also remove its anonymous volumes')
     .action((names: string[], flags: RemoveFlags) =>
       forEachName(context, names, (name) => remove(context, name, flags)),
     );
@@ -99,7 +103,7 @@ async function remove(context: Context, name: string, flags: RemoveFlags): Promi
 function addRename(parent: Command, context: Context): void {
   parent
     .command('rename')
-    .description('Give a container another name')
+    .description('Rename a container')
     .argument('<container>')
     .argument('<new-name>')
     .action(async (container: string, name: string) => {
@@ -110,7 +114,7 @@ function addRename(parent: Command, context: Context): void {
 function addWait(parent: Command, context: Context): void {
   parent
     .command('wait')
-    .description('Wait until containers have ended, and print their exit codes')
+    .description('Wait for containers to exit and print their exit codes')
     .argument('<container...>')
     .action((names: string[]) =>
       forEachName(context, names, async (name) => {

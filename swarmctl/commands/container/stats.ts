@@ -30,12 +30,12 @@ const INTERVAL_MS = 1_000;
 export function register(parent: Command, context: Context): void {
   parent
     .command('stats')
-    .description('Show what containers use, again and again')
+    .description('Show live resource usage of containers')
     .argument('[container...]')
-    .option('-a, --all', 'also those that do not run')
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-stream', 'once')
-    .option('--no-trunc', 'whole ids')
+    .option('-a, --all', 'include stopped containers')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-stream', 'print one sample and exit')
+    .option('--no-trunc', 'do not truncate IDs')
     .action((names: string[], flags: StatsFlags) => stats(context, names, flags));
 }
 

@@ -8,7 +8,7 @@ export function register(parent: Command, context: Context): void {
     .command('top')
     .description('List the processes of a container')
     .argument('<container>')
-    .argument('[ps-options...]', 'options of ps(1)')
+    .argument('[ps-options...]', 'options passed to ps(1)')
     .passThroughOptions()
     .allowUnknownOption()
     .action((name: string, options: string[]) => printProcesses(context, name, options));

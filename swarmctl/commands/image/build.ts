@@ -33,20 +33,28 @@ interface BuildFlags {
 export function register(parent: Command, context: Context): void {
   parent
     .command('build')
-    .description('Make an image as a Dockerfile says')
-    .argument('<folder|->', 'what it may copy from; "-" is a tar from standard input')
-    .option('-t, --tag <name[:tag]>', 'name of the image', collect, [])
-    .option('-f, --file <path>', 'the Dockerfile, if it is not FOLDER/Dockerfile')
-    .option('--build-arg <name[=value]>', 'value of an ARG', collect, [])
-    .option('--target <stage>', 'stop after this stage')
-    .option('--label <key[=value]>', 'label of the image', collect, [])
-    .option('--no-cache', 'repeat steps that were done before')
-    .option('--cache-from <image>', 'repeat all steps where none of these is here', collect, [])
-    .option('--pull', 'ask registries for newer base images')
-    .option('--platform <os/arch>', 'platform of the image')
-    .option('--network <mode>', 'of the steps, as for a container')
-    .option('--add-host <name:ip>', 'line for /etc/hosts of the steps', collect, [])
-    .option('-q, --quiet', 'only the id')
+    .description('Build an image from a Dockerfile')
+    .argument('<directory|->', 'build context directory, or - to read a tar archive from stdin')
+    .option('-t, --tag <name[:tag]>', 'name and optional tag for the image', collect, [])
+    .option(
+      '-f, --file <path>',
+      'path of the Dockerfile (default: Dockerfile in the build context)',
+    )
+    .option('--build-arg <name[=value]>', 'set a build argument (ARG)', collect, [])
+    .option('--target <stage>', 'build stage to stop at')
+    .option('--label <key[=value]>', 'set a label on the image', collect, [])
+    .option('--no-cache', 'ignore the build cache')
+    .option(
+      '--cache-from <image>',
+      'use the build cache only if one of these images is present locally',
+      collect,
+      [],
+    )
+    .option('--pull', 'check registries for newer base images')
+    .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
+    .option('--network <mode>', 'network mode for RUN steps, as for "run --network"')
+    .option('--add-host <name:ip>', 'add an /etc/hosts entry for RUN steps', collect, [])
+    .option('-q, --quiet', 'print only the image ID')
     .action((folder: string, flags: BuildFlags) => build(context, folder, flags));
 }
 

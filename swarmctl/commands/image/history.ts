@@ -18,11 +18,11 @@ interface HistoryStep {
 export function register(parent: Command, context: Context): void {
   parent
     .command('history')
-    .description('Show how an image was made')
+    .description('Show the layer history of an image')
     .argument('<image>')
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-trunc', 'whole ids and commands')
-    .option('-q, --quiet', 'only ids')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-trunc', 'do not truncate IDs and commands')
+    .option('-q, --quiet', 'print IDs only')
     .action(async (image: string, flags: { format?: string; quiet?: boolean; trunc: boolean }) => {
       const steps = await context.api.get<HistoryStep[]>(imagePath(image, 'history'));
       const id = ({ Id }: HistoryStep) => (flags.trunc ? shortId(Id) : Id);

@@ -35,11 +35,11 @@ interface PullFlags {
 function addPull(parent: Command, context: Context): void {
   parent
     .command('pull')
-    .description('Download an image from a registry')
+    .description('Pull an image from a registry')
     .argument('<name[:tag|@digest]>')
-    .option('--platform <os/arch>', 'platform of the image')
+    .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
     .option('--constraint <rule>', CONSTRAINT_HELP, collect, [])
-    .option('-q, --quiet', 'no progress')
+    .option('-q, --quiet', 'do not print progress')
     .action(async (name: string, flags: PullFlags) => {
       const image = parseImage(name);
       if (!image.tag && !image.digest && !flags.quiet) {
@@ -58,10 +58,10 @@ function addPull(parent: Command, context: Context): void {
 function addPush(parent: Command, context: Context): void {
   parent
     .command('push')
-    .description('Upload an image to the registry that its name begins with')
+    .description('Push an image to a registry')
     .argument('<name[:tag]>')
-    .option('-a, --all-tags', 'all images of the repository')
-    .option('-q, --quiet', 'no progress')
+    .option('-a, --all-tags', 'push every tag of the repository')
+    .option('-q, --quiet', 'do not print progress')
     .action(async (name: string, flags: { allTags?: boolean; quiet?: boolean }) => {
       const image = parseImage(name);
       if (image.digest) throw new CliError('cannot push a digest reference');
@@ -83,8 +83,8 @@ function addRemove(parent: Command, context: Context): void {
     .aliases(below ? ['remove'] : [])
     .description('Remove images')
     .argument('<image...>')
-    .option('-f, --force', 'also when containers have it')
-    .option('--no-prune', 'keep untagged parents')
+    .option('-f, --force', 'remove the image even if containers use it')
+    .option('--no-prune', 'keep untagged parent images')
     .action((images: string[], flags: { force?: boolean; prune: boolean }) =>
       forEachName(context, images, async (image) => {
         const removed = await context.api.delete<Removed[]>(imagePath(image), {
@@ -99,7 +99,7 @@ function addRemove(parent: Command, context: Context): void {
 function addTag(parent: Command, context: Context): void {
   parent
     .command('tag')
-    .description('Give an image another name')
+    .description('Add a tag to an image')
     .argument('<image>')
     .argument('<name[:tag]>')
     .action(async (source: string, target: string) => {

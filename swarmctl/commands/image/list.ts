@@ -46,14 +46,22 @@ export function register(parent: Command, context: Context): void {
     .command(below ? 'ls' : 'images')
     .aliases(below ? ['list'] : [])
     .description('List images')
-    .argument('[repository[:tag]]', 'only these')
-    .option('-a, --all', 'also intermediate ones')
-    .option('--cluster', 'of all nodes: who has them, and which services need them')
-    .option('--digests', 'with digests')
-    .option('-f, --filter <key=value>', 'reference, label, dangling, before or since', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-trunc', 'whole ids')
-    .option('-q, --quiet', 'only ids')
+    .argument('[repository[:tag]]', 'list only images that match this reference')
+    .option('-a, --all', 'include intermediate images')
+    .option(
+      '--cluster',
+      'list the images of all nodes, with the nodes that store them and the services that use them',
+    )
+    .option('--digests', 'include digests')
+    .option(
+      '-f, --filter <key=value>',
+      'filter by reference, label, dangling, before or since',
+      collect,
+      [],
+    )
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-trunc', 'do not truncate IDs')
+    .option('-q, --quiet', 'print IDs only')
     .action((reference: string | undefined, flags: ListFlags) => list(context, reference, flags));
 }
 

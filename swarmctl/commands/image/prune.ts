@@ -20,8 +20,8 @@ interface Answer {
 export function register(image: Command, context: Context): void {
   addPrune(image, context, {
     path: '/images/prune',
-    description: 'Remove images that nothing uses',
-    all: 'not only those without a name',
+    description: 'Remove unused images',
+    all: 'remove all unused images, not only dangling ones',
     warning: ({ all }) =>
       all
         ? 'This will remove all images without at least one container associated to them.'

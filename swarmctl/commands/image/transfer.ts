@@ -15,25 +15,30 @@ import { progressTarget, showProgress } from '../../output/json-progress.ts';
 export function register(parent: Command, context: Context): void {
   parent
     .command('load')
-    .description('Load images from an archive that `save` made')
-    .option('-i, --input <file>', 'instead of standard input')
+    .description('Load images from an archive created by `save`')
+    .option('-i, --input <file>', 'read from a file instead of stdin')
     .option('--constraint <rule>', CONSTRAINT_HELP, collect, [])
-    .option('-q, --quiet', 'no progress')
+    .option('-q, --quiet', 'do not print progress')
     .action((flags: LoadFlags) => load(context, flags));
   parent
     .command('save')
-    .description('Write images to an archive')
+    .description('Save images to a tar archive')
     .argument('<image...>')
-    .option('-o, --output <file>', 'instead of standard output')
+    .option('-o, --output <file>', 'write to a file instead of stdout')
     .action((images: string[], flags: { output?: string }) => save(context, images, flags.output));
   parent
     .command('import')
-    .description('Make an image of an archive of files')
+    .description('Create an image from a file system archive')
     .argument('<file|->')
     .argument('[name[:tag]]')
-    .option('-c, --change <instruction>', 'CMD, ENV, … as in a Dockerfile', collect, [])
-    .option('-m, --message <text>', 'comment of the image')
-    .option('--platform <os/arch>', 'platform of the image')
+    .option(
+      '-c, --change <instruction>',
+      'apply a Dockerfile instruction (CMD, ENV, …) to the image',
+      collect,
+      [],
+    )
+    .option('-m, --message <text>', 'comment to store in the image')
+    .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
     .action((file: string, name: string | undefined, flags: ImportFlags) =>
       importImage(context, file, name, flags),
     );

@@ -47,26 +47,26 @@ export function register(program: Command, context: Context): void {
     .description('List networks')
     .option(
       '-f, --filter <key=value>',
-      'driver, id, label, name, scope, type or dangling',
+      'filter by driver, id, label, name, scope, type or dangling',
       collect,
       [],
     )
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-trunc', 'whole ids')
-    .option('-q, --quiet', 'only ids')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-trunc', 'do not truncate IDs')
+    .option('-q, --quiet', 'print IDs only')
     .action((flags) => list(context, flags));
   addInspect(network, context, {
     kind: 'network',
     fetch: (name, { verbose }) =>
       context.api.get(`/networks/${encodeURIComponent(name)}`, verbose ? { verbose: true } : {}),
     missing: (name) => `Error response from daemon: network ${name} not found`,
-  }).option('-v, --verbose', 'with the services and tasks of the whole swarm');
+  }).option('-v, --verbose', 'include services and tasks from all nodes');
   network
     .command('rm')
     .alias('remove')
     .description('Remove networks')
     .argument('<network...>')
-    .option('-f, --force', 'no error when it does not exist')
+    .option('-f, --force', 'do not fail if the network does not exist')
     .action((names: string[]) =>
       forEachName(context, names, async (name) => {
         await context.api.delete(`/networks/${encodeURIComponent(name)}`);
@@ -76,7 +76,7 @@ export function register(program: Command, context: Context): void {
   addConnect(network, context);
   addPrune(network, context, {
     path: '/networks/prune',
-    description: 'Remove networks that nothing uses',
+    description: 'Remove unused networks',
     warning: () => 'This will remove all custom networks not used by at least one container.',
     report: ({ NetworksDeleted }: { NetworksDeleted: readonly string[] | null }) =>
       NetworksDeleted && NetworksDeleted.length > 0
@@ -85,10 +85,10 @@ export function register(program: Command, context: Context): void {
   });
   network
     .command('disconnect')
-    .description('Take a container off a network')
+    .description('Disconnect a container from a network')
     .argument('<network>')
     .argument('<container>')
-    .option('-f, --force', 'also when the container is gone')
+    .option('-f, --force', 'disconnect even if the container no longer exists')
     .action((name: string, container: string, flags) =>
       context.api.post(`/networks/${encodeURIComponent(name)}/disconnect`, {
         body: { Container: container, Force: flags.force ?? false },
@@ -101,24 +101,34 @@ function addCreate(network: Command, context: Context): void {
     .command('create')
     .description('Create a network')
     .argument('<network>')
-    .option('--attachable', 'standalone containers may attach (overlay)')
-    .option('--aux-address <name=ip>', 'addresses not to be handed out', collect, [])
-    .option('--config-from <network>', 'the network that has the settings of this one')
-    .option('--config-only', 'only hold settings for other networks')
-    .option('-d, --driver <driver>', 'bridge or overlay', 'bridge')
-    .option('--gateway <ip>', 'gateway of the subnet', collect, [])
-    .option('--ingress', "make it the swarm's routing-mesh network")
-    .option('--internal', 'no way out of the network')
-    .option('--ip-range <cidr>', 'part of the subnet to hand out from', collect, [])
-    .option('--ipam-driver <driver>', 'address management', 'default')
-    .option('--ipam-opt <key=value>', 'options of it', collect, [])
-    .option('--ipv4', 'enable IPv4, as is the default')
-    .option('--no-ipv4', 'with --ipv6: a network of IPv6 alone; also --ipv4=false')
+    .option('--attachable', 'allow standalone containers to attach to an overlay network')
+    .option(
+      '--aux-address <name=ip>',
+      'reserve an address so that it is never allocated',
+      collect,
+      [],
+    )
+    .option('--config-from <network>', 'copy the configuration from this config-only network')
+    .option('--config-only', 'create a configuration template for --config-from')
+    .option('-d, --driver <driver>', 'network driver: bridge or overlay', 'bridge')
+    .option('--gateway <ip>', 'gateway address of a subnet', collect, [])
+    .option('--ingress', 'create the ingress network of the routing mesh')
+    .option('--internal', 'block egress from the network')
+    .option(
+      '--ip-range <cidr>',
+      'allocate addresses only from this part of the subnet',
+      collect,
+      [],
+    )
+    .option('--ipam-driver <driver>', 'IP address management (IPAM) driver', 'default')
+    .option('--ipam-opt <key=value>', 'set an IPAM driver option', collect, [])
+    .option('--ipv4', 'enable IPv4 (the default)')
+    .option('--no-ipv4', 'disable IPv4 (same as --ipv4=false); requires --ipv6')
     .option('--ipv6', 'enable IPv6')
-    .option('--label <key=value>', 'label', collect, [])
-    .option('-o, --opt <key=value>', 'option of the driver', collect, [])
-    .option('--scope <scope>', 'local or swarm', '')
-    .option('--subnet <cidr>', 'subnet', collect, [])
+    .option('--label <key=value>', 'set a label', collect, [])
+    .option('-o, --opt <key=value>', 'set a driver option', collect, [])
+    .option('--scope <scope>', 'network scope: local or swarm', '')
+    .option('--subnet <cidr>', 'subnet in CIDR notation', collect, [])
     .action(async (name: string, flags: CreateFlags) => {
       const body = createBody(name, flags);
       const { Id, Warning } = await context.api.post<{ Id: string; Warning?: string }>(
@@ -190,18 +200,18 @@ function isIn(subnet: string, text: string): boolean {
 function addConnect(network: Command, context: Context): void {
   network
     .command('connect')
-    .description('Attach a running or stopped container to a network')
+    .description('Connect a running or stopped container to a network')
     .argument('<network>')
     .argument('<container>')
-    .option('--alias <name>', 'another name of the container on this network', collect, [])
-    .option('--driver-opt <key=value>', 'option of the driver', collect, [])
+    .option('--alias <name>', 'add a DNS alias for the container on this network', collect, [])
+    .option('--driver-opt <key=value>', 'set a driver option', collect, [])
     .option(
       '--gw-priority <number>',
-      'the network with the highest is the way outside',
+      'gateway priority; the network with the highest provides the default gateway',
       parsePriority,
     )
-    .option('--ip <address>', 'IPv4 address')
-    .option('--ip6 <address>', 'IPv6 address')
+    .option('--ip <address>', 'static IPv4 address')
+    .option('--ip6 <address>', 'static IPv6 address')
     .action((name: string, container: string, flags) =>
       context.api.post(`/networks/${encodeURIComponent(name)}/connect`, {
         body: {

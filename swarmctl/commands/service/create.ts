@@ -59,35 +59,75 @@ export function register(service: Command, context: Context): void {
     .command('create')
     .description('Create a service')
     .argument('<image>')
-    .argument('[command...]', 'command and arguments, instead of the image’s')
+    .argument('[command...]', "command and arguments; overrides the image's CMD")
     .passThroughOptions()
     .option('--cap-add <capability>', 'add a Linux capability', collect, [])
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
-    .option('--config <config>', 'name, or source=…,target=…', collectParsed(parseFile), [])
-    .option('--constraint <expression>', 'where tasks may run, e.g. node.role==worker', collect, [])
-    .option('--container-label <key=value>', 'label of the containers', collect, [])
-    .option('--dns <ip>', 'DNS server', collect, [])
-    .option('--dns-option <option>', 'DNS option', collect, [])
-    .option('--dns-search <domain>', 'DNS search domain', collect, [])
-    .option('-e, --env <key=value>', 'environment; KEY alone takes yours', collect, [])
-    .option('--env-file <file>', 'file of environment variables', collect, [])
-    .option('--group <group>', 'additional group', collect, [])
-    .option('--host <host:ip>', 'line of /etc/hosts', collect, [])
-    .option('-l, --label <key=value>', 'label of the service', collect, [])
-    .addOption(new Option('--mode <mode>', 'kind of service').choices(MODES).default('replicated'))
-    .option('--mount <mount>', 'type=…,source=…,target=…', collectParsed(parseMount), [])
-    .option('--name <name>', 'name of the service')
-    .option('--network <network>', 'name, or name=…,alias=…', collectParsed(parseNetwork), [])
-    .option('--placement-pref <pref>', 'spread=node.labels.X', collectParsed(parsePreference), [])
+    .option(
+      '--config <config>',
+      'mount a config: NAME, or source=…,target=…',
+      collectParsed(parseFile),
+      [],
+    )
+    .option(
+      '--constraint <expression>',
+      'placement constraint, e.g. node.role==worker',
+      collect,
+      [],
+    )
+    .option('--container-label <key=value>', 'set a label on the containers', collect, [])
+    .option('--dns <ip>', 'add a DNS server', collect, [])
+    .option('--dns-option <option>', 'add a resolv.conf option', collect, [])
+    .option('--dns-search <domain>', 'add a DNS search domain', collect, [])
+    .option(
+      '-e, --env <key=value>',
+      'set an environment variable; KEY alone copies its value from the current environment',
+      collect,
+      [],
+    )
+    .option('--env-file <file>', 'read environment variables from a file', collect, [])
+    .option('--group <group>', 'add a supplementary group', collect, [])
+    .option('--host <host:ip>', 'add an /etc/hosts entry', collect, [])
+    .option('-l, --label <key=value>', 'set a label on the service', collect, [])
+    .addOption(new Option('--mode <mode>', 'service mode').choices(MODES).default('replicated'))
+    .option(
+      '--mount <mount>',
+      'add a mount: type=…,source=…,target=…',
+      collectParsed(parseMount),
+      [],
+    )
+    .option('--name <name>', 'service name')
+    .option(
+      '--network <network>',
+      'attach to a network: NAME, or name=…,alias=…',
+      collectParsed(parseNetwork),
+      [],
+    )
+    .option(
+      '--placement-pref <pref>',
+      'placement preference: spread=node.labels.NAME',
+      collectParsed(parsePreference),
+      [],
+    )
     .option(
       '-p, --publish <port>',
-      '[[IP:]PUBLISHED:]TARGET[/PROTOCOL], or target=…,published=…,ip=…',
+      'publish a port: [[IP:]PUBLISHED:]TARGET[/PROTOCOL], or target=…,published=…,ip=…',
       collectPublish,
       [],
     )
-    .option('--secret <secret>', 'name, or source=…,target=…', collectParsed(parseFile), [])
-    .option('--sysctl <key=value>', 'kernel parameter', collect, [])
-    .option('--ulimit <name=soft[:hard]>', 'ulimit', collectParsed(parseUlimit), []);
+    .option(
+      '--secret <secret>',
+      'mount a secret: NAME, or source=…,target=…',
+      collectParsed(parseFile),
+      [],
+    )
+    .option('--sysctl <key=value>', 'set a kernel parameter (sysctl)', collect, [])
+    .option(
+      '--ulimit <name=soft[:hard]>',
+      'set a resource limit, e.g. nofile=1024:2048',
+      collectParsed(parseUlimit),
+      [],
+    );
   addUpdateFlags(addCommonFlags(command)).action(
     async (image: string, args: string[], flags: CreateFlags) =>
       create(context, image, args, flags),

@@ -18,17 +18,20 @@ interface LogsFlags extends LineFlags {
 export function register(service: Command, context: Context): void {
   service
     .command('logs')
-    .description('Show what the tasks of a service printed, wherever they run')
+    .description('Print the logs of a service or task, from all nodes')
     .argument('<service|task>')
-    .option('--details', 'with the attributes of the log driver')
-    .option('-f, --follow', 'go on with what they print')
-    .option('--no-resolve', 'ids instead of names')
-    .option('--no-task-ids', 'without the ids of tasks')
-    .option('--no-trunc', 'whole ids')
-    .option('--raw', 'only what they printed')
-    .option('--since <time>', 'from this time (2024-01-02T13:23:37Z) or so long ago (42m)')
-    .option('-n, --tail <lines>', 'only so many from the end of each', 'all')
-    .option('-t, --timestamps', 'with the time of each line')
+    .option('--details', 'include log driver attributes')
+    .option('-f, --follow', 'keep streaming new log output')
+    .option('--no-resolve', 'print IDs instead of names')
+    .option('--no-task-ids', 'omit task IDs from line prefixes')
+    .option('--no-trunc', 'do not truncate IDs')
+    .option('--raw', 'print log lines without prefixes')
+    .option(
+      '--since <time>',
+      'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
+    )
+    .option('-n, --tail <lines>', 'number of most recent lines to print per task', 'all')
+    .option('-t, --timestamps', 'prefix each line with its timestamp')
     .action((name: string, flags: LogsFlags) => logs(context, name, flags));
 }
 

@@ -30,26 +30,26 @@ export function register(service: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List services')
-    .option('-f, --filter <key=value>', 'id, label, mode or name', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('-q, --quiet', 'only ids')
+    .option('-f, --filter <key=value>', 'filter by id, label, mode or name', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print IDs only')
     .action((flags) => list(context, flags));
   service
     .command('ps')
     .description('List the tasks of services')
     .argument('<service...>')
-    .option('-f, --filter <key=value>', 'id, name, node or desired-state', collect, [])
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-resolve', 'ids instead of names')
-    .option('--no-trunc', 'whole ids and errors')
-    .option('-q, --quiet', 'only ids')
+    .option('-f, --filter <key=value>', 'filter by id, name, node or desired-state', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-resolve', 'print IDs instead of names')
+    .option('--no-trunc', 'do not truncate IDs and errors')
+    .option('-q, --quiet', 'print IDs only')
     .action((names: string[], flags) => ps(context, names, flags));
   service
     .command('inspect')
-    .description('Show services in detail')
+    .description('Show details of services')
     .argument('<service...>')
-    .option('-f, --format <template>', 'Go template or "json"')
-    .option('--pretty', 'for people')
+    .option('-f, --format <template>', 'output format: a Go template or "json"')
+    .option('--pretty', 'print a human-readable summary')
     .action((names: string[], flags) => inspect(context, names, flags));
   service
     .command('rm')
@@ -64,9 +64,9 @@ export function register(service: Command, context: Context): void {
     );
   service
     .command('scale')
-    .description('Change how many tasks services have')
+    .description('Set the number of replicas of services')
     .argument('<service=replicas...>')
-    .option('-d, --detach', 'do not wait until the services have converged')
+    .option('-d, --detach', 'return without waiting for the services to converge')
     .action((pairs: string[], flags) => scale(context, pairs, flags));
 }
 

@@ -19,11 +19,11 @@ const ID_LENGTH = 12;
 export function register(service: Command, context: Context): void {
   service
     .command('stats')
-    .description('Show what the tasks of services use, again and again')
+    .description('Show live resource usage of service tasks')
     .argument('[service...]')
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
-    .option('--no-stream', 'once')
-    .option('--no-trunc', 'whole ids')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-stream', 'print one sample and exit')
+    .option('--no-trunc', 'do not truncate IDs')
     .action((names: string[], flags: StatsFlags) => stats(context, names, flags));
 }
 

@@ -51,56 +51,76 @@ interface UpdateFlags extends CommonFlags {
 
 /** Options of plain strings that come as `--X-add` and `--X-rm`. */
 const LISTS = [
-  ['constraint', '<expression>'],
-  ['container-label', '<key=value>'],
-  ['dns', '<ip>'],
-  ['dns-option', '<option>'],
-  ['dns-search', '<domain>'],
-  ['env', '<key=value>'],
-  ['group', '<group>'],
-  ['host', '<host:ip>'],
-  ['label', '<key=value>'],
-  ['sysctl', '<key=value>'],
+  ['constraint', '<expression>', 'a placement constraint'],
+  ['container-label', '<key=value>', 'a container label'],
+  ['dns', '<ip>', 'a DNS server'],
+  ['dns-option', '<option>', 'a resolv.conf option'],
+  ['dns-search', '<domain>', 'a DNS search domain'],
+  ['env', '<key=value>', 'an environment variable'],
+  ['group', '<group>', 'a supplementary group'],
+  ['host', '<host:ip>', 'an /etc/hosts entry'],
+  ['label', '<key=value>', 'a service label'],
+  ['sysctl', '<key=value>', 'a kernel parameter (sysctl)'],
 ] as const;
 
 export function register(service: Command, context: Context): void {
   const command = service
     .command('update')
-    .description('Change a service')
+    .description('Update a service')
     .argument('<service>')
-    .option('--args <command>', 'arguments of the command')
-    .option('--force', 'replace the tasks even if nothing changed')
-    .option('--image <image>', 'another image')
-    .option('--rollback', 'go back to the previous spec')
+    .option('--args <command>', 'replace the arguments of the container command')
+    .option('--force', 'redeploy the tasks even if the spec is unchanged')
+    .option('--image <image>', 'new image for the tasks')
+    .option('--rollback', 'roll back to the previous spec')
     .option('--cap-add <capability>', 'add a Linux capability', collect, [])
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
     .option('--config-add <config>', 'add a config', collectParsed(parseFile), [])
     .option('--config-rm <name>', 'remove a config', collect, [])
     .option('--mount-add <mount>', 'add a mount', collectParsed(parseMount), [])
     .option('--mount-rm <target>', 'remove a mount', collect, [])
-    .option('--network-add <network>', 'add a network', collectParsed(parseNetwork), [])
-    .option('--network-rm <network>', 'remove a network', collect, [])
-    .option('--placement-pref-add <pref>', 'add a preference', collectParsed(parsePreference), [])
-    .option('--placement-pref-rm <pref>', 'remove a preference', collectParsed(parsePreference), [])
-    .option('--publish-add <port>', 'as --publish of service create', collectPublish, [])
-    .option('--publish-rm <port>', 'TARGET[/PROTOCOL], or as for --publish-add', collectPublish, [])
+    .option('--network-add <network>', 'attach to a network', collectParsed(parseNetwork), [])
+    .option('--network-rm <network>', 'detach from a network', collect, [])
+    .option(
+      '--placement-pref-add <pref>',
+      'add a placement preference',
+      collectParsed(parsePreference),
+      [],
+    )
+    .option(
+      '--placement-pref-rm <pref>',
+      'remove a placement preference',
+      collectParsed(parsePreference),
+      [],
+    )
+    .option(
+      '--publish-add <port>',
+      'publish a port; same syntax as "service create --publish"',
+      collectPublish,
+      [],
+    )
+    .option(
+      '--publish-rm <port>',
+      'unpublish a port: TARGET[/PROTOCOL], or the syntax of --publish-add',
+      collectPublish,
+      [],
+    )
     .option('--secret-add <secret>', 'add a secret', collectParsed(parseFile), [])
     .option('--secret-rm <name>', 'remove a secret', collect, [])
     .option('--ulimit-add <name=soft[:hard]>', 'add a ulimit', collectParsed(parseUlimit), [])
     .option('--ulimit-rm <name>', 'remove a ulimit', collect, []);
-  for (const [name, value] of LISTS) {
-    command.option(`--${name}-add ${value}`, `add or change a ${name}`, collect, []);
-    command.option(`--${name}-rm <key>`, `remove a ${name}`, collect, []);
+  for (const [name, value, noun] of LISTS) {
+    command.option(`--${name}-add ${value}`, `add or update ${noun}`, collect, []);
+    command.option(`--${name}-rm <key>`, `remove ${noun}`, collect, []);
   }
   addUpdateFlags(addCommonFlags(command)).action((name: string, flags: UpdateFlags) =>
     update(context, name, flags),
   );
   service
     .command('rollback')
-    .description('Go back to the previous spec of a service')
+    .description('Roll back a service to its previous spec')
     .argument('<service>')
-    .option('-d, --detach', 'do not wait until the service has converged')
-    .option('-q, --quiet', 'no progress')
+    .option('-d, --detach', 'return without waiting for the service to converge')
+    .option('-q, --quiet', 'do not print progress')
     .action((name: string, flags) => rollback(context, name, flags));
 }
 

@@ -19,10 +19,13 @@ interface BackupFlags {
 export function register(swarm: Command, context: Context): void {
   swarm
     .command('backup')
-    .description('Save the state of the swarm while it runs, from any manager')
-    .option('-o, --output <file>', 'instead of swarm-backup-<date>.tar')
-    .option('--local', 'what this manager knows, also without a leader; may lag')
-    .option('-f, --force', 'replace the file')
+    .description('Back up the swarm state from any running manager')
+    .option('-o, --output <file>', 'output file (default: swarm-backup-<date>.tar)')
+    .option(
+      '--local',
+      "back up this manager's local state; works without a leader, but may be stale",
+    )
+    .option('-f, --force', 'overwrite the file if it exists')
     .action((flags: BackupFlags) => backup(context, flags));
 }
 

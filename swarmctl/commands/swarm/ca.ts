@@ -33,14 +33,18 @@ const ROTATION_FLAGS = [
 export function register(parent: Command, context: Context): void {
   parent
     .command('ca')
-    .description('Print the root CA certificate of the swarm, or rotate it')
-    .option('--rotate', 'replace it; all certificates and join tokens are renewed')
-    .option('--ca-cert <file>', 'PEM of the new root; one is made if it is not given')
-    .option('--ca-key <file>', 'PEM of its key')
-    .option('--cert-expiry <duration>', 'validity of node certificates', parseDuration)
+    .description('Print or rotate the root CA certificate of the swarm')
+    .option('--rotate', 'rotate the root CA; renews all node certificates and join tokens')
+    .option('--ca-cert <file>', 'new root CA certificate in PEM format (default: generate one)')
+    .option('--ca-key <file>', 'private key of the new root CA in PEM format')
+    .option(
+      '--cert-expiry <duration>',
+      'validity period of node certificates, e.g. 720h (initially 2160h)',
+      parseDuration,
+    )
     .addOption(externalCaOption())
-    .option('-d, --detach', 'do not wait until all nodes have new certificates')
-    .option('-q, --quiet', 'no progress')
+    .option('-d, --detach', 'return without waiting for all nodes to renew their certificates')
+    .option('-q, --quiet', 'do not print progress')
     .action((flags: CaFlags) => (flags.rotate ? rotate(context, flags) : show(context, flags)));
 }
 

@@ -13,9 +13,12 @@ export function register(swarm: Command, context: Context): void {
     .action(() => unlock(context));
   swarm
     .command('unlock-key')
-    .description('Print the key that unlocks managers')
-    .option('-q, --quiet', 'only the key')
-    .option('--rotate', 'make a new key; managers that are away need the old one once more')
+    .description('Print or rotate the manager unlock key')
+    .option('-q, --quiet', 'print only the key')
+    .option(
+      '--rotate',
+      'generate a new key; unreachable managers need the old key for their next unlock',
+    )
     .action((flags: { quiet?: boolean; rotate?: boolean }) => unlockKey(context, flags));
 }
 

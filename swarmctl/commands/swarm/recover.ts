@@ -20,12 +20,17 @@ interface RecoverFlags {
 export function register(swarm: Command, context: Context): void {
   swarm
     .command('recover')
-    .description('Begin again with one manager: from a backup, or from the state of this manager')
-    .argument('[backup]', 'what `swarm backup` wrote; without it, the state of this manager')
-    .option('--advertise-addr <address>', 'IP, interface or IP:PORT that others reach this node by')
-    .option('--data-path-addr <address>', 'IP or interface of the traffic between containers')
-    .option('--listen-addr <address>', 'where the manager listens, if not where it did')
-    .option('-y, --yes', 'do not ask')
+    .description(
+      "Recover the swarm as a single manager, from a backup or from this manager's state",
+    )
+    .argument('[backup]', "file written by `swarm backup` (default: this manager's state)")
+    .option(
+      '--advertise-addr <address>',
+      'address advertised to other nodes: IP, interface or IP:PORT',
+    )
+    .option('--data-path-addr <address>', 'IP or interface for overlay network traffic')
+    .option('--listen-addr <address>', 'manager listen address (default: the previous one)')
+    .option('-y, --yes', 'do not prompt for confirmation')
     .action((file: string | undefined, flags: RecoverFlags) =>
       file === undefined ? fromSurvivor(context, flags) : fromBackup(context, file, flags),
     );

@@ -30,12 +30,29 @@ export function register(parent: Command, context: Context): void {
 }
 
 function addInit(parent: Command, context: Context): void {
-  const command = parent.command('init').description('Make this node the first manager of a swarm');
+  const command = parent
+    .command('init')
+    .description('Create a swarm with this node as its first manager');
   addAddressOptions(command)
-    .option('--data-path-port <port>', 'UDP port of the data path, 1024 - 49151', parseCount, 0)
-    .option('--default-addr-pool <cidr>', 'pool of subnets for networks', collect, [])
-    .option('--default-addr-pool-mask-length <n>', 'prefix length of those subnets', parseCount, 24)
-    .option('--force-new-cluster', 'make this manager the only one, the others being lost');
+    .option(
+      '--data-path-port <port>',
+      'UDP port for VXLAN traffic, 1024 to 49151; 0 selects 4789',
+      parseCount,
+      0,
+    )
+    .option(
+      '--default-addr-pool <cidr>',
+      'address pool that network subnets are allocated from',
+      collect,
+      [],
+    )
+    .option(
+      '--default-addr-pool-mask-length <n>',
+      'prefix length of IPv4 subnets allocated from the pool',
+      parseCount,
+      24,
+    )
+    .option('--force-new-cluster', 'recover from quorum loss by making this node the only manager');
   addSpecOptions(command).action(async (flags) => {
     const body = {
       ListenAddr: flags.listenAddr,
@@ -64,8 +81,8 @@ function addJoin(parent: Command, context: Context): void {
   const command = parent
     .command('join')
     .description('Join a swarm as a worker or a manager')
-    .argument('<host:port>', 'a manager of the swarm')
-    .requiredOption('--token <token>', 'what `swarmctl join-token` printed');
+    .argument('<host:port>', 'address of a manager')
+    .requiredOption('--token <token>', 'join token, from `swarmctl join-token`');
   addAddressOptions(command).action(
     async (remote: string, flags: JoinFlags & { token: string }) => {
       const body = {
@@ -88,10 +105,10 @@ function addJoin(parent: Command, context: Context): void {
 function addJoinToken(parent: Command, context: Context): void {
   parent
     .command('join-token')
-    .description('Print the command that joins another node')
-    .argument('<worker|manager>', 'the role of that node', parseRole)
-    .option('-q, --quiet', 'only the token')
-    .option('--rotate', 'make a new token; the old one joins nobody any more')
+    .description('Print the join command for a new node, or rotate its token')
+    .argument('<worker|manager>', 'role of the joining node', parseRole)
+    .option('-q, --quiet', 'print only the token')
+    .option('--rotate', 'generate a new token and invalidate the old one')
     .action(async (role: Role, flags) => {
       if (flags.rotate) {
         await updateSwarm(context, (spec) => spec, { [`rotate${capital(role)}Token`]: true });
@@ -106,7 +123,7 @@ function addLeave(parent: Command, context: Context): void {
   parent
     .command('leave')
     .description('Leave the swarm')
-    .option('-f, --force', 'also a manager, and whatever the warnings')
+    .option('-f, --force', 'leave even if this node is a manager, ignoring warnings')
     .action(async (flags) => {
       await context.api.post('/swarm/leave', { query: flags.force ? { force: 1 } : {} });
       print(context, 'Node left the swarm.');
@@ -115,10 +132,18 @@ function addLeave(parent: Command, context: Context): void {
 
 function addAddressOptions(command: Command): Command {
   return command
-    .option('--advertise-addr <address>', 'IP, interface or IP:PORT that others reach this node by')
-    .option('--data-path-addr <address>', 'IP or interface of the traffic between containers')
-    .option('--listen-addr <address>', 'where a manager listens', DEFAULT_LISTEN)
-    .option('--availability <state>', 'active, pause or drain', parseAvailability, 'active');
+    .option(
+      '--advertise-addr <address>',
+      'address advertised to other nodes: IP, interface or IP:PORT',
+    )
+    .option('--data-path-addr <address>', 'IP or interface for overlay network traffic')
+    .option('--listen-addr <address>', 'manager listen address', DEFAULT_LISTEN)
+    .option(
+      '--availability <state>',
+      'scheduling availability: active, pause or drain',
+      parseAvailability,
+      'active',
+    );
 }
 
 async function printJoinCommand(context: Context, role: Role): Promise<void> {

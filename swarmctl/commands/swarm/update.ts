@@ -10,7 +10,7 @@ import {
 } from '../../swarm/spec.ts';
 
 export function register(swarm: Command, context: Context): void {
-  const command = swarm.command('update').description('Change settings of the swarm');
+  const command = swarm.command('update').description('Update the swarm settings');
   addSpecOptions(command).action(async (flags: SpecFlags) => {
     if (Object.keys(flags).length === 0) throw new CliError(command.helpInformation());
     const read = await withFiles(flags);

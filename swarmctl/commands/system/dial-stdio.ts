@@ -5,6 +5,6 @@ import type { Context } from '../../context.ts';
 export function register(system: Command, context: Context): void {
   system
     .command('dial-stdio', { hidden: true })
-    .description('Connect standard input and output with the API')
+    .description('Proxy stdin and stdout to the API socket')
     .action(() => context.api.carry(context.input, context.out));
 }

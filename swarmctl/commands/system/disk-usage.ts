@@ -48,8 +48,8 @@ const COLUMNS: readonly Column<Row>[] = [
 export function register(system: Command, context: Context): void {
   system
     .command('df')
-    .description('Show how much disk is used, and for what')
-    .option('--format <template>', 'Go template, "table TEMPLATE" or "json"')
+    .description('Show disk usage by object type')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
     .action(async (flags: { format?: string }) => {
       const usage = await context.api.get<DiskUsage>('/system/df');
       printList(context, rows(usage), COLUMNS, flags, ({ type }) => type);

@@ -25,11 +25,19 @@ interface EventFlags {
 export function register(parent: Command, context: Context): void {
   parent
     .command('events')
-    .description('Show what happens on this node and, from a manager, in the swarm')
-    .option('-f, --filter <key=value>', 'type, event, container, service, node, …', collect, [])
-    .option('--format <template>', 'Go template or "json"')
-    .option('--since <time>', 'from this time, or so long ago (42m)')
-    .option('--until <time>', 'up to this time, or so long ago')
+    .description('Stream events of this node and, on a manager, of the swarm')
+    .option(
+      '-f, --filter <key=value>',
+      'filter by type, event, container, service, node, …',
+      collect,
+      [],
+    )
+    .option('--format <template>', 'output format: a Go template or "json"')
+    .option(
+      '--since <time>',
+      'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
+    )
+    .option('--until <time>', 'stop at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)')
     .action((flags: EventFlags) => events(context, flags));
 }
 

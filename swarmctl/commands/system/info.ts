@@ -6,8 +6,8 @@ import { printInfo, type SystemInfo } from '../../output/system-info.ts';
 export function register(parent: Command, context: Context): void {
   parent
     .command('info')
-    .description('Show what this node is, and its place in the swarm')
-    .option('-f, --format <template>', 'Go template or "json"')
+    .description('Show information about this node and its swarm')
+    .option('-f, --format <template>', 'output format: a Go template or "json"')
     .action(async ({ format }: { format?: string }) => {
       const info = await context.api.get<SystemInfo>('/info');
       if (!format) printInfo(context, info);

@@ -38,11 +38,15 @@ const KINDS: readonly Kind[] = [
 export function register(program: Command, context: Context): void {
   program
     .command('inspect')
-    .description('Show anything in detail: containers, images, networks, services, nodes, …')
+    .description('Show details of any object: container, image, network, service, node, …')
     .argument('<name...>')
-    .option('-f, --format <template>', 'Go template or "json"')
-    .option('-s, --size', 'of containers: with the size of their files')
-    .addOption(new Option('--type <type>', 'only this kind').choices(KINDS.map(({ name }) => name)))
+    .option('-f, --format <template>', 'output format: a Go template or "json"')
+    .option('-s, --size', 'include disk usage (containers only)')
+    .addOption(
+      new Option('--type <type>', 'look up only objects of this type').choices(
+        KINDS.map(({ name }) => name),
+      ),
+    )
     .action((names: string[], flags: InspectFlags) => {
       const noun = flags.type ?? 'object';
       return inspectAll(

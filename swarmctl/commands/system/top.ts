@@ -17,19 +17,24 @@ interface TopFlags extends Choice {
 export function register(parent: Command, context: Context): void {
   parent
     .command('top')
-    .description('Show what nodes, services and tasks use, live; or the processes of a container')
+    .description(
+      'Show live resource usage of nodes, services and tasks, or the processes of a container',
+    )
     .argument('[container]')
-    .argument('[ps-options...]', 'options of ps(1)')
+    .argument('[ps-options...]', 'options passed to ps(1)')
     .addOption(
-      new Option('--view <what>', 'what to show first')
-        .choices(Object.keys(VIEWS))
-        .default('nodes'),
+      new Option('--view <view>', 'initial view').choices(Object.keys(VIEWS)).default('nodes'),
     )
     .addOption(
-      new Option('--sort <by>', 'the largest first, or by name').choices(SORTS).default('cpu'),
+      new Option('--sort <column>', 'sort column; usage is sorted in descending order')
+        .choices(SORTS)
+        .default('cpu'),
     )
-    .option('--format <template>', 'once: Go template, "table TEMPLATE" or "json"')
-    .option('--once', 'print one table and end, as where there is no terminal')
+    .option(
+      '--format <template>',
+      'print once, formatted with a Go template, "table TEMPLATE" or "json"',
+    )
+    .option('--once', 'print one table and exit (the default without a terminal)')
     .passThroughOptions()
     .action(async (container: string | undefined, psOptions: string[], flags: TopFlags) => {
       if (container !== undefined) return printProcesses(context, container, psOptions);

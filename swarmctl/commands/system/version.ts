@@ -27,8 +27,8 @@ interface Component {
 export function register(program: Command, context: Context): void {
   program
     .command('version')
-    .description('Show the versions of client and server')
-    .option('-f, --format <template>', 'Go template or "json"')
+    .description('Show client and server versions')
+    .option('-f, --format <template>', 'output format: a Go template or "json"')
     .action((flags: { format?: string }) => version(context, flags.format));
 }
 
