@@ -177,7 +177,7 @@ export function compose(
 function noIpvs(): SwarmError {
   return new SwarmError(
     'SWM_FAILED_PRECONDITION',
-    'this node is to balance with IPVS, which its kernel lacks: install a kernel with the module ip_vs, or ' +
+    'the IPVS load balancer is configured, but the kernel lacks IPVS: install the ip_vs module, or ' +
       'set the option "balancer" to nftables',
   );
 }

@@ -173,7 +173,7 @@ export class NetDriver implements NetDriverApi {
   async createSandbox(config: SandboxConfig): Promise<SandboxInfo> {
     const { containerId, containerName, mode } = config;
     if (this.#sandboxes.has(containerId)) {
-      throw new SwarmError('SWM_CONFLICT', `container ${containerId} has a sandbox already`);
+      throw new SwarmError('SWM_CONFLICT', `container ${containerId} already has a sandbox`);
     }
     const sandbox = new Sandbox(config);
     this.#sandboxes.set(containerId, sandbox);
@@ -355,7 +355,7 @@ export class NetDriver implements NetDriverApi {
     } catch (error) {
       this.#components.logger.error(
         { containerId, error: errorMessage(error) },
-        'cannot take over the network of a running container',
+        'cannot restore the network sandbox of a running container',
       );
     }
   }

@@ -2,9 +2,10 @@ import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
+import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
 import type { TracerApi } from './diagnosis/types.ts';
 
-export type NetworkDriverName = 'overlay' | 'bridge' | 'host' | 'null';
+export type { NetworkDriverName, NodePair, PortBinding, TracedNetwork };
 
 export interface SubnetConfig {
   /** CIDR. */
@@ -55,22 +56,6 @@ export interface LocalNetwork extends NetworkConfig {
   readonly configOnly?: boolean;
   /** The name of the network that its settings are from. */
   readonly configFrom?: string;
-}
-
-export interface PortBinding {
-  readonly protocol: 'tcp' | 'udp' | 'sctp';
-  readonly containerPort: number;
-  /** 0: any free port; the answer says which. */
-  readonly hostPort: number;
-  /** The first free port from `hostPort` to this one, in place of `hostPort` alone; not in the answer. */
-  readonly hostPortEnd?: number;
-  /** '' is every address; `::` and 0.0.0.0 are every one of their family. */
-  readonly hostIp: string;
-  /**
-   * A host without the address goes without the port, until it has it. `hostIp` may then name an interface,
-   * for all of its addresses.
-   */
-  readonly ifPresent?: boolean;
 }
 
 /** The service that an endpoint belongs to; absent for standalone containers. */
@@ -196,29 +181,6 @@ export interface ServiceView {
     endpointIp: string;
     hostIp: string;
   }[];
-}
-
-/** Two nodes, by their addresses for the data path. */
-export interface NodePair {
-  readonly source: string;
-  readonly destination: string;
-}
-
-/** A network as packets meet it on this node. */
-export interface TracedNetwork {
-  readonly id: string;
-  readonly name: string;
-  readonly isOverlay: boolean;
-  /** Where its devices are. */
-  readonly netns: string;
-  /** Bytes of the largest packet that containers send. */
-  readonly mtu: number;
-  /** How many bytes more it has between the nodes. */
-  readonly overhead: number;
-  /** UDP, between the nodes. */
-  readonly dataPathPort: number;
-  /** What arrives at that port came in packets of ESP. */
-  readonly isEsp: boolean;
 }
 
 /** How packets of an overlay get from this node to the others that have it. */

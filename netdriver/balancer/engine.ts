@@ -114,7 +114,7 @@ export class BalancerEngine {
     const seen = this.#kernel.ipvs(this.#netns);
     if (this.#services) {
       const { first, last } = ipvsChanges(seen, this.#services);
-      if (first.length + last.length > 0) this.#damage = 'what IPVS has was changed';
+      if (first.length + last.length > 0) this.#damage = 'IPVS services were modified';
     }
     return seen;
   }

@@ -10,9 +10,9 @@ interface Noted {
 
 /** Of what others send, by the field of the log that names them. */
 const MESSAGES = {
-  nodeId: 'gossip that this node sent was refused',
-  containerId: 'questions of this container to its name server were dropped',
-  server: 'answers of this name server were dropped',
+  nodeId: 'rejected gossip from a node',
+  containerId: 'dropped DNS queries from a container',
+  server: 'dropped responses from a DNS server',
 } as const;
 
 /** Says in the log who sends what this node refuses: a line per source and minute. */

@@ -37,7 +37,7 @@ export class StateFile<T extends object> {
       return await this.load();
     } catch (error) {
       if (!isSwarmError(error, 'SWM_DAMAGED')) throw error;
-      logger.warn({ err: error.message }, 'a damaged network state file is ignored and rebuilt');
+      logger.warn({ err: error.message }, 'rebuilding a corrupt network state file');
       return undefined;
     }
   }
@@ -60,8 +60,8 @@ export class StateFile<T extends object> {
   #damaged(what: string): SwarmError {
     return damagedFile(this.#path, what, {
       hint:
-        'Restore this file. To go on without it, delete it and the file daemon-id of the state ' +
-        'directory: the networks of this node alone are then made anew, and users add theirs again.',
+        'Restore this file. To continue without it, delete it and the daemon-id file in the state ' +
+        'directory: the predefined local networks are then recreated, and you must recreate your own.',
     });
   }
 }

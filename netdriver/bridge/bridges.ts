@@ -225,7 +225,7 @@ export class Bridges {
     throw new SwarmError(
       'SWM_RESOURCE_EXHAUSTED',
       `no available addresses on network ${network.name}`,
-      { hint: `All ${used.size} addresses are taken; use a larger subnet.` },
+      { hint: `All ${used.size} addresses are in use; use a larger subnet.` },
     );
   }
 

@@ -8,8 +8,9 @@ import {
   rule,
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
-import type { L4Protocol } from '../kernel/types.ts';
-import { portRules } from './port-rules.ts';
+import { type HostPort, portRules } from './port-rules.ts';
+
+export type { HostPort };
 
 /** A bridge that exists on the host now. */
 export interface HostBridge {
@@ -22,17 +23,6 @@ export interface HostBridge {
   readonly masquerade: boolean;
   /** What is masked has this address, in place of that of the device by which it leaves. */
   readonly leavesAs?: Readonly<Record<Family, string | undefined>>;
-}
-
-/** A port of the host that leads to a container, or to the ingress sandbox. */
-export interface HostPort {
-  readonly protocol: L4Protocol;
-  /** An address, or '' for every one. */
-  readonly hostIp: string;
-  readonly hostPort: number;
-  /** Its family is that of the connections. */
-  readonly targetIp: string;
-  readonly targetPort: number;
 }
 
 /** All that this node's own namespace needs of nftables. */

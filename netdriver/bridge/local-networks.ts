@@ -222,7 +222,7 @@ export class LocalNetworks {
     if (spec.driver !== 'bridge') {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
-        `a local network has the driver bridge, not ${spec.driver}`,
+        `a local network must use the bridge driver, not ${spec.driver}`,
       );
     }
     checkNetworkOptions(spec.options, spec);
@@ -239,8 +239,8 @@ export class LocalNetworks {
     }
     // Of the gateway's device it is known who left it there; another one may be anybody's.
     if (device && device !== GATEWAY_NETWORK && this.#components.kernel.hasLink(HOST, device)) {
-      throw new SwarmError('SWM_CONFLICT', `this host has another device named ${device}`, {
-        hint: 'Choose another bridge name, or leave it out.',
+      throw new SwarmError('SWM_CONFLICT', `this host already has a device named ${device}`, {
+        hint: 'Choose another bridge name, or omit the option.',
       });
     }
   }

@@ -214,7 +214,7 @@ export class PortPublisher {
     if (!isAnywhere(hostIp) && !(isIP(hostIp) && isBindTarget(hostIp))) {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
-        `cannot publish port ${hostPort} on ${hostIp}: name an address of this host that is not link-local`,
+        `cannot publish port ${hostPort} on ${hostIp}: specify a host address that is not link-local`,
       );
     }
     try {

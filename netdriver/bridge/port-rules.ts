@@ -11,7 +11,18 @@ import {
   word,
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
-import type { HostPort } from './host-rules.ts';
+import type { L4Protocol } from '../kernel/types.ts';
+
+/** A port of the host that leads to a container, or to the ingress sandbox. */
+export interface HostPort {
+  readonly protocol: L4Protocol;
+  /** An address, or '' for every one. */
+  readonly hostIp: string;
+  readonly hostPort: number;
+  /** Its family is that of the connections. */
+  readonly targetIp: string;
+  readonly targetPort: number;
+}
 
 /** In the order in which they are asked. */
 export const MAPS = [

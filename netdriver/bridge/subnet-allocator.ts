@@ -56,13 +56,13 @@ export class SubnetAllocator {
     const subnet = this.#ipv6Subnet(wanted.subnet);
     const ipv4 = ordinalsOf(subnet);
     if (parseCidr(ipv4).prefix > 30) {
-      const message = `invalid subnet ${subnet}: it has no room for endpoints`;
+      const message = `invalid subnet ${subnet}: too small for any endpoint`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
     const first = pairedIpv6Of(defaultGateway(ipv4), { ipv4, ipv6: subnet });
     const { gateway = first, range = '' } = wanted;
     if (range && !ordinalOf(ipOf(range), subnet)) {
-      const message = `invalid ip-range ${range}: it is too far from the beginning of ${subnet}`;
+      const message = `invalid ip-range ${range}: it is too far from the start of ${subnet}`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
     return [numberedSubnet({ ...wanted, subnet, gateway }), ...more.map(unfit)];
@@ -84,9 +84,9 @@ export class SubnetAllocator {
     const { gateway, range, reserved } = wanted;
     const subnet = this.#ipv6Subnet(wanted.subnet);
     if (range || reserved) {
-      const message = `an ip-range or reserved addresses of ${subnet}: name those of ${ipv4} instead`;
+      const message = `cannot set an ip-range or reserved addresses on ${subnet}: set them on ${ipv4} instead`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-        hint: 'The IPv6 address of a container follows from its IPv4 address.',
+        hint: 'The IPv6 address of a container is derived from its IPv4 address.',
       });
     }
     if (!canPairAll({ ipv4, ipv6: subnet })) {
@@ -133,7 +133,7 @@ export class SubnetAllocator {
       throw new SwarmError(
         'SWM_RESOURCE_EXHAUSTED',
         'all predefined address pools have been fully subnetted',
-        { hint: 'Give the network a --subnet of its own, or remove unused networks.' },
+        { hint: 'Specify a --subnet, or remove unused networks.' },
       );
     }
     return { subnet, gateway: defaultGateway(subnet) };
@@ -157,8 +157,8 @@ function unfit({ subnet = '' }: Partial<SubnetConfig>): SubnetConfig {
 
 function checkedSubnet(text: string): string {
   try {
-    if (parseCidr(text).prefix > 30) throw new RangeError(`${text} has no room for endpoints`);
-    if (isOrdinal(text)) throw new RangeError('addresses that begin with 0 are for nobody');
+    if (parseCidr(text).prefix > 30) throw new RangeError(`${text} is too small for any endpoint`);
+    if (isOrdinal(text)) throw new RangeError('addresses in 0.0.0.0/8 are reserved');
     return subnetOf(text);
   } catch (error) {
     throw new SwarmError(

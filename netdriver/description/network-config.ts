@@ -69,7 +69,7 @@ export function ipv4Only(endpoint: EndpointConfig): EndpointConfig {
   const ipv6 = addresses.find((address) => address.includes(':'));
   const own = { ...endpoint, network: { ...network, subnets }, addresses: ipv4 };
   if (ipv4[0] && subnets.some(({ subnet }) => isOrdinal(subnet))) {
-    throw invalid(`${ipv4[0]} on network ${network.name}, which has IPv6 addresses alone`);
+    throw invalid(`cannot assign ${ipv4[0]}: network ${network.name} is IPv6-only`);
   }
   // Managers see to it that the two belong together.
   if (!ipv6 || (ipv4[0] && network.driver === 'overlay')) return own;
@@ -77,8 +77,8 @@ export function ipv4Only(endpoint: EndpointConfig): EndpointConfig {
   const [asked = meant ?? ''] = ipv4;
   if (meant && ipOf(asked) === ipOf(meant)) return { ...own, addresses: [meant] };
   const reason = meant
-    ? `goes with ${ipOf(meant)}, not with ${ipOf(asked)}`
-    : 'is none that it can give';
+    ? `is paired with ${ipOf(meant)}, not with ${ipOf(asked)}`
+    : 'is outside the assignable range';
   throw invalid(`${ipv6} on network ${network.name} ${reason}`);
 }
 

@@ -159,7 +159,7 @@ function candidatesOf(
     const isRemote = row.owner !== overlays.identity?.nodeId;
     const destination = places.get(ip);
     const isClear = isRemote && destination && !encryptionOf(network.options);
-    const unheard = isRemote && !destination ? ['no word of which node it is on'] : [];
+    const unheard = isRemote && !destination ? ['no gossip entry locating its node'] : [];
     return [
       {
         name: shortName(row.record.name),

@@ -36,7 +36,7 @@ export class EncryptionWatch implements Startable {
       },
       retryMs: LOOK_MS,
       onFailure: (error) =>
-        components.logger.warn({ err: errorMessage(error) }, 'cannot try encrypted networks'),
+        components.logger.warn({ err: errorMessage(error) }, 'cannot probe encrypted networks'),
     });
   }
 

@@ -6,7 +6,7 @@ const PORTS = 'net.ipv4.ip_local_port_range';
 /** The kernel makes room while it can, so that the count stays just below. */
 const FULL = 0.98;
 
-const MORE_ROOM = `See who has so many (conntrack -L), or raise ${MOST}.`;
+const MORE_ROOM = `Find the source of the connections (conntrack -L), or raise ${MOST}.`;
 
 /** A table of the kernel without room for more connections. */
 export interface Exhaustion {
@@ -37,8 +37,8 @@ export function isHostConntrackFull(kernel: Pick<Kernel, 'sysctl'>): boolean {
 }
 
 export function exhaustionWarning({ netns, used }: Exhaustion): string {
-  const where = netns === HOST ? '' : ` in the namespace ${netns}`;
-  return `The table of connections is full${where} (${used}), and new ones get lost. ${MORE_ROOM}`;
+  const where = netns === HOST ? '' : ` in namespace ${netns}`;
+  return `The conntrack table is full${where} (${used}): new connections are dropped. ${MORE_ROOM}`;
 }
 
 /** Whether the programs of a namespace have no port left for another connection to an address. */

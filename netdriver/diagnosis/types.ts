@@ -1,12 +1,12 @@
+import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from '../base/types.ts';
 import type { Listener, Netns, NextHop, TraceEvent } from '../kernel/types.ts';
 import type { RepairedDrift } from '../reconcile/repair-log.ts';
-import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from '../types.ts';
 import type { Exhaustion } from './exhaustion.ts';
 import type { Egress, Misroute } from './misroutes.ts';
 
+export type { TracedNetwork } from '../base/types.ts';
 export type { Listener, Netns, NextHop, TraceEvent } from '../kernel/types.ts';
 export type { RepairedDrift } from '../reconcile/repair-log.ts';
-export type { TracedNetwork } from '../types.ts';
 export type { Exhaustion } from './exhaustion.ts';
 export type { Egress, Misroute } from './misroutes.ts';
 

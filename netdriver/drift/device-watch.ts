@@ -41,7 +41,11 @@ export function deviceWatch(components: Components): NamespaceWatch {
     namespaces,
     repair: async (earlier) => {
       const restored = namespaces.filter((netns) => kernel.restoreNetns(netns));
-      const repairs = restored.map((netns) => ({ kind: 'namespace', netns, what: 'its name' }));
+      const repairs = restored.map((netns) => ({
+        kind: 'namespace',
+        netns,
+        what: 'missing namespace bind mount',
+      }));
       return [...repairs, ...(await repair(earlier))];
     },
   });

@@ -125,10 +125,10 @@ export function firewallWarnings(
       const values = missing.filter((need) => need.key === key).map(({ value }) => value);
       return `nft insert rule ${chain} ${key} '{ ${[...new Set(values)].join(', ')} }' accept`;
     });
-    const whose = missing[0]?.what === 'nodes' ? 'what other nodes send' : 'packets of containers';
+    const whose = missing[0]?.what === 'nodes' ? 'traffic from other nodes' : 'container traffic';
     return (
       `Chain ${name} of the nftables table ${family} ${table} drops ${whose}. ` +
-      `Let them pass: ${commands.join('; ')}`
+      `To allow it, run: ${commands.join('; ')}`
     );
   });
 }

@@ -90,7 +90,7 @@ export class AntiEntropy {
   async answer(from: string, request: SyncRequest): Promise<Uint8Array> {
     const { attendance, intake, tables } = this.#parts;
     const cost = request.ownOnly ? 1 : EXCHANGE_COST;
-    if (!this.#allowance.spend(from, cost)) throw new Error('it synchronises too often');
+    if (!this.#allowance.spend(from, cost)) throw new Error('sync rate limit exceeded');
     await intake.statements(from, request.members);
     await intake.rows(from, request.rows);
     const told = new Set(request.members.map((sealed) => sealed.length >= 4 && hashOf(sealed)));

@@ -29,11 +29,10 @@ export function openEntry(sealed: Uint8Array): Entry {
   // A copy of its own: a part of the message would keep all of the message in memory.
   const own = Buffer.from(new Uint8Array(sealed).buffer);
   const row = GossipRow.decode(contentOf(own));
-  if (!TABLES.includes(row.table)) throw new Error(`there is no table ${row.table.slice(0, 20)}`);
-  if (row.key === '' || row.key.length > KEY_LENGTH_MAX)
-    throw new Error('the key has no fit length');
+  if (!TABLES.includes(row.table)) throw new Error(`unknown table ${row.table.slice(0, 20)}`);
+  if (row.key === '' || row.key.length > KEY_LENGTH_MAX) throw new Error('invalid key length');
   if (row.value.length > VALUE_BYTES_MAX) throw new Error('the value is too long');
-  if (row.deleting && row.value.length > 0) throw new Error('a deleted row has no value');
+  if (row.deleting && row.value.length > 0) throw new Error('a tombstone must not have a value');
   return { ...row, table: row.table as GossipTable, sealed: own };
 }
 

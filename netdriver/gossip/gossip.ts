@@ -27,7 +27,7 @@ export class Gossip implements GossipApi {
   }
 
   async start(identity: SwarmIdentity): Promise<void> {
-    if (this.#session) throw new Error('gossip was started already');
+    if (this.#session) throw new Error('gossip is already started');
     const session = new GossipSession(this.#components, {
       identity,
       events: {
@@ -105,7 +105,7 @@ export class Gossip implements GossipApi {
     try {
       listener();
     } catch (error) {
-      this.#components.logger.error({ err: errorMessage(error) }, 'a change was not followed');
+      this.#components.logger.error({ err: errorMessage(error) }, 'gossip change listener failed');
     }
   }
 

@@ -104,7 +104,7 @@ export class Intake {
         this.#unproven.delete(row);
         good.push(row.sealed);
       } else {
-        complaints.add(row.owner, 'it has not signed its own row');
+        complaints.add(row.owner, 'invalid signature on its own entry');
         this.#events.changed(tables.expel(row));
       }
       if (slices.isUsedUp) await slices.next();
@@ -137,9 +137,9 @@ export class Intake {
     const { keyring, tables } = this.#parts;
     // No complaint about nodes that are no members: not all hear of changes at once.
     if (!keyring.knows(row.owner) || !tables.isNews(row)) return false;
-    if (!tables.hasRoomFor(row)) throw new Error(`node ${row.owner} has written too many rows`);
+    if (!tables.hasRoomFor(row)) throw new Error(`node ${row.owner} has too many entries`);
     if (from === row.owner) {
-      if (!this.#writes.spend(from)) throw new Error('it writes too much');
+      if (!this.#writes.spend(from)) throw new Error('write rate limit exceeded');
       this.#unproven.add(row);
     } else if (!this.#isGenuine('row', from, row.owner, row.sealed)) return false;
     if (row.owner === this.#selfId) {
@@ -155,10 +155,10 @@ export class Intake {
   #isGenuine(purpose: 'member' | 'row', from: string, author: string, sealed: Buffer): boolean {
     const { keyring } = this.#parts;
     if (!this.#forgeries.has(from)) return false;
-    if (!this.#writes.has(author)) throw new Error(`node ${author} writes too much`);
+    if (!this.#writes.has(author)) throw new Error(`node ${author} exceeded the write rate limit`);
     if (!keyring.isSealed(purpose, author, sealed)) {
       this.#forgeries.spend(from);
-      throw new Error(`node ${author} has not signed this`);
+      throw new Error(`invalid signature for node ${author}`);
     }
     this.#writes.spend(author);
     return true;

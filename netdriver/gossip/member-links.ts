@@ -28,11 +28,11 @@ export class MemberLinks {
   /** Throws SWM_UNAVAILABLE. */
   async dial(nodeId: string, protocol: LinkProtocol, signal: AbortSignal): Promise<TLSSocket> {
     try {
-      if (!this.#dialer) throw new Error('this node is in no swarm');
+      if (!this.#dialer) throw new Error('this node is not part of a swarm');
       return await this.#dialer.dialLink(nodeId, protocol, signal);
     } catch (error) {
       signal.throwIfAborted();
-      const message = `node ${nodeId} is not reached: ${errorMessage(error)}`;
+      const message = `node ${nodeId} is unreachable: ${errorMessage(error)}`;
       throw new SwarmError('SWM_UNAVAILABLE', message, { cause: error });
     }
   }

@@ -38,7 +38,7 @@ export interface MemberSocketsInit {
   /** Whether the node may have such a connection. */
   admits(peerId: string, purpose: Purpose): boolean;
   accept(peerId: string, purpose: Purpose, socket: TLSSocket): void;
-  /** Somebody at this IP address was sent away. Without a peer id, it does not speak as nodes do. */
+  /** Somebody at this IP address was sent away. Without a peer id, protocol handshake failed. */
   onRefused(address: string, peerId: string | undefined): void;
 }
 
@@ -103,10 +103,11 @@ export class MemberSockets {
     this.#track(socket);
     try {
       await once(socket, 'secureConnect', { signal });
-      if (provenPeerId(socket) !== peer.peerId) throw new Error(`another node is at ${peer.addr}`);
+      if (provenPeerId(socket) !== peer.peerId)
+        throw new Error(`a different node is listening at ${peer.addr}`);
       await unlessAborted(untilReadable(socket), signal);
       if (socket.read(WELCOME.length) === null)
-        throw new Error('it takes no such connection from this node');
+        throw new Error('the peer rejected this type of connection');
       return socket;
     } catch (error) {
       socket.destroy();

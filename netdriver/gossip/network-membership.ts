@@ -24,10 +24,11 @@ export function sealAnnouncement(
 /** Throws when it is no statement that a node of ours would make. Its signature is not looked at. */
 export function openAnnouncement(sealed: Uint8Array): Announcement {
   // Everybody passes it on with every exchange.
-  if (sealed.length > ANNOUNCEMENT_BYTES_MAX) throw new Error('a statement is too long');
+  if (sealed.length > ANNOUNCEMENT_BYTES_MAX)
+    throw new Error('membership announcement is too long');
   const own = Buffer.from(new Uint8Array(sealed).buffer);
   const { nodeId, version, networks } = MemberState.decode(contentOf(own));
-  if (networks.length > NETWORKS_MAX) throw new Error(`it has ${networks.length} networks`);
+  if (networks.length > NETWORKS_MAX) throw new Error(`too many networks: ${networks.length}`);
   const since = new Map(networks.map((network) => [network.networkId, network.since]));
   return { nodeId, version, networks: since, sealed: own };
 }

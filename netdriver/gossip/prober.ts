@@ -69,7 +69,7 @@ export class Prober {
   async answer(from: string, data: Uint8Array): Promise<Uint8Array> {
     const { keyring } = this.#parts;
     const { challenge, target } = Probe.decode(data);
-    if (!this.#answers.spend(from)) throw new Error('it probes too often');
+    if (!this.#answers.spend(from)) throw new Error('probe rate limit exceeded');
     if (challenge.length > CHALLENGE_BYTES) throw new Error('the challenge is too long');
     if (target !== '') return ProbeAck.encode(await this.#tryFor(target, challenge)).finish();
     const proof = challenge.length > 0 ? keyring.sign('probe', challenge) : Buffer.alloc(0);

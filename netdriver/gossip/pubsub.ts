@@ -130,7 +130,7 @@ export class Pubsub {
   /** The peer speaks through `socket` from now on. */
   listenTo(peerId: string, socket: TLSSocket): void {
     const connection = connectionWith(peerId, async () => {
-      throw new Error('what this node says goes through a connection that it made');
+      throw new Error('outbound pubsub streams require an outbound connection');
     });
     void this.#onStream?.(incoming(socket), connection);
   }

@@ -31,7 +31,7 @@ export class RejectedPeerLog {
     if (!this.#sightings.has(address)) return;
     if (sighting.isWritten || (peerId && now - sighting.at < JOINING_MS)) return;
     sighting.isWritten = true;
-    const why = peerId ? 'its key is that of no member' : 'it does not speak as nodes do';
-    this.#components.logger.warn({ address }, `refused on the port of gossip: ${why}`);
+    const why = peerId ? 'its key does not belong to a swarm member' : 'protocol handshake failed';
+    this.#components.logger.warn({ address }, `rejected a connection on the gossip port: ${why}`);
   }
 }

@@ -128,7 +128,8 @@ export class RequestLink {
     const id = frame.readUInt32BE(5);
     const data = frame.subarray(HEADER_BYTES);
     if (kind === 'answer') this.#waiting.get(id)?.resolve(data);
-    else if (kind === 'refusal') this.#waiting.get(id)?.reject(new Error('it refused'));
+    else if (kind === 'refusal')
+      this.#waiting.get(id)?.reject(new Error('the peer refused the request'));
     else if (kind) void this.#answer(kind, id, data);
   }
 
@@ -136,7 +137,7 @@ export class RequestLink {
     const others = this.#answering++;
     if (others >= UNREAD_MAX) this.close();
     try {
-      if (others >= REQUESTS_MAX) throw new Error('too many requests at once');
+      if (others >= REQUESTS_MAX) throw new Error('too many concurrent requests');
       await this.#send('answer', id, await this.#init.answer(protocol, data));
     } catch {
       await this.#send('refusal', id, Buffer.alloc(0));

@@ -26,7 +26,7 @@ export class Requests {
     timeoutMs: number,
   ): Promise<Uint8Array> {
     const { clock, transport } = this.#components;
-    const late = () => new Error(`no answer within ${timeoutMs} ms`);
+    const late = () => new Error(`no response within ${timeoutMs} ms`);
     const { signal } = this.#stopped;
     return within(clock, { ms: timeoutMs, late, signal }, (limit) =>
       transport.request(nodeId, protocol, data, limit),

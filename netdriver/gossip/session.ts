@@ -297,7 +297,7 @@ export class GossipSession {
   }
 
   #onLiveness(nodeId: string, alive: boolean): void {
-    this.#components.logger.info({ nodeId, alive }, 'gossip changed its opinion of a node');
+    this.#components.logger.info({ nodeId, alive }, 'gossip: node liveness changed');
     if (alive) {
       this.#returning.add(nodeId);
       const welcome = () => this.#returning.delete(nodeId) && this.#show(nodeId, true);
@@ -347,7 +347,7 @@ export class GossipSession {
   }
 
   async #onRequest(protocol: RequestProtocol, from: string, data: Uint8Array): Promise<Uint8Array> {
-    if (this.#leaving) throw new Error('this node leaves');
+    if (this.#leaving) throw new Error('this node is leaving');
     try {
       this.#heard(from);
       if (protocol === '/swarm/probe/1') return await this.#prober.answer(from, data);

@@ -169,7 +169,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
 
   async dialLink(nodeId: string, protocol: LinkProtocol, signal: AbortSignal): Promise<TLSSocket> {
     const peer = this.#peers.get(nodeId);
-    if (!peer) throw new Error('it is no member of the swarm');
+    if (!peer) throw new Error('the peer is not a swarm member');
     const connection = await unlessAborted(this.#dial(peer, protocol), signal);
     return keepIn(peer.others, connection);
   }
@@ -210,7 +210,10 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   }
 
   #onFailure({ nodeId }: Peer, error: unknown): void {
-    this.#components.logger.debug({ nodeId, error: errorMessage(error) }, 'gossip: not reached');
+    this.#components.logger.debug(
+      { nodeId, error: errorMessage(error) },
+      'gossip: peer unreachable',
+    );
   }
 
   async #dial(peer: Peer, purpose: Purpose): Promise<TLSSocket> {
@@ -222,7 +225,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     );
     if (this.#peers.get(peer.nodeId) === peer) return socket;
     socket.destroy();
-    throw new Error('it is no peer any more');
+    throw new Error('the node is no longer a peer');
   }
 
   #admits(peerId: string, purpose: Purpose): boolean {

@@ -14,9 +14,9 @@ export function usablePeers(
   return peers.filter(({ addr, nodeId, peerId }) => {
     if (peerId === '') return false;
     const owner = owners.get(peerId);
-    if (owner !== undefined) refuse(nodeId, `its gossip identity is that of node ${owner}`);
-    else if (!publicKeyOf(peerId)) refuse(nodeId, 'its gossip identity is none');
-    else if (!parseIpPort(addr)) refuse(nodeId, 'its gossip address is none');
+    if (owner !== undefined) refuse(nodeId, `its gossip identity belongs to node ${owner}`);
+    else if (!publicKeyOf(peerId)) refuse(nodeId, 'its gossip identity is invalid');
+    else if (!parseIpPort(addr)) refuse(nodeId, 'its gossip address is invalid');
     else owners.set(peerId, nodeId);
     return owners.get(peerId) === nodeId;
   });

@@ -209,7 +209,7 @@ export class IngressGate {
         this.#taken.add(key);
         this.#components.logger.warn(
           { port: key, error: errorMessage(error) },
-          'a program of this host has a port that the swarm publishes, and will not be reached',
+          'a host process listens on a port that the swarm publishes, and will not receive its traffic',
         );
       }
     }

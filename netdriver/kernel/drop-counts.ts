@@ -32,7 +32,7 @@ function queueDrops(): DropCount[] {
   const socket = new NetlinkSocket();
   try {
     const links = socket.dump(dumps.links, 'listing links').map(decodeLink);
-    const queues = socket.dump(listQdiscs, 'listing queues').map(decodeQdisc);
+    const queues = socket.dump(listQdiscs, 'listing qdiscs').map(decodeQdisc);
     return leafQdiscs(queues).flatMap(({ drops: packets, index, kind }): DropCount[] => {
       const dev = links.find((link) => link.index === index)?.name ?? '';
       if (packets === 0) return [];
@@ -80,7 +80,7 @@ export function parseTrackerDrops(text: string): DropCount[] {
   return LOSSES.flatMap((name) => {
     const column = names.indexOf(name);
     const packets = rows.reduce((sum, row) => sum + Number.parseInt(row[column] ?? '0', 16), 0);
-    const by = { chain: `connection tracker (${name})`, rule: '', see: 'conntrack -S' };
+    const by = { chain: `conntrack (${name})`, rule: '', see: 'conntrack -S' };
     return packets > 0 ? [{ by, packets }] : [];
   });
 }

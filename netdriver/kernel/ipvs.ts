@@ -25,10 +25,10 @@ export class Ipvs {
   services(netns: Netns): IpvsService[] {
     return this.#family.read(netns, (socket, family) => {
       const keys = socket
-        .dump(dumpServices(family), 'listing the services of IPVS')
+        .dump(dumpServices(family), 'listing IPVS services')
         .flatMap((body) => decodeService(body) ?? []);
       return keys.map((key) => {
-        const bodies = socket.dump(dumpDestinations(family, key), 'listing destinations of IPVS');
+        const bodies = socket.dump(dumpDestinations(family, key), 'listing IPVS destinations');
         return { ...key, weights: new Map(bodies.map((body) => decodeDestination(body, key))) };
       });
     });

@@ -167,7 +167,7 @@ export class LinuxKernel implements Kernel {
         [dumps.neighbours, dumps.ipv6Neighbours].flatMap((family) =>
           socket.dump(family, 'listing neighbours'),
         ),
-        socket.dump(dumps.fdb, 'listing forwarding entries'),
+        socket.dump(dumps.fdb, 'listing FDB entries'),
       ),
     );
   }

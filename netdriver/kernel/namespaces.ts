@@ -64,7 +64,7 @@ export class Namespaces {
   create(name: Netns): void {
     const path = this.path(name);
     if (isNamespace(path)) {
-      throw new KernelError('EEXIST', `the network namespace ${name} exists already`);
+      throw new KernelError('EEXIST', `network namespace ${name} already exists`);
     }
     rmSync(path, { force: true });
     writeFileSync(path, '', { flag: 'wx', mode: 0o444 });
@@ -147,7 +147,7 @@ export class Namespaces {
     try {
       syscall('setns', this.#home, CLONE_NEWNET);
     } catch (error) {
-      console.error('cannot return to the own network namespace', error);
+      console.error('cannot return to the original network namespace', error);
       process.abort();
     }
   }

@@ -1,8 +1,12 @@
 import type { FlowFilter } from './conntrack/arguments.ts';
 import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
+import type { L4Protocol } from './l4-protocol.ts';
 import type { Packet } from './nftables/packet.ts';
 import type { RuleText } from './nftables/rule-text.ts';
 import type { TableState } from './nftables/table-state.ts';
+
+export { isKernelError, KernelError } from './errors.ts';
+export type { L4Protocol };
 
 /** A network namespace by its name under the namespace folder; `HOST` is the one swarmd runs in. */
 export type Netns = string;
@@ -143,23 +147,6 @@ export type Hook = 'input' | 'forward';
 export interface HookedPacket {
   readonly hook: Hook;
   readonly packet: Packet;
-}
-
-export type L4Protocol = 'tcp' | 'udp' | 'sctp';
-
-/** What the kernel refused. `code` is the errno's name, such as EEXIST. */
-export class KernelError extends Error {
-  readonly code: string;
-
-  constructor(code: string, message: string) {
-    super(message);
-    this.name = 'KernelError';
-    this.code = code;
-  }
-}
-
-export function isKernelError(error: unknown, ...codes: string[]): error is KernelError {
-  return error instanceof KernelError && (codes.length === 0 || codes.includes(error.code));
 }
 
 /** A socket held open so that nobody else takes the port. */

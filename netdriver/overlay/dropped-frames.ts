@@ -6,12 +6,12 @@ const INTERVAL_MS = 60 * 60_000;
 
 const MESSAGES = {
   container:
-    'frames of this container were dropped: it may speak for its own addresses alone, unless it has ' +
-    'the capability NET_ADMIN',
+    'dropped spoofed frames from a container: it may only use its own addresses, unless it has ' +
+    'the NET_ADMIN capability',
   others:
-    'frames that other machines sent into this network were dropped: they spoke for addresses that ' +
-    'are not theirs. Let only nodes reach the port of VXLAN; among nodes, look at containers with ' +
-    'the capability NET_ADMIN',
+    'dropped spoofed frames that other hosts sent into this network: they claimed addresses that ' +
+    'are not theirs. Restrict the VXLAN port to swarm nodes; on the nodes, check containers with ' +
+    'the NET_ADMIN capability',
 } as const;
 
 /** Who sends through a port of an overlay's bridge. */

@@ -146,7 +146,7 @@ export class Esp {
       await this.#syncing.run();
     } catch (error) {
       const details = { error: errorMessage(error) };
-      this.#components.logger.error(details, 'cannot change the keys of encrypted networks');
+      this.#components.logger.error(details, 'cannot update the keys of encrypted networks');
     }
   }
 
@@ -158,9 +158,9 @@ export class Esp {
     if (!this.#record || this.#obstacle) {
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        `network ${network} is encrypted, and the kernel of this node cannot do that: ${this.#obstacle}`,
+        `network ${network} is encrypted, but this node's kernel does not support IPsec: ${this.#obstacle}`,
         {
-          hint: 'It takes IPsec with ESP and AES-GCM: the modules xfrm_user, esp4 or esp6, and gcm.',
+          hint: 'Encryption requires IPsec with ESP and AES-GCM: the modules xfrm_user, esp4 or esp6, and gcm.',
         },
       );
     }
@@ -200,7 +200,7 @@ export class Esp {
     const isRepeated = plan.leaving.some((state) => record.spent.includes(idOf(state)));
     if (isRepeated || this.#isSpent(record, keys[1]) || hasDuplicateSpis(plan.arriving)) {
       logger.warn(
-        'the keys of encrypted networks are made anew: the kernel lost some, or they are old',
+        'rekeying encrypted networks: IPsec states are missing from the kernel or too old',
       );
       await kernel.applyIpsec(policies(self));
       await this.#renew(port);

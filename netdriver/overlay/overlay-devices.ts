@@ -118,7 +118,9 @@ export class OverlayDevices {
         this.#peers = peers;
       });
       await this.#changePeers(NO_PEERS, peers);
-      return [{ kind: 'namespace', netns, what: `that of the overlay ${this.#network.name}` }];
+      return [
+        { kind: 'namespace', netns, what: `missing namespace of overlay ${this.#network.name}` },
+      ];
     }
     const links = this.#kernel.links(netns);
     const ports = links.filter(
@@ -279,9 +281,9 @@ export class OverlayDevices {
 function refuseNarrow(network: NetworkConfig): void {
   if (!hasIpv6(network) || carriesIpv6(network)) return;
   const size = overlayMtu(network);
-  const message = `network ${network.name} has packets of ${size} bytes, and IPv6 needs ${IPV6_MTU_MIN}`;
+  const message = `network ${network.name} has an MTU of ${size}, but IPv6 requires at least ${IPV6_MTU_MIN}`;
   throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-    hint: `Make it anew with a larger ${MTU_OPTION}, or without --ipv6.`,
+    hint: `Recreate it with a larger ${MTU_OPTION}, or without --ipv6.`,
   });
 }
 

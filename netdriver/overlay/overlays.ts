@@ -232,7 +232,7 @@ export class Overlays {
     return refresher.run().catch((error) => {
       this.#components.logger.error(
         { networkId, error: errorMessage(error) },
-        'cannot bring the network up to date',
+        'cannot reconcile the network',
       );
     });
   }
@@ -262,7 +262,9 @@ export class Overlays {
     await this.#balancers.remove(overlay);
     await this.#syncAttachment(network.id);
     const { netns } = balancer.sandbox;
-    return [{ kind: 'namespace', netns, what: `the balancer of ${network.name}` }];
+    return [
+      { kind: 'namespace', netns, what: `missing load balancer namespace of ${network.name}` },
+    ];
   }
 
   async #sync(networkId: string): Promise<void> {
@@ -282,14 +284,14 @@ export class Overlays {
     if (!this.#identity) {
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        `network ${network.name} needs a swarm, and this node is not part of one`,
+        `network ${network.name} requires a swarm, and this node is not part of one`,
       );
     }
     const ip = ipOf(endpoint.address);
     if (!isIp(ip) || subnetIndexOf(network, ip) < 0) {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
-        `the address "${endpoint.address}" is in no subnet of network ${network.name}`,
+        `the address "${endpoint.address}" is not in any subnet of network ${network.name}`,
       );
     }
   }

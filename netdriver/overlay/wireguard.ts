@@ -76,7 +76,10 @@ export class Wireguard {
       await this.#syncing.run();
     } catch (error) {
       const details = { error: errorMessage(error) };
-      this.#components.logger.error(details, 'cannot change the peers of encrypted networks');
+      this.#components.logger.error(
+        details,
+        'cannot update the WireGuard peers of encrypted networks',
+      );
     }
   }
 
@@ -85,8 +88,8 @@ export class Wireguard {
     if (!this.#isPossible) {
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        `network ${network} is encrypted by WireGuard, which the kernel of this node has not`,
-        { hint: 'It takes the module wireguard.' },
+        `network ${network} is encrypted with WireGuard, but this node's kernel does not support it`,
+        { hint: 'Load the wireguard kernel module.' },
       );
     }
     this.#isNeeded = true;

@@ -18,19 +18,19 @@ export function describeDrift(op: LinkOp): string {
     case 'set-neighbour':
       return `no neighbour ${op.ip} (${op.mac}) on ${op.dev}`;
     case 'set-fdb':
-      return `no forwarding entry for ${op.mac} to node ${op.vtep} on ${op.dev}`;
+      return `no FDB entry for ${op.mac} to node ${op.vtep} on ${op.dev}`;
     case 'add-rule':
       return `no routing rule for mark ${op.mark}`;
     case 'del-address':
-      return `the address ${op.address} on ${op.dev}, which is not ours`;
+      return `unexpected address ${op.address} on ${op.dev}`;
     case 'del-route':
-      return `the route to ${op.to}, which is not ours`;
+      return `unexpected route to ${op.to}`;
     case 'del-neighbour':
-      return `the neighbour ${op.ip} on ${op.dev}, which is not there`;
+      return `stale neighbour ${op.ip} on ${op.dev}`;
     case 'del-fdb':
-      return `a forwarding entry for ${op.mac} to node ${op.vtep} on ${op.dev}, which is not there`;
+      return `stale FDB entry for ${op.mac} to node ${op.vtep} on ${op.dev}`;
     case 'del-rule':
-      return `a routing rule for mark ${op.mark}, which is not ours`;
+      return `unexpected routing rule for mark ${op.mark}`;
   }
 }
 
@@ -40,7 +40,7 @@ function wrongOf(op: LinkOp & { op: 'set-link' }): string[] {
     ...(up === undefined ? [] : [up ? 'down' : 'up']),
     ...(master ? [`not on bridge ${master}`] : []),
     ...(mtu ? [`without MTU ${mtu}`] : []),
-    ...(mac ? [`without hardware address ${mac}`] : []),
+    ...(mac ? [`without MAC address ${mac}`] : []),
     ...(isolated === undefined ? [] : [isolated ? 'not isolated' : 'isolated']),
     ...hindrances.map((one) => `with ${one}`),
   ];

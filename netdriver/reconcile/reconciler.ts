@@ -109,6 +109,6 @@ export class Reconciler implements Startable {
   #failed(error: string): void {
     if (error === this.#failure) return;
     this.#failure = error;
-    this.#components.logger.error({ error }, 'cannot compare the network of this node');
+    this.#components.logger.error({ error }, 'cannot check the network of this node for drift');
   }
 }

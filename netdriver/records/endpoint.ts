@@ -68,7 +68,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     ...(service?.ingressPortsProxied ?? []).filter(({ proxyProtocol }) => proxyProtocol > 0),
   ];
   require(isIp(address), 'address', address);
-  require(virtualIp === '' || isIp(virtualIp), 'virtual address', virtualIp);
+  require(virtualIp === '' || isIp(virtualIp), 'VIP', virtualIp);
   for (const port of ingressPorts) require(isPort(port), 'port', port.publishedPort);
   require(CONTAINER_ID.test(containerId), 'container id', containerId);
   // The container's short ID is an alias too.
@@ -101,7 +101,7 @@ function isPort(port: GossipPort): boolean {
 }
 
 function require(holds: boolean, what: string, found: unknown): void {
-  if (!holds) throw new RangeError(`its ${what} cannot be ${JSON.stringify(found)}`);
+  if (!holds) throw new RangeError(`invalid ${what}: ${JSON.stringify(found)}`);
 }
 
 /** A task's name is `<service>.<slot or node id>.<task id>`. */

@@ -170,7 +170,7 @@ export class Records {
       this.#remember(value, record, grant);
     } catch (error) {
       this.#refused.add(value);
-      this.#complaints.add(owner, `an endpoint: ${errorMessage(error)}`);
+      this.#complaints.add(owner, `endpoint record: ${errorMessage(error)}`);
     }
   }
 
@@ -179,7 +179,7 @@ export class Records {
       const record = recordOf(table, value);
       this.#remember(value, record, readGrant(record.grant));
     } catch (error) {
-      this.#complaints.add(this.selfId, `an endpoint: ${errorMessage(error)}`);
+      this.#complaints.add(this.selfId, `endpoint record: ${errorMessage(error)}`);
     }
   }
 

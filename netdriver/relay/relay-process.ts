@@ -68,7 +68,7 @@ export class RelayProcess implements PortRelay {
       this.#lastError = '';
     } catch (error) {
       const text = errorMessage(error);
-      const what = 'published ports with the PROXY protocol are not served as they should be';
+      const what = 'cannot configure the PROXY protocol relay for published ports';
       if (text !== this.#lastError) this.#components.logger.error({ error: text }, what);
       this.#lastError = text;
       this.#components.clock.setTimer(RETRY_MS, () => this.#try());
@@ -123,13 +123,13 @@ export class RelayProcess implements PortRelay {
       const hasEnded = child.exitCode !== null || child.signalCode !== null;
       const socket = await connected(this.#own);
       if (socket) {
-        const what = 'started the relay of ports with the PROXY protocol';
+        const what = 'started the PROXY protocol relay';
         this.#components.logger.info({ pid: child.pid }, what);
         return this.#add(relays, this.#own, socket);
       }
       if (hasEnded) {
-        throw new SwarmError('SWM_UNAVAILABLE', 'the relay for the PROXY protocol does not start', {
-          hint: `Its log is ${logFile}.`,
+        throw new SwarmError('SWM_UNAVAILABLE', 'the PROXY protocol relay failed to start', {
+          hint: `See its log: ${logFile}.`,
         });
       }
       await sleep(clock, pollInterval(clock.monotonic() - start, POLL_MS));

@@ -15,7 +15,7 @@ const CONCURRENT_MAX = 1024;
 /** So many are a container's own, however many others ask. */
 const SHARE = 32;
 const DNS_PORT = 53;
-const NO_ANSWER = 'what came is no answer to the question';
+const NO_ANSWER = 'response does not match the query';
 
 export interface Upstream {
   readonly address: string;

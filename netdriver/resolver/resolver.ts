@@ -81,7 +81,7 @@ export class Resolver {
     this.#udp = socket;
     socket.on('message', (data, from) => {
       // Who may write raw packets can send from port 0, where nobody gets an answer.
-      if (from.port === 0) return this.#complain('a question from port 0');
+      if (from.port === 0) return this.#complain('query from source port 0');
       void this.#answer(data, 'udp').then((reply) => {
         if (reply && this.#udp) socket.send(reply, from.port, from.address, () => {});
       });
@@ -133,7 +133,7 @@ export class Resolver {
         });
       }
       if (announcedSize(received) > QUERY_SIZE_MAX) {
-        this.#complain('a question that is too long');
+        this.#complain('query too long');
         return connection.destroy();
       }
       return connection.resume();
@@ -160,7 +160,7 @@ export class Resolver {
   async #answer(data: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(data);
     if (!query) {
-      this.#complain('what came is no question');
+      this.#complain('malformed query');
       return undefined;
     }
     try {

@@ -10,9 +10,9 @@ import type { Sandbox } from './sandbox.ts';
 export function freeIfname(kernel: Kernel, { netns }: Sandbox, config?: EndpointConfig): string {
   if (config?.ifname) {
     if (!kernel.hasLink(netns, config.ifname)) return config.ifname;
-    const message = `cannot name the device on network ${config.network.name} ${config.ifname}: the container has one of that name`;
+    const message = `cannot use interface name ${config.ifname} on network ${config.network.name}: the container already has an interface with that name`;
     throw new SwarmError('SWM_CONFLICT', message, {
-      hint: 'Choose a name that does not begin with eth: other devices are numbered so.',
+      hint: 'Choose a name that does not begin with eth: those are assigned automatically.',
     });
   }
   const prefix = devicePrefixOf(config?.network.options ?? {});
@@ -35,12 +35,12 @@ export function setUpDevice(
   );
   for (const [key, value] of own) {
     if (kernel.sysctl(sandbox.netns, key) === undefined)
-      throw refusal(key, value, 'the kernel has no such setting');
+      throw refusal(key, value, 'no such sysctl');
     if (config && hasIpv6(config.network) && key.endsWith('/disable_ipv6') && value !== '0') {
       throw refusal(
         key,
         value,
-        `each container on network ${config.network.name} has IPv6; use one without --ipv6`,
+        `network ${config.network.name} requires IPv6 in every container; use a network without --ipv6`,
       );
     }
   }
@@ -55,7 +55,7 @@ export function setUpDevice(
       kernel.setSysctls(sandbox.netns, { [key]: value });
     } catch (error) {
       if (errorCode(error) !== 'EINVAL') throw error;
-      throw refusal(key, value, 'the kernel takes no such value');
+      throw refusal(key, value, 'the kernel rejected the value');
     }
   }
 }
@@ -68,7 +68,7 @@ export function refuseUnknownSysctls(kernel: Kernel, { config, netns }: Sandbox)
   for (const [key, value] of Object.entries(config.sysctls)) {
     if (!key.startsWith('net.') || UNSEEN.test(key)) continue;
     if (kernel.sysctl(netns, key) !== undefined) continue;
-    throw refusal(key, value, 'the kernel has no such setting for containers');
+    throw refusal(key, value, 'no such sysctl in a container network namespace');
   }
 }
 

@@ -74,7 +74,10 @@ export class GossipFollower {
       wiring.syncClientRoutes(sandbox, endpoint, addresses).catch((error) => {
         if (!sandbox.endpoints.has(ingressId)) return; // It went meanwhile.
         const text = errorMessage(error);
-        logger.error({ container: sandbox.id, error: text }, 'cannot lead answers to their nodes');
+        logger.error(
+          { container: sandbox.id, error: text },
+          'cannot update the ingress return routes',
+        );
       });
     }
   }

@@ -373,7 +373,7 @@ function checkMode(sandbox: Sandbox, { network }: EndpointConfig): void {
   if (mode === 'container' && !hasDevice) {
     throw new SwarmError(
       'SWM_PERMISSION_DENIED',
-      `container cannot be connected to the ${network.name} network when it has others`,
+      `container cannot be connected to the ${network.name} network while it is connected to other networks`,
     );
   }
   if (mode === 'host' && hasDevice) {

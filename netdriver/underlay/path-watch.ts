@@ -62,7 +62,10 @@ export class PathWatch implements Startable {
       },
       retryMs: LOOK_MS,
       onFailure: (error) =>
-        components.logger.warn({ err: errorMessage(error) }, 'cannot measure the ways to nodes'),
+        components.logger.warn(
+          { err: errorMessage(error) },
+          'cannot probe the paths to other nodes',
+        ),
     });
   }
 
@@ -81,8 +84,8 @@ export class PathWatch implements Startable {
       .filter(({ losesTcp }) => losesTcp)
       .map(
         ({ address }) =>
-          `TCP of overlay networks does not pass to the node at ${address}, and pings do: a network card ` +
-          'spoils checksums. Have the kernel compute them on both hosts: ethtool -K DEVICE tx off',
+          `Overlay TCP traffic to the node at ${address} is dropped, but pings pass: NIC offload ` +
+          'corrupts checksums. Disable checksum offload on both hosts: ethtool -K DEVICE tx off',
       );
   }
 
@@ -130,11 +133,11 @@ export class PathWatch implements Startable {
     if (mtu === before) return;
     const details = { node: address, mtu };
     if (isSet)
-      logger.info(details, 'larger packets get lost on the way to a node: sending smaller ones');
+      logger.info(details, 'large packets are dropped on the path to a node: lowered the path MTU');
     else
       logger.warn(
         details,
-        'larger packets get lost on the way to a node, which has a route of its own',
+        'large packets are dropped on the path to a node: cannot lower the path MTU, as it has a custom route',
       );
   }
 }

@@ -266,7 +266,7 @@ test('what swarmd repairs is told afterwards, and what it leaves alone', { skip 
   const [, mac = ''] = /^(\S+) dst 192\.168\.77\.12 /m.exec(entries) ?? [];
   const entry = [mac, 'dev', 'vxlan0', 'dst', '192.168.77.12'];
   await lab.inNamespace('manager', overlay, 'bridge', 'fdb', 'del', ...entry);
-  const repaired = new RegExp(`repaired network app on manager: no forwarding entry for ${mac}`);
+  const repaired = new RegExp(`repaired network app on manager: no FDB entry for ${mac}`);
   await converges(() => traced(['client', 'web:80'], repaired));
   const inside = (...args: string[]) => lab.swarmctl('manager', 'exec', 'free', 'ip', ...args);
   await inside('route', 'del', 'default');

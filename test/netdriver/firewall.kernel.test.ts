@@ -121,7 +121,7 @@ describe('a firewall that comes after us', { skip: noRoot }, () => {
       return first ?? '';
     });
     await assert.rejects(published(SILENCE_MS), /did not answer/);
-    inside(host.kernel, '', 'sh', '-c', warning.replace(/^.*Let them pass: /, ''));
+    inside(host.kernel, '', 'sh', '-c', warning.replace(/^.*To allow it, run: /, ''));
     await published();
     await outside();
     await eventually(() => assert.deepEqual(host.driver.warnings(), []));

@@ -112,9 +112,9 @@ describe('a bridge of both families', { skip: noRoot }, () => {
     };
     const { addresses } = await connect('chosen', 'fd00:2::50');
     assert.equal(addresses[1], 'fd00:2::50/64');
-    await assert.rejects(connect('elsewhere', 'fd00:9::1'), /is none that it can give/);
+    await assert.rejects(connect('elsewhere', 'fd00:9::1'), /is outside the assignable range/);
     const [ipv4 = ''] = addresses;
-    await assert.rejects(connect('torn', ipv4, 'fd00:2::51'), /goes with .*, not with/);
+    await assert.rejects(connect('torn', ipv4, 'fd00:2::51'), /is paired with .*, not with/);
   });
 
   test('networks choose a prefix of their own, and refuse one that is taken', async () => {
@@ -218,8 +218,8 @@ describe('a bridge of IPv6 alone, beside one of IPv4', { skip: noRoot }, () => {
     const other = sandboxConfig('other');
     await host.driver.createSandbox(other);
     await assert.rejects(connect(other, 'six', 'fd00:2::50'), /already in use: fd00:2::50$/);
-    await assert.rejects(connect(other, 'six', '10.0.0.9'), /which has IPv6 addresses alone/);
-    await assert.rejects(connect(other, 'six', '0.0.0.9'), /which has IPv6 addresses alone/);
+    await assert.rejects(connect(other, 'six', '10.0.0.9'), /network six is IPv6-only/);
+    await assert.rejects(connect(other, 'six', '0.0.0.9'), /network six is IPv6-only/);
   });
 
   test('a device that is deleted is made again', async () => {
@@ -241,8 +241,8 @@ describe('a bridge of IPv6 alone, beside one of IPv4', { skip: noRoot }, () => {
         ipv4Disabled: true,
         subnets: [{ subnet, ...(range ? { range } : {}) }],
       });
-    await assert.rejects(create('fd00:3::/127'), /has no room for endpoints/);
-    await assert.rejects(create('fd00:3::/64', 'fd00:3::1:0:0:0/80'), /too far from the beginning/);
+    await assert.rejects(create('fd00:3::/127'), /too small for any endpoint/);
+    await assert.rejects(create('fd00:3::/64', 'fd00:3::1:0:0:0/80'), /too far from the start/);
     await assert.rejects(create('fd00:2::/80'), /overlaps with other one/);
   });
 });

@@ -197,6 +197,6 @@ describe('packets that are too small for IPv6', { skip: noRoot }, () => {
       config.containerId,
       endpointConfig('web', network, 'fd00:1::15/64'),
     );
-    await assert.rejects(connecting, /packets of 1250 bytes, and IPv6 needs 1280/);
+    await assert.rejects(connecting, /an MTU of 1250, but IPv6 requires at least 1280/);
   });
 });

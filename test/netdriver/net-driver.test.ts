@@ -60,7 +60,7 @@ describe('the driver of a node', () => {
   const attachments = [attachment(ingressNetwork, '10.0.0.2/24'), attachment(back, '10.0.1.9/24')];
 
   test('there is none that should balance with IPVS where the kernel has none', () => {
-    const refused = /^SwarmError: this node is to balance with IPVS, which its kernel lacks/;
+    const refused = /^SwarmError: the IPVS load balancer is configured, but the kernel lacks IPVS/;
     const node = new FakeNode();
     nodes.push(node);
     assert.throws(() => node.renew({ balancer: 'ipvs' }), refused);
@@ -353,14 +353,14 @@ describe('the driver of a node', () => {
     await node.driver.createSandbox(config);
     const connect = (network = back, address = '10.0.1.3/24') =>
       node.driver.connect(config.containerId, endpointConfig('t', network, address));
-    await assert.rejects(connect(), /needs a swarm, and this node is not part of one/);
+    await assert.rejects(connect(), /requires a swarm, and this node is not part of one/);
     await node.driver.joinSwarm(node.identity);
-    await assert.rejects(connect(back, '10.7.7.7/24'), /is in no subnet of network back/);
-    await assert.rejects(connect(back, ''), /the address "" is in no subnet/);
+    await assert.rejects(connect(back, '10.7.7.7/24'), /is not in any subnet of network back/);
+    await assert.rejects(connect(back, ''), /the address "" is not in any subnet/);
     const secret = overlayNetwork('secret', { options: { encrypted: '' } });
     await assert.rejects(
       connect(secret),
-      /network secret is encrypted, and the kernel of this node/,
+      /network secret is encrypted, but this node's kernel does not support IPsec/,
     );
     await assert.rejects(node.driver.createSandbox(config), (error) =>
       isSwarmError(error, 'SWM_CONFLICT'),

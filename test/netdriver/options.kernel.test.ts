@@ -81,7 +81,7 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
     const sysctls = { 'net.core.somaxcon': '1024' };
     await assert.rejects(
       start('mistyped', await bridge('mistyped'), { sysctls }),
-      /cannot set net\.core\.somaxcon=1024: the kernel has no such setting/,
+      /cannot set net\.core\.somaxcon=1024: no such sysctl/,
     );
   });
 
@@ -92,15 +92,21 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
     });
     assert.equal(host.kernel.sysctl(netns, 'net.ipv4.conf.lan0.arp_ignore'), '2');
     const second = await bridge('second');
-    await assert.rejects(connect(id, second, { ifname: 'lan0' }), /has one of that name/);
+    await assert.rejects(
+      connect(id, second, { ifname: 'lan0' }),
+      /already has an interface with that name/,
+    );
     const setting = (name: string) => ({ ifname: 'back', sysctls: { [`net/${name}`]: '1' } });
     await assert.rejects(
       connect(id, second, setting('ipv4/conf/IFNAME/nothing')),
-      /no such setting/,
+      /no such sysctl/,
     );
     await assert.rejects(connect(id, second, setting('ipv6/conf/IFNAME/disable_ipv6')), /has IPv6/);
     const sysctls = { 'net/ipv4/conf/IFNAME/forwarding': 'yes' };
-    await assert.rejects(connect(id, second, { sysctls }), /eth0.forwarding=yes: .* no such value/);
+    await assert.rejects(
+      connect(id, second, { sysctls }),
+      /eth0.forwarding=yes: the kernel rejected the value/,
+    );
     await connect(id, second, setting('ipv4/conf/IFNAME/log_martians'));
     const isSet = () =>
       assert.equal(host.kernel.sysctl(netns, 'net.ipv4.conf.back.log_martians'), '1');

@@ -1,4 +1,4 @@
-import type { L4Protocol } from '../types.ts';
+import type { L4Protocol } from '../l4-protocol.ts';
 
 /** Flows of the connection tracker; every given field must match. */
 export interface FlowFilter {

@@ -37,7 +37,7 @@ export function droppingChains(
   socket: NetlinkSocket,
   arrivals: readonly HookedPacket[],
 ): string[][] {
-  const list = (request: NetlinkRequest) => socket.dump(request, 'reading firewalls');
+  const list = (request: NetlinkRequest) => socket.dump(request, 'reading nftables rules');
   const tables = list(listTables).flatMap((body) => decodeTable(body) ?? []);
   const isAwake = (name: string) =>
     tables.some((table) => table.name === name && !(table.flags & TABLE_DORMANT));

@@ -92,7 +92,9 @@ export class Nft {
   counts(netns: Netns, name: string): ReadonlyMap<string, number> {
     const [family, table] = name.split(' ') as [Family, string];
     const request = listRules(family, table);
-    const rules = this.#read(netns, (socket) => socket.dump(request, `counting in table ${name}`));
+    const rules = this.#read(netns, (socket) =>
+      socket.dump(request, `reading counters of table ${name}`),
+    );
     const counts = new Map<string, number>();
     for (const { chain, expressions } of rules.map(decodeRuleEntry)) {
       const packets = packetsOf(decodeExpressions(expressions));
@@ -163,7 +165,7 @@ export class Nft {
       return await programs.run(namespaces.path(netns), command, input);
     } catch (error) {
       if (!(error instanceof ProgramCrash)) throw error;
-      const where = netns === HOST ? 'of this host' : `of the namespace ${netns}`;
+      const where = netns === HOST ? 'on this host' : `in namespace ${netns}`;
       throw new ProgramCrash(
         `${error.message}. It probably cannot read an nftables table ${where} that another version ` +
           'of nft wrote. Install a newer nftables package, or remove that table with the program ' +
@@ -175,7 +177,9 @@ export class Nft {
   /** 0 where there is no such namespace (any more). */
   #generation(netns: Netns): number {
     if (!this.#components.namespaces.exists(netns)) return 0;
-    const answer = this.#read(netns, (socket) => socket.ask(getGeneration, 'counting changes'));
+    const answer = this.#read(netns, (socket) =>
+      socket.ask(getGeneration, 'reading the nftables generation'),
+    );
     return generationOf(answer) ?? 0;
   }
 

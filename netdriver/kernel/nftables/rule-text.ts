@@ -1,7 +1,8 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { isDeviceName } from '../../../common/docker/network-options.ts';
+import { KernelError } from '../errors.ts';
+import type { L4Protocol } from '../l4-protocol.ts';
 import { ipBytes } from '../netlink/message.ts';
-import { KernelError, type L4Protocol } from '../types.ts';
 
 declare const checked: unique symbol;
 
@@ -63,7 +64,7 @@ export function ipv6Subnet(text: string): RuleText {
 
 /** Of a network device: `02:42:0a:00:01:05`. */
 export function hardwareAddress(text: string): RuleText {
-  return checkedText(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text), text, 'a hardware address');
+  return checkedText(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text), text, 'a MAC address');
 }
 
 export function port(value: number): RuleText {

@@ -13,7 +13,7 @@ export interface TableState {
 /** What the table lacks or has too much of, in words; undefined when nothing. */
 export function driftOf(wanted: Ruleset, state: TableState | undefined): string | undefined {
   const name = `table ${wanted.family} ${wanted.table}`;
-  if (!state) return `${name} is gone`;
+  if (!state) return `${name} is missing`;
   const chains = Object.entries(wanted.chains).map(
     ([chain, { rules }]) => [chain, rules.length] as const,
   );
@@ -36,8 +36,8 @@ function countsThatDiffer(
   return [...new Set([...wanted.keys(), ...present.keys()])].flatMap((name) => {
     const [should, is] = [wanted.get(name), present.get(name)];
     if (should === is) return [];
-    if (is === undefined) return [`${kind} ${name} is gone`];
-    if (should === undefined) return [`${kind} ${name} is not ours`];
+    if (is === undefined) return [`${kind} ${name} is missing`];
+    if (should === undefined) return [`${kind} ${name} is unexpected`];
     return [`${kind} ${name} has ${is} ${parts} instead of ${should}`];
   });
 }

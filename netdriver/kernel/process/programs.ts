@@ -33,8 +33,8 @@ export class ProgramRunner {
     if (status === 0 || acceptedExits.includes(status)) return output;
     const why = errors.trim().slice(0, ERROR_LENGTH_MAX);
     const signal = signalOf(status);
-    if (signal) throw new ProgramCrash(`${command.join(' ')} was ended by ${signal}`);
-    throw new KernelError('EIO', `${command.join(' ')} ended with ${status}: ${why}`);
+    if (signal) throw new ProgramCrash(`${command.join(' ')} was killed by ${signal}`);
+    throw new KernelError('EIO', `${command.join(' ')} exited with ${status}: ${why}`);
   }
 }
 

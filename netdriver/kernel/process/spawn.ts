@@ -33,7 +33,7 @@ export interface Exit {
  */
 export async function runProgram(argv: readonly string[], input: string): Promise<Exit> {
   if (argv.some((word) => word.includes('\0'))) {
-    throw new KernelError('EINVAL', `an argument has a zero byte: ${JSON.stringify(argv)}`);
+    throw new KernelError('EINVAL', `an argument contains a NUL byte: ${JSON.stringify(argv)}`);
   }
   const files = [0, 1, 2].map(() => syscall('memfd_create', argv[0], MFD_CLOEXEC));
   const [stdin = -1, stdout = -1, stderr = -1] = files;

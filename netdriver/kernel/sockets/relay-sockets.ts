@@ -38,7 +38,7 @@ export class RelaySockets {
   beforeHost({ source, destination }: Flow): Flow {
     const answers = flowRequest({ source: destination, destination: source });
     try {
-      return decodeFlow(this.#tracker.ask(answers, 'asking for a connection').body);
+      return decodeFlow(this.#tracker.ask(answers, 'querying conntrack').body);
     } catch (error) {
       // Forgotten, as by `conntrack -F`.
       if (isKernelError(error, 'ENOENT')) return { source, destination };

@@ -81,7 +81,7 @@ describe('what others do to IPv6 on a node is repaired', { skip: noRoot }, () =>
     await eventually(() => assert.equal(host.driver.warnings().length, 1));
     const [warning = ''] = host.driver.warnings();
     assert.match(warning, /^Chain forward of the nftables table ip6 wall drops/);
-    inside(host.kernel, '', 'sh', '-c', warning.replace(/^.*Let them pass: /, ''));
+    inside(host.kernel, '', 'sh', '-c', warning.replace(/^.*To allow it, run: /, ''));
     await eventually(works);
     await eventually(() => assert.deepEqual(host.driver.warnings(), []));
   });

@@ -87,7 +87,9 @@ test('a chain has one warning with all its rules', () => {
     needs,
     needs.map(({ hook }) => [`inet filter ${hook}`]),
   );
-  const commands = closed.map((warning) => warning.replace(/^.*Let them pass: /, '').split('; '));
+  const commands = closed.map((warning) =>
+    warning.replace(/^.*To allow it, run: /, '').split('; '),
+  );
   assert.deepEqual(commands, [
     [
       `nft insert rule inet filter forward iifname '{ "swarm0", "br-1" }' accept`,

@@ -11,9 +11,10 @@ test('each address that is refused has one line an hour, and a node that joins h
   const lines: string[] = [];
   const warn = ({ address }: { address: string }, text: string) => lines.push(`${address} ${text}`);
   const log = new RejectedPeerLog({ clock, logger: { warn } as unknown as Logger });
-  const [port, key] = ['it does not speak as nodes do', 'its key is that of no member'].map(
-    (why) => `refused on the port of gossip: ${why}`,
-  );
+  const [port, key] = [
+    'protocol handshake failed',
+    'its key does not belong to a swarm member',
+  ].map((why) => `rejected a connection on the gossip port: ${why}`);
   for (let i = 0; i < 3; i++) log.report('10.0.0.1', undefined);
   log.report('10.0.0.2', 'a new node');
   assert.deepEqual(lines.splice(0), [`10.0.0.1 ${port}`]);

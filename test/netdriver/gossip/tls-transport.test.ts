@@ -202,9 +202,9 @@ test('members have connections of their own, until one is a manager no longer', 
   const dial = (nodeId: string) => a.links.dial(nodeId, 'swarm-engine/1', signal);
   await assert.rejects(dial('b'), {
     code: 'SWM_UNAVAILABLE',
-    message: 'node b is not reached: it takes no such connection from this node',
+    message: 'node b is unreachable: the peer rejected this type of connection',
   });
-  await assert.rejects(dial('c'), /it is no member of the swarm/);
+  await assert.rejects(dial('c'), /the peer is not a swarm member/);
 
   b.links.serve('swarm-engine/1', (peer, connection) => {
     connection.end(`${peer.nodeId} is ${peer.isManager ? 'a manager' : 'none'}`);
@@ -227,7 +227,7 @@ test('a worker has so many connections of its own, and no more', async (t) => {
   const dial = () => a.links.dial('b', 'swarm-images/1', signal);
   const open = [];
   while (open.length < 256) open.push(await dial());
-  await assert.rejects(dial(), /it takes no such connection from this node/);
+  await assert.rejects(dial(), /the peer rejected this type of connection/);
   open[0]?.destroy();
   await eventually(dial);
 });
@@ -237,11 +237,11 @@ test('who dials is told when it is no member there, or when another node is', as
   const known = await startSockets(t, () => true);
   const closed = await startSockets(t, () => false);
   await assert.rejects(known.sockets.dial(closed, 'swarm-requests/1', open), {
-    message: 'it takes no such connection from this node',
+    message: 'the peer rejected this type of connection',
   });
   const impostor = { peerId: closed.peerId, addr: known.addr };
   await assert.rejects(closed.sockets.dial(impostor, 'swarm-requests/1', open), {
-    message: `another node is at ${known.addr}`,
+    message: `a different node is listening at ${known.addr}`,
   });
   const socket = await closed.sockets.dial(known, 'swarm-requests/1', open);
   assert.equal(socket.getProtocol(), 'TLSv1.3');

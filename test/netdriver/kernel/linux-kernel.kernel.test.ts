@@ -223,7 +223,7 @@ describe('the kernel adapter', { skip: noRoot }, () => {
     assert.equal(await runner.run(path, ['cat'], words.join('\n')), words.join('\n'));
     assert.ok(!existsSync(canary));
     await assert.rejects(runner.run(path, ['printf', 'a\0b']), failsWith('EINVAL'));
-    await assert.rejects(runner.run(path, ['no-such-program']), /no-such-program ended with 127/);
+    await assert.rejects(runner.run(path, ['no-such-program']), /no-such-program exited with 127/);
     assert.equal(await runner.run(path, ['false'], '', [1]), '');
   });
 

@@ -68,8 +68,8 @@ describe('what the kernel and its tools print', () => {
     assert.deepEqual(
       parseTrackerDrops(listing).map(({ by, packets }) => [by.chain, packets]),
       [
-        ['connection tracker (drop)', 16],
-        ['connection tracker (early_drop)', 1],
+        ['conntrack (drop)', 16],
+        ['conntrack (early_drop)', 1],
       ],
     );
   });

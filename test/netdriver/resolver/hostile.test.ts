@@ -200,7 +200,7 @@ describe('hostile containers and name servers', () => {
       Buffer.alloc(8),
     ]);
     syscall('sendto', fd, datagram, datagram.length, 0, address, address.length);
-    await eventually(() => assert.equal(lines[0]?.['reason'], 'a question from port 0'));
+    await eventually(() => assert.equal(lines[0]?.['reason'], 'query from source port 0'));
     await bothAnswer();
   });
 });

@@ -86,7 +86,10 @@ test('a card that spoils checksums is named, until it does not', async () => {
   const { state, watch } = paths(1450);
   state.losesTcp = true;
   await watch.look();
-  assert.match(watch.warnings().join(), /the node at 192.0.2.2, and pings do: a network card/);
+  assert.match(
+    watch.warnings().join(),
+    /the node at 192.0.2.2 is dropped, but pings pass: NIC offload/,
+  );
   state.losesTcp = false;
   await state.clock.advance(60_000);
   await watch.look();

@@ -129,7 +129,7 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
     const { PATH } = process.env;
     process.env['PATH'] = `${directory}:${PATH}`;
     try {
-      const said = /ended by SIGSEGV.* table of the namespace n .*Install a newer nftables package/;
+      const said = /killed by SIGSEGV.* table in namespace n .*Install a newer nftables package/;
       await assert.rejects(kernel.nft('n', rule`add table ip swarm`), said);
     } finally {
       process.env['PATH'] = PATH;

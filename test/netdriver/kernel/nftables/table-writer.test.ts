@@ -62,10 +62,10 @@ describe('a table writer', () => {
     await writer.set(ruleset(rule`a`, rule`b`));
     assert.equal(await writer.repair(), undefined);
     const changes: [RuleText | 'all', RegExp][] = [
-      ['all', /table ip swarm is gone/],
+      ['all', /table ip swarm is missing/],
       [rule`flush chain ip swarm c`, /chain c has 0 rules instead of 2/],
       [rule`add rule ip swarm c drop`, /chain c has 3 rules instead of 2/],
-      [rule`add chain ip swarm other`, /chain other is not ours/],
+      [rule`add chain ip swarm other`, /chain other is unexpected/],
       [rule`flush chain ip swarm c\nadd rule ip swarm c a\nadd rule ip swarm c drop`, /changed/],
     ];
     for (const [change, said] of changes) {
@@ -92,7 +92,7 @@ describe('a table writer', () => {
     await writer.set(ruleset(rule`a`), { ...ruleset(rule`b`), family: 'ip6' });
     assert.deepEqual([scripts.length, [...nft.tables.keys()]], [1, ['ip swarm', 'ip6 swarm']]);
     nft.tables.delete('ip6 swarm');
-    assert.equal(await writer.repair(), 'table ip6 swarm is gone');
+    assert.equal(await writer.repair(), 'table ip6 swarm is missing');
     assert.ok(nft.tables.has('ip6 swarm'));
     assert.doesNotMatch(scripts.at(-1) ?? '', /table ip /);
     await writer.set(undefined, { ...ruleset(rule`b`), family: 'ip6' });

@@ -1,0 +1,14 @@
+/** What the kernel refused. `code` is the errno's name, such as EEXIST. */
+export class KernelError extends Error {
+  readonly code: string;
+
+  constructor(code: string, message: string) {
+    super(message);
+    this.name = 'KernelError';
+    this.code = code;
+  }
+}
+
+export function isKernelError(error: unknown, ...codes: string[]): error is KernelError {
+  return error instanceof KernelError && (codes.length === 0 || codes.includes(error.code));
+}

@@ -1,0 +1,1 @@
+export type L4Protocol = 'tcp' | 'udp' | 'sctp';
