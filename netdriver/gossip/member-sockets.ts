@@ -38,7 +38,7 @@ export interface MemberSocketsInit {
   /** Whether the node may have such a connection. */
   admits(peerId: string, purpose: Purpose): boolean;
   accept(peerId: string, purpose: Purpose, socket: TLSSocket): void;
-  /** Somebody at this IP address was sent away. Without a peer id, protocol handshake failed. */
+  /** A connection from this IP address was rejected. No peer id means that the handshake failed. */
   onRefused(address: string, peerId: string | undefined): void;
 }
 

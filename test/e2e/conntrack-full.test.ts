@@ -40,7 +40,7 @@ test('a host that takes no new connections says why over the one it has', { skip
       await fill();
       const { code, stderr, stdout } = await lab.trySwarmctl('manager', 'network', ...question);
       const said = `${stdout}${stderr}`.replace(/\s+/g, ' ');
-      assert.match(said, /table of connections (of worker-1 )?is full.*nf_conntrack_max/);
+      assert.match(said, /conntrack table (of worker-1 )?is full.*nf_conntrack_max/);
       assert.equal(code, 1);
     });
   }

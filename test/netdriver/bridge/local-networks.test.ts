@@ -122,7 +122,7 @@ describe('local networks', () => {
     await assert.rejects(networks.create({ ...spec('x'), driver: 'host' }), /only one instance/);
     const outside = { ...spec('x'), subnets: [{ subnet: '10.5.0.0/24', gateway: '10.6.0.1' }] };
     await assert.rejects(networks.create(outside), /10.6.0.1 is not in the subnet 10.5.0.0\/24/);
-    await assert.rejects(networks.create(spec('x', '10.5.0.0/31')), /no room/);
+    await assert.rejects(networks.create(spec('x', '10.5.0.0/31')), /too small for any endpoint/);
   });
 
   test('a bridge has a name that means nothing else, and no device of others', async () => {

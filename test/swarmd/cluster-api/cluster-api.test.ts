@@ -66,7 +66,7 @@ test('a node that is away is named, and spoils no answer', async (t) => {
   cluster.cut();
   const list = await call(cluster, 'GET', '/containers/json?all=1');
   assert.equal(list.json.length, 1);
-  assert.match(String(list.headers['warning']), /node host2 is not reached: the cable is out/);
+  assert.match(String(list.headers['warning']), /node host2 is unreachable: the cable is out/);
   const info = await call(cluster, 'GET', '/info');
   const lines = info.json.SystemStatus.map((line: string[]) => line.join(':'));
   assert.ok(lines.includes(' └ Status:Unhealthy'), lines.join('\n'));
@@ -119,7 +119,7 @@ test('the usage of all nodes is one answer, with the reason where there is none'
   cluster.cut();
   const [, away] = await usage();
   assert.deepEqual(away?.slice(0, 2), ['host2', undefined]);
-  assert.match(away?.[2], /node host2 is not reached: the cable is out/);
+  assert.match(away?.[2], /node host2 is unreachable: the cable is out/);
 });
 
 test('images tell which nodes have them and which services need them, and those stay', async (t) => {
@@ -211,7 +211,7 @@ test('what is on a node that is away is not said to be gone, and a pull names th
   cluster.cut();
   for (const path of ['containers/host2/a?force=1', 'volumes/host2/a', 'networks/host2/a']) {
     const { json, status } = await call(cluster, 'DELETE', `/${path}`);
-    assert.deepEqual([status, json.message], [503, 'node host2 is not reached: the cable is out']);
+    assert.deepEqual([status, json.message], [503, 'node host2 is unreachable: the cable is out']);
   }
   const pull = async (query: string) =>
     (await call(cluster, 'POST', `/images/create?fromImage=redis&tag=1${query}`)).text;

@@ -15,5 +15,5 @@ test('a manager has a worker keep a copy of an image, or hears why it does not',
   const large = { reference, bytes: DISK_BYTES + 1 };
   await assert.rejects(api.copyImage(WORKER_ID, large, signal), /the disk is too full/);
   cut();
-  await assert.rejects(api.copyImage(WORKER_ID, { reference, bytes: 1 }, signal), /not reached/);
+  await assert.rejects(api.copyImage(WORKER_ID, { reference, bytes: 1 }, signal), /is unreachable/);
 });
