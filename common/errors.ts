@@ -31,6 +31,10 @@ export const MESSAGE_LENGTH_MAX = 4_096;
 
 export type ErrorCode = keyof typeof errorCatalogue;
 
+export function isErrorCode(value: unknown): value is ErrorCode {
+  return typeof value === 'string' && Object.hasOwn(errorCatalogue, value);
+}
+
 export interface SwarmErrorInit {
   /** What to do about it, in one sentence; shown after the message. */
   hint?: string;

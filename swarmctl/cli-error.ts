@@ -1,4 +1,4 @@
-/** What the user did wrong, or what went wrong for them: printed without a stack. */
+/** An error for the user, printed without a stack trace. */
 export class CliError extends Error {
   readonly exitCode: number;
 

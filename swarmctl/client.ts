@@ -27,10 +27,13 @@ interface ApiOptions extends TlsFlags {
 /** The error body of the API, with its status. */
 export class ApiError extends Error {
   readonly status: number;
+  /** A code of docs/reference/errors.md. Docker and older releases send none. */
+  readonly code: string | undefined;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, code?: unknown) {
     super(message);
     this.status = status;
+    this.code = typeof code === 'string' && /^SWM_[A-Z_]{1,60}$/.test(code) ? code : undefined;
   }
 }
 
@@ -112,7 +115,7 @@ export class ApiClient {
       });
       this.#answer(request, options.signal).then((answer) => {
         answer.destroy();
-        reject(new CliError(`${this.host} does not let a connection carry input (a proxy?)`));
+        reject(new CliError(`${this.host} did not upgrade the connection: is a proxy in between?`));
       }, reject);
     });
   }
@@ -181,7 +184,7 @@ export class ApiClient {
       request.once('response', (answer) => {
         const { statusCode = 0 } = answer;
         if (statusCode < 300 || statusCode === 304) resolve(answer);
-        else refusal(answer).then(reject, reject);
+        else readApiError(answer).then(reject, reject);
       });
     });
   }
@@ -190,35 +193,35 @@ export class ApiClient {
     const reason = UNREACHABLE[error.code ?? ''];
     if (!reason) return error;
     return new CliError(
-      `Cannot connect to swarmd at ${this.host}: ${reason}. Is swarmd running? (-H or SWARM_HOST names another host)`,
+      `Cannot connect to swarmd at ${this.host}: ${reason}. Is swarmd running? (use -H or SWARM_HOST for another host)`,
     );
   }
 }
 
 const UNREACHABLE: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no such socket',
-  ECONNREFUSED: 'nobody listens there',
+  ENOENT: 'no such socket',
+  ECONNREFUSED: 'connection refused',
   EACCES: 'permission denied',
-  ENOTFOUND: 'there is no such host',
-  EHOSTUNREACH: 'no route to the host',
-  ENETUNREACH: 'no route to the network',
-  ETIMEDOUT: 'no answer',
+  ENOTFOUND: 'no such host',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'network is unreachable',
+  ETIMEDOUT: 'connection timed out',
 };
 
 function jsonHeaders(body: Buffer): OutgoingHttpHeaders {
   return { 'Content-Type': 'application/json', 'Content-Length': body.length };
 }
 
-/** How managers pass on a refusal. Clients of Docker search for it; to people it says nothing. */
+/** The prefix of a manager's errors. Docker clients match on it; it tells a user nothing. */
 const RPC_CODE = /^rpc error: code = \w+ desc = /;
 
-/** What is no JSON comes from something in between, a proxy for one. */
-async function refusal(answer: IncomingMessage): Promise<ApiError> {
+/** A body that is not JSON comes from an intermediary, such as a proxy. */
+async function readApiError(answer: IncomingMessage): Promise<ApiError> {
   const { statusCode = 0, statusMessage = '' } = answer;
   const body = (await text(answer)).trim();
   try {
-    const { message } = JSON.parse(body) as { message?: string };
-    return new ApiError(statusCode, (message ?? body).replace(RPC_CODE, ''));
+    const { message, code } = JSON.parse(body) as { message?: string; code?: unknown };
+    return new ApiError(statusCode, (message ?? body).replace(RPC_CODE, ''), code);
   } catch {
     return new ApiError(statusCode, body || statusMessage);
   }

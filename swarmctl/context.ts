@@ -53,13 +53,19 @@ export async function forEachName(
 
 export function describeError(error: unknown): string {
   if (error instanceof ApiError) {
-    return `Error response from daemon: ${error.message}`;
+    return withErrorCode(`Error response from daemon: ${error.message}`, error);
   }
-  if (isConnectionLost(error)) return 'the connection to swarmd was lost before its answer ended';
+  if (isConnectionLost(error))
+    return 'the connection to swarmd was lost before the response was complete';
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The daemon died, or was restarted, in the middle of an answer. */
+/** The code goes on its own line, so that scripts can still match Docker's lines exactly. */
+export function withErrorCode(text: string, { code }: ApiError): string {
+  return code ? `${text}\nError code: ${code}` : text;
+}
+
+/** The daemon died or restarted during a response. */
 export function isConnectionLost(error: unknown): boolean {
   return ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

@@ -46,16 +46,19 @@ export async function createProgram(
   words: readonly string[] = [],
 ): Promise<Command> {
   const program = new CliCommand('swarmctl')
-    .description('Make, look at and change a swarm, through the API of one of its nodes.')
+    .description('Manage a swarm through the API of one of its nodes.')
     .option(
       '-H, --host <address>',
-      `the node's API (default: $SWARM_HOST, $DOCKER_HOST, the context of docker, or ${DEFAULT_HOST})`,
+      `daemon address (default: $SWARM_HOST, $DOCKER_HOST, the current Docker context, or ${DEFAULT_HOST})`,
     )
-    .option('--cluster', 'the containers, images, volumes and networks of all nodes, by a manager')
-    .option('--tlscacert <file>', 'the authority that tcp hosts have their certificate of')
-    .option('--tlscert <file>', 'your certificate for tcp hosts (default: in $SWARM_CERT_PATH)')
-    .option('--tlskey <file>', 'its key')
-    .version(`swarmctl version ${VERSION}`, VERSION_FLAGS.join(', '), 'print its version')
+    .option('--cluster', 'act on the containers, images, volumes and networks of all nodes')
+    .option('--tlscacert <file>', 'CA certificate for verifying TCP hosts')
+    .option(
+      '--tlscert <file>',
+      'TLS client certificate for TCP hosts (default: in $SWARM_CERT_PATH)',
+    )
+    .option('--tlskey <file>', 'TLS client key')
+    .version(`swarmctl version ${VERSION}`, VERSION_FLAGS.join(', '), 'print the version')
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({
@@ -70,12 +73,12 @@ export async function createProgram(
 
 /** The help lists commands by what they are about; first what this program is for. */
 const HELP_GROUPS: Readonly<Record<string, string>> = {
-  'The swarm:': 'init join join-token leave ca swarm node service network secret config top',
-  'Containers of this node:':
+  'Swarm commands:': 'init join join-token leave ca swarm node service network secret config top',
+  'Container commands:':
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
     'pause unpause rename wait volume',
-  'Images of this node:': 'image images build pull push rmi tag history load save import',
-  'This node:': 'info version events system',
+  'Image commands:': 'image images build pull push rmi tag history load save import',
+  'System commands:': 'info version events system',
 };
 
 function groupHelp(program: Command): void {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { ApiError } from '../client.ts';
-import { type Context, describeError, print } from '../context.ts';
+import { type Context, describeError, print, withErrorCode } from '../context.ts';
 import { compile, render } from './list.ts';
 
 /** Adds the subcommand that shows objects of a kind as the API has them. It may get more options. */
@@ -42,7 +42,7 @@ export async function inspectAll(
       found.push(await fetch(name));
     } catch (error) {
       const gone = error instanceof ApiError && error.status === 404;
-      problems.push(gone ? missing(name) : describeError(error));
+      problems.push(gone ? withErrorCode(missing(name), error) : describeError(error));
     }
   }
   printObjects(context, found, format);

@@ -12,6 +12,8 @@ export interface ProgressMessage {
   readonly progressDetail?: { readonly current?: number; readonly total?: number };
   readonly stream?: string;
   readonly error?: string;
+  /** The error code of `error`. */
+  readonly code?: string;
   /** `code` is that of a step of a build that failed. */
   readonly errorDetail?: { readonly code?: number; readonly message?: string };
 }
@@ -44,7 +46,7 @@ export async function showProgress(
     const failure = message.errorDetail?.message ?? message.error;
     const exitCode = message.errorDetail?.code;
     if (failure !== undefined && exitCode) throw new CliError(failure, exitCode);
-    if (failure !== undefined) throw new ApiError(500, failure);
+    if (failure !== undefined) throw new ApiError(500, failure, message.code);
     onMessage(message);
     printer?.print(message);
   }

@@ -1,4 +1,10 @@
-import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from 'fastify';
+import fastify, {
+  type FastifyBaseLogger,
+  type FastifyInstance,
+  type FastifyReply,
+  type FastifyRequest,
+  LogController,
+} from 'fastify';
 import { abbreviate } from '../../common/abbreviate.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
@@ -79,6 +85,7 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     loggerInstance,
     logController: new LogController({ disableRequestLogging: true }),
     exposeHeadRoutes: false,
+    frameworkErrors: sendError,
     // An oversized URL is kept from the router, and refused by the first hook.
     rewriteUrl: ({ url = '/' }) => (urlLimitError(url) ? '/' : withoutVersion(url)),
     routerOptions: { ignoreTrailingSlash: true, maxParamLength: REQUEST_LIMITS.path.max },
@@ -113,17 +120,23 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
   // Bodies are read by the handlers: as JSON, as a tar, or not at all.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, _payload, done) => done(null));
-  app.setErrorHandler((error, request, reply) => {
-    const { status, message } = httpErrorOf(error);
-    if (status >= 500) {
-      request.log.warn(
-        { err: loggedError(error) },
-        `${request.method} ${loggedUrl(request.url)} failed`,
-      );
-    }
-    return reply.code(status).header('content-type', JSON_TYPE).send({ message });
-  });
+  app.setErrorHandler(sendError);
   return app;
+}
+
+function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
+  const { status, ...body } = httpErrorOf(error);
+  if (status >= 500) {
+    request.log.warn(
+      { err: loggedError(error) },
+      `${request.method} ${loggedUrl(request.url)} failed`,
+    );
+  }
+  // A buffer, because Fastify adds a charset to text, and router errors bypass the `onSend` hook.
+  void reply
+    .code(status)
+    .header('content-type', JSON_TYPE)
+    .send(Buffer.from(JSON.stringify(body)));
 }
 
 export function loggedUrl(url: string): string {

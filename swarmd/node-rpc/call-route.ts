@@ -12,8 +12,8 @@ export interface ClusterRouteComponents extends ClusterComponents {
 /** The answer's JSON; throws what the node answered when that is an error. */
 export function contentOf<T>({ node, status, json }: NodeResponse): T {
   if (status < 400) return json as T;
-  const { message = 'failed' } = (json ?? {}) as { message?: string };
-  throw Object.assign(new Error(`${message} (node ${node.name})`), { statusCode: status });
+  const { message = 'failed', code } = (json ?? {}) as { message?: string; code?: string };
+  throw Object.assign(new Error(`${message} (node ${node.name})`), { statusCode: status, code });
 }
 
 /** Names the nodes that an answer lacks. */

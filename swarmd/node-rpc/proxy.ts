@@ -3,6 +3,7 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:h
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { httpErrorOf } from '../api/http/errors.ts';
 import { RAW_STREAM } from '../api/http/stream-reply.ts';
 import { hijack, splice, upgradeBody } from '../api/http/upgrade.ts';
 import { type ClusterCall, requireUp } from './cluster-call.ts';
@@ -42,13 +43,22 @@ export async function proxyRequest(
   }
   reply.hijack();
   const { headers, statusCode = 500, statusMessage } = answer.head;
-  const rewrite = statusCode === 200 ? destination.rewrite : undefined;
+  const rewrite = statusCode === 200 ? destination.rewrite : errorRewrite(answer.head);
   if (rewrite) delete headers['content-length'];
   reply.raw.writeHead(statusCode, statusMessage, without(headers));
   reply.raw.flushHeaders();
   const content = rewrite ? rewritten(answer.head, rewrite) : answer.head;
   // One of the two went away: the other one sees its connection end.
   await pipeline(content, reply.raw).catch(() => reply.raw.destroy());
+}
+
+/** Adds the error code, which nodes of an older release do not send. */
+function errorRewrite({ statusCode = 500, headers }: IncomingMessage) {
+  if (statusCode < 400 || headers['content-type'] !== 'application/json') return undefined;
+  return (body: { code?: unknown }) => ({
+    ...body,
+    code: httpErrorOf({ statusCode, code: body.code }).code,
+  });
 }
 
 async function* rewritten(input: IncomingMessage, rewrite: (object: object) => object) {

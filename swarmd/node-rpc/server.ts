@@ -104,8 +104,8 @@ export class NodeApiServer {
       handler(node, new URLSearchParams(query), this.#components).then(
         (answer) => response.end(JSON.stringify(answer)),
         (error) => {
-          const { status, message } = httpErrorOf(error);
-          response.writeHead(status).end(JSON.stringify({ message }));
+          const { status, ...body } = httpErrorOf(error);
+          response.writeHead(status).end(JSON.stringify(body));
         },
       );
       return;

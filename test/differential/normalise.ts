@@ -1,3 +1,4 @@
+import { isErrorCode } from '../../common/errors.ts';
 import { type Flat, flatten } from './flat.ts';
 
 export interface Answer {
@@ -49,7 +50,7 @@ export function shapeOf(flat: Flat): Flat {
 /** An answer as leaves, without what is different each time. */
 export function normalise({ status, body }: Answer, surroundings: Surroundings = []): Flat {
   const json = clean(body, surroundings);
-  return { status, ...(json === '' ? {} : flatten(json)) };
+  return { status, ...(json === '' ? {} : withoutErrorCodes(flatten(json))) };
 }
 
 function clean(value: unknown, surroundings: Surroundings): unknown {
@@ -99,4 +100,10 @@ function byName(list: readonly unknown[]): unknown {
   const nameOf = ({ Name, Names, RepoTags, Spec }: Named) =>
     Name ?? Names?.[0] ?? RepoTags?.[0] ?? Spec?.Name ?? Spec?.Role ?? 'unnamed';
   return Object.fromEntries(list.map((item) => [nameOf(item as Named), item]));
+}
+
+/** Error codes are an extension that every error has. */
+function withoutErrorCodes(flat: Flat): Flat {
+  const isCode = (path: string) => /(^|\.)code$/.test(path) && isErrorCode(flat[path]);
+  return Object.fromEntries(Object.entries(flat).filter(([path]) => !isCode(path)));
 }

@@ -25,7 +25,7 @@ test('a node elsewhere: only with certificates, or with a word that it is unencr
   assert.match(partial, /^--tlscacert and --tlskey are missing/);
   assert.ok(partial.includes(complete), partial);
   assert.match(await said('-H', 'fd://'), /fd:\/\/ is not a host: use unix:/);
-  assert.match(await said('-H', 'http://[::1]:1'), /nobody listens there/);
+  assert.match(await said('-H', 'http://[::1]:1'), /connection refused/);
 });
 
 test('over TLS, both sides show who they are', async (t) => {
@@ -62,13 +62,13 @@ test('what the docker command is told counts here too', async (t) => {
   const said = async (env: NodeJS.ProcessEnv) =>
     (await run(undefined, ['ps'], { env: { DOCKER_CONFIG: dir, ...env } })).stderr;
   const DOCKER_HOST = 'tcp://127.0.0.1:1';
-  assert.match(await said({ DOCKER_HOST }), /tcp:\/\/127\.0\.0\.1:1: nobody listens there/);
+  assert.match(await said({ DOCKER_HOST }), /tcp:\/\/127\.0\.0\.1:1: connection refused/);
   const verified = { DOCKER_HOST, DOCKER_TLS_VERIFY: '1' };
   assert.match(await said(verified), new RegExp(`${dir}/ca\\.pem: there is no such file`));
   const elsewhere = { ...verified, DOCKER_CERT_PATH: '/certs' };
   assert.match(await said(elsewhere), /\/certs\/ca\.pem: there is no such file/);
   const ours = { ...verified, SWARM_HOST: 'unix:///own.sock' };
-  assert.match(await said(ours), /unix:\/\/\/own\.sock: there is no such socket/);
+  assert.match(await said(ours), /unix:\/\/\/own\.sock: no such socket/);
 
   const id = createHash('sha256').update('far').digest('hex');
   const context = async (docker: object) => {
@@ -79,7 +79,7 @@ test('what the docker command is told counts here too', async (t) => {
   assert.match(await said({ DOCKER_CONTEXT: 'far' }), /the context "far" of docker has no host/);
   await writeFile(join(dir, 'config.json'), '{"currentContext":"far"}');
   await context({ Host: 'tcp://127.0.0.1:2' });
-  assert.match(await said({}), /tcp:\/\/127\.0\.0\.1:2: nobody listens there/);
+  assert.match(await said({}), /tcp:\/\/127\.0\.0\.1:2: connection refused/);
   assert.match(await said({ DOCKER_HOST }), /127\.0\.0\.1:1/);
   const certificates = join(dir, 'contexts/tls', id, 'docker');
   await mkdir(certificates, { recursive: true });

@@ -228,7 +228,7 @@ test('a daemon that dies under a container: the exit code is nobody’s', async 
     code: 125,
     stdout: '',
     stderr:
-      'error waiting for container: the connection to swarmd was lost before its answer ended\n',
+      'error waiting for container: the connection to swarmd was lost before the response was complete\n',
   });
 });
 

@@ -60,6 +60,6 @@ test('ssh://: what ssh says when it fails is the reason', async (t) => {
 
 test('the end of ssh:// says when there is no daemon', async () => {
   const { code, stderr } = await run(undefined, ['-H', 'unix:///none', 'system', 'dial-stdio']);
-  assert.match(stderr, /^Cannot connect to swarmd at unix:\/\/\/none: there is no such socket/);
+  assert.match(stderr, /^Cannot connect to swarmd at unix:\/\/\/none: no such socket/);
   assert.equal(code, 1);
 });

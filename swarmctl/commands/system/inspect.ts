@@ -63,6 +63,7 @@ export function register(program: Command, context: Context): void {
 async function find(context: Context, name: string, flags: InspectFlags): Promise<unknown> {
   const query = flags.size ? { size: 1 } : {};
   const wanted = KINDS.filter((kind) => !flags.type || kind.name === flags.type);
+  let code: string | undefined;
   let manages: boolean | undefined;
   for (const kind of wanted) {
     if (kind.swarm && !flags.type) {
@@ -73,13 +74,14 @@ async function find(context: Context, name: string, flags: InspectFlags): Promis
       return await context.api.get(kind.path(name), kind.name === 'container' ? query : {});
     } catch (error) {
       if (!notThisKind(error)) throw error;
+      if (error.status === 404) code = error.code;
     }
   }
-  throw new ApiError(404, `No such object: ${name}`);
+  throw new ApiError(404, `No such object: ${name}`, code);
 }
 
 /** A name that one kind of object cannot have may be that of another. */
-function notThisKind(error: unknown): boolean {
+function notThisKind(error: unknown): error is ApiError {
   return (
     error instanceof ApiError &&
     (error.status === 404 || (error.status === 400 && /invalid reference/.test(error.message)))

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import type { ListenAddress, RequestListener } from '../listener.ts';
+import type { ErrorBody } from './errors.ts';
 
 /** `route` without the requests that a web page may have made. On a Unix socket there are none. */
 export function rejectBrowserRequests(
@@ -13,7 +14,8 @@ export function rejectBrowserRequests(
     const message = browserFault(request.headers, secure);
     if (message === undefined) return route(request, response);
     const headers = { 'content-type': 'application/json', connection: 'close' };
-    response.writeHead(403, headers).end(JSON.stringify({ message }));
+    const body: ErrorBody = { message, code: 'SWM_PERMISSION_DENIED' };
+    response.writeHead(403, headers).end(JSON.stringify(body));
   };
 }
 

@@ -28,8 +28,8 @@ export function drainAfterResponse(request: IncomingMessage, response: ServerRes
 
 /** Answers with `error` on a connection that has no `ServerResponse`, and closes it. */
 export function refuseConnection(socket: Duplex, error: unknown): void {
-  const { status, message } = httpErrorOf(error);
-  const body = JSON.stringify({ message });
+  const { status, message, code } = httpErrorOf(error);
+  const body = JSON.stringify({ message, code });
   socket.write(
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: application/json\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,

@@ -3,6 +3,7 @@ import { abbreviate } from '../../../common/abbreviate.ts';
 import {
   type ErrorCode,
   errorMessage,
+  isErrorCode,
   MESSAGE_LENGTH_MAX,
   SwarmError,
 } from '../../../common/errors.ts';
@@ -11,29 +12,57 @@ const NO_LEADER =
   "The swarm does not have a leader. It's possible that too few managers are online. " +
   'Make sure more than half of the managers are online.';
 
-/** What the engine's managers have no code for. */
+/** Docker reports these with the gRPC code `Unknown`. */
 const WITHOUT_CODE: ReadonlySet<ErrorCode> = new Set(['SWM_NO_LEADER', 'SWM_OUT_OF_SEQUENCE']);
 
-/** What a client gets for something that was thrown: the status, and the body's `message`. */
-export function httpErrorOf(error: unknown): { status: number; message: string } {
-  if (error instanceof SwarmError) return { status: error.httpStatus, message: textOf(error) };
-  const status = (error as { statusCode?: unknown } | null)?.statusCode;
-  const known = typeof status === 'number' && status >= 400 && status < 600;
+/** For errors that have a status but no code: Fastify's, and those from nodes of an older release. */
+const CODE_BY_STATUS: Readonly<Record<number, ErrorCode>> = {
+  401: 'SWM_UNAUTHENTICATED',
+  403: 'SWM_PERMISSION_DENIED',
+  404: 'SWM_NOT_FOUND',
+  408: 'SWM_TIMEOUT',
+  409: 'SWM_CONFLICT',
+  501: 'SWM_NOT_IMPLEMENTED',
+  502: 'SWM_UNAVAILABLE',
+  503: 'SWM_UNAVAILABLE',
+  504: 'SWM_TIMEOUT',
+};
+
+/** The body of every error response. Docker's has only `message`; its clients ignore `code`. */
+export interface ErrorBody {
+  readonly message: string;
+  readonly code: ErrorCode;
+}
+
+/** The response status and body fields for anything that was thrown. */
+export function httpErrorOf(error: unknown): ErrorBody & { readonly status: number } {
+  if (error instanceof SwarmError) {
+    return { status: error.httpStatus, message: textOf(error), code: error.code };
+  }
+  const { statusCode, code } = (error ?? {}) as { statusCode?: unknown; code?: unknown };
+  const isErrorStatus = typeof statusCode === 'number' && statusCode >= 400 && statusCode < 600;
+  const status = isErrorStatus ? statusCode : 500;
   return {
-    status: known ? status : 500,
+    status,
     message: abbreviate(errorMessage(error), MESSAGE_LENGTH_MAX),
+    code: isErrorCode(code) ? code : fallbackCode(status, code),
   };
 }
 
+function fallbackCode(status: number, errno: unknown): ErrorCode {
+  if (errno === 'ENOSPC' || errno === 'EDQUOT') return 'SWM_RESOURCE_EXHAUSTED';
+  return CODE_BY_STATUS[status] ?? (status < 500 ? 'SWM_INVALID_ARGUMENT' : 'SWM_INTERNAL');
+}
+
 /**
- * Resolves with what a manager answers to an operation. The engine asks its managers over gRPC, and
- * shows their refusals with the code of it, which its clients search for: so do these.
+ * Awaits a control operation. Docker calls its managers over gRPC and prefixes their errors with the
+ * gRPC code. Clients match on that prefix, so it is added here too.
  */
 export async function fromManager<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer;
   } catch (error) {
-    // These two have it wherever they come from.
+    // `textOf` adds the prefix to these.
     if (!(error instanceof SwarmError) || WITHOUT_CODE.has(error.code)) throw error;
     const { code, hint, message } = error;
     const init = hint === undefined ? { cause: error } : { cause: error, hint };
@@ -42,8 +71,8 @@ export async function fromManager<T>(answer: Promise<T>): Promise<T> {
 }
 
 /**
- * A hint follows on a line of its own, so that matching on the message works with and without it. One
- * message is compared as a whole, and has none.
+ * The hint goes on its own line, so that matches on the message still work. Clients compare "update out
+ * of sequence" as a whole, so it has no hint.
  */
 function textOf(error: SwarmError): string {
   if (error.code === 'SWM_NO_LEADER') return withHint(rpcText(error, NO_LEADER), error);

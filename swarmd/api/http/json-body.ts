@@ -54,7 +54,7 @@ function parseObject(text: string): Record<string, unknown> {
     throw badRequest('invalid JSON: the request body must be an object');
   }
   if (text.includes('\\u0000') && hasZeroByte(value)) {
-    throw badRequest('invalid JSON: a string has a zero byte, which ends a name for the kernel');
+    throw badRequest('invalid JSON: a string contains a NUL byte');
   }
   return value as Record<string, unknown>;
 }
@@ -73,8 +73,8 @@ async function readText({ raw }: FastifyRequest): Promise<string> {
 /** By events, which take less time than an iterator: most bodies are small. */
 function readBody(raw: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    // Its events are over.
-    if (raw.destroyed) return reject(badRequest('the request was broken off'));
+    // A destroyed stream emits no more events.
+    if (raw.destroyed) return reject(badRequest('the request was aborted'));
     const chunks: Buffer[] = [];
     let size = 0;
     const onData = (chunk: Buffer) => {

@@ -1,3 +1,6 @@
+// Words JSON syntax errors as Go's decoder does. Docker's API integration tests match these texts
+// (TestContainerInvalidJSON), and the messages of `JSON.parse` differ between Node.js versions.
+
 /** What is wrong with a text that `JSON.parse` refused. */
 export type JsonFault =
   | { readonly kind: 'empty' }

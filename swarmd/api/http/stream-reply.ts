@@ -80,10 +80,11 @@ export async function progressReply(
     await run(emit);
   } catch (error) {
     if (!reply.sent) throw error;
-    const { message } = httpErrorOf(error);
+    const { message, code } = httpErrorOf(error);
     reply.log.debug(`a long operation failed: ${errorMessage(error)}`);
-    const code = error instanceof FailedStep ? { code: error.exitCode } : {};
-    emit({ errorDetail: { ...code, message }, error: message });
+    // Docker clients parse `errorDetail.code` as an integer, so the error code goes beside `error`.
+    const exit = error instanceof FailedStep ? { code: error.exitCode } : {};
+    emit({ errorDetail: { ...exit, message }, error: message, code });
   }
   openStream(reply, 'application/json');
   reply.raw.end();

@@ -80,6 +80,7 @@ test('a quiet build says the id alone, and why it failed', async () => {
   assert.deepEqual(lines(failed.text).at(-1), {
     errorDetail: { code: 9, message: 'exit status 9' },
     error: 'exit status 9',
+    code: 'SWM_INVALID_ARGUMENT',
   });
 });
 

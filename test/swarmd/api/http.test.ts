@@ -9,8 +9,11 @@ import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import { createApp } from '../../../swarmd/api/app.ts';
 import { EventHub } from '../../../swarmd/api/events/event-hub.ts';
+import { httpErrorOf } from '../../../swarmd/api/http/errors.ts';
 import { findJsonFault } from '../../../swarmd/api/http/json-syntax.ts';
 import { parseTime, rfc3339 } from '../../../swarmd/api/http/time.ts';
+import { contentOf } from '../../../swarmd/node-rpc/call-route.ts';
+import type { NodeResponse } from '../../../swarmd/node-rpc/cluster-call.ts';
 import { apiBench } from './bench.ts';
 
 test('every answer carries the headers of the engine', async () => {
@@ -29,7 +32,37 @@ test('an error is JSON without a charset', async () => {
   const { status, headers, text } = await call('GET', '/v1.50/unheard/of');
   assert.equal(status, 404);
   assert.equal(headers['content-type'], 'application/json');
-  assert.equal(text, '{"message":"page not found"}');
+  assert.equal(text, '{"message":"page not found","code":"SWM_NOT_FOUND"}');
+});
+
+test('an error body has the error code beside the message', async () => {
+  const { call } = await apiBench({ swarm: false });
+  const expected = {
+    '/nodes': [503, 'SWM_NOT_MANAGER'],
+    '/containers/nope/json': [404, 'SWM_NOT_FOUND'],
+    '/containers/%zz/json': [400, 'SWM_INVALID_ARGUMENT'], // rejected by the router
+  };
+  for (const [url, outcome] of Object.entries(expected)) {
+    const { status, json, headers } = await call('GET', url);
+    assert.deepEqual([status, json.code], outcome);
+    assert.deepEqual(Object.keys(json), ['message', 'code']);
+    assert.equal(headers['content-type'], 'application/json');
+  }
+});
+
+test("another node's error keeps its code, and any other error gets one", () => {
+  const node = { name: 'a' } as NodeResponse['node'];
+  const relayed = (status: number, json: object) => {
+    try {
+      return contentOf({ node, status, json });
+    } catch (error) {
+      return httpErrorOf(error).code;
+    }
+  };
+  assert.equal(relayed(503, { message: 'x', code: 'SWM_LOCKED' }), 'SWM_LOCKED');
+  assert.equal(relayed(409, { message: 'x' }), 'SWM_CONFLICT');
+  assert.equal(httpErrorOf(new TypeError('x')).code, 'SWM_INTERNAL');
+  assert.equal(httpErrorOf({ code: 'ENOSPC' }).code, 'SWM_RESOURCE_EXHAUSTED');
 });
 
 test('the caller may add routes of its own', async () => {
@@ -126,8 +159,8 @@ test('a body must be one JSON object', async () => {
   ]);
   assert.match(String((await send('[]'))[1]), /must be an object/);
   assert.match(String((await send('{"JoinToken":3}'))[1]), /JoinToken must be a string, found 3/);
-  assert.match(String((await send('{"Labels":{"a":"b\\u0000"}}'))[1]), /has a zero byte/);
-  assert.doesNotMatch(String((await send('{"JoinToken":"\\\\u0000"}'))[1]), /zero byte/);
+  assert.match(String((await send('{"Labels":{"a":"b\\u0000"}}'))[1]), /contains a NUL byte/);
+  assert.doesNotMatch(String((await send('{"JoinToken":"\\\\u0000"}'))[1]), /NUL byte/);
   const cut = await app.inject({ method: 'GET', url: '/containers/a%00b/json' });
   assert.equal(cut.statusCode, 400);
 });

@@ -32,6 +32,7 @@ test('pulling: a failure before the first line is an answer, a later one is a li
   assert.deepEqual(lines(broken.text).at(-1), {
     errorDetail: { message: 'connection reset' },
     error: 'connection reset',
+    code: 'SWM_UNAVAILABLE',
   });
 });
 
@@ -103,7 +104,9 @@ test('archives go in and out', async () => {
   const junk = await post('/images/load', Buffer.from('junk'));
   const message = 'the archive is no tar archive';
   assert.equal(junk.statusCode, 200);
-  assert.deepEqual(lines(junk.body), [{ errorDetail: { message }, error: message }]);
+  assert.deepEqual(lines(junk.body), [
+    { errorDetail: { message }, error: message, code: 'SWM_INVALID_ARGUMENT' },
+  ]);
   assert.equal((await post('/images/create?fromSrc=-', Buffer.from('junk'))).statusCode, 400);
   await post('/images/create?fromSrc=-&repo=mine&tag=1&changes=CMD+x&changes=ENV+a%3Db');
   assert.deepEqual(node.engine.images.calls, [

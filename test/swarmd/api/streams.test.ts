@@ -87,7 +87,7 @@ test('an upgrade that is refused is an ordinary error', async (t) => {
   const text = client.received().toString();
   assert.match(text, /^HTTP\/1\.1 404 Not Found\r\n/);
   assert.match(text, /content-type: application\/json\r\n/i);
-  assert.ok(text.endsWith('{"message":"No such container: nope"}'));
+  assert.ok(text.endsWith('{"message":"No such container: nope","code":"SWM_NOT_FOUND"}'));
 });
 
 test('an upgrade that nobody asked for does not matter', async (t) => {
