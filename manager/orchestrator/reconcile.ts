@@ -20,7 +20,6 @@ export class ServiceMemory {
  * the ids of new tasks; calling it again on the outcome, at the same time, does nothing.
  */
 export function* reconcileService(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
-  if (view.service.pendingDelete) return yield* removeService(view);
   const plan = new Plan(view, memory.moments);
   yield* plan.load();
   switch (modeOf(view.service)) {
@@ -46,7 +45,7 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
   return plan;
 }
 
-/** The service is gone or going: its tasks end, and the reaper deletes them. */
+/** The service is gone: its tasks end, and the reaper deletes them. */
 export function* removeService(view: ServiceView): Steps<Plan> {
   const plan = new Plan(view);
   // Not by slot: without its service, all tasks of a global service are in one.

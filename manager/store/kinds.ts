@@ -1,7 +1,6 @@
 import {
   Cluster,
   Config,
-  Extension,
   Network,
   Node,
   Resource,
@@ -23,7 +22,6 @@ export const kinds = [
   'secret',
   'config',
   'volume',
-  'extension',
   'resource',
 ] as const satisfies readonly Kind[];
 
@@ -53,7 +51,7 @@ export function emptyObject(kind: Kind, id: string): AnyObject {
  */
 export function uniqueName(kind: Kind, object: AnyObject): string | undefined {
   if (kind === 'node' || kind === 'task') return undefined;
-  const named = kind === 'extension' || kind === 'resource' ? annotated(object) : specOf(object);
+  const named = kind === 'resource' ? annotated(object) : specOf(object);
   return named?.annotations?.name || undefined;
 }
 
@@ -76,7 +74,6 @@ const messages = {
   secret: Secret,
   config: Config,
   volume: Volume,
-  extension: Extension,
   resource: Resource,
 };
 

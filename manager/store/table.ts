@@ -102,7 +102,6 @@ export function newTables(): Tables {
     secret: new Table('secret'),
     config: new Table('config'),
     volume: new Table('volume'),
-    extension: new Table('extension'),
     resource: new Table('resource'),
   };
 }

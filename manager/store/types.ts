@@ -1,7 +1,6 @@
 import type {
   Cluster,
   Config,
-  Extension,
   Network,
   Node,
   Resource,
@@ -22,7 +21,6 @@ export interface ObjectTypes {
   secret: Secret;
   config: Config;
   volume: Volume;
-  extension: Extension;
   resource: Resource;
 }
 

@@ -128,6 +128,8 @@ export class Metrics {
       raft.members.inc({ role: learner ? 'learner' : 'voter', reachable: String(reachable) });
     }
     for (const [kind, count] of Object.entries(stats.objects)) store.objects.set({ kind }, count);
+    // No such kind is stored, but the series is part of a released API.
+    store.objects.set({ kind: 'extension' }, 0);
   }
 
   async #setTasks(manager: ManagerApi | undefined): Promise<void> {

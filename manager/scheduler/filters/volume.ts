@@ -31,8 +31,8 @@ function clusterSources({ spec }: Task): string[] {
   return mounts.filter(({ type }) => type === MountType.CLUSTER).map(({ source }) => source);
 }
 
-function isUsable({ spec, pendingDelete, volumeInfo }: Volume): boolean {
-  return Boolean(volumeInfo) && !pendingDelete && spec?.availability === Availability.ACTIVE;
+function isUsable({ spec, volumeInfo }: Volume): boolean {
+  return Boolean(volumeInfo) && spec?.availability === Availability.ACTIVE;
 }
 
 /** The node runs the volume's driver and lies in one of the topologies that reach it. */

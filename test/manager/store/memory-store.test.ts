@@ -30,7 +30,7 @@ test('transactions do not wait for each other and see what is proposed', async (
   const second = store.update((tx) => {
     const service = tx.get('service', 's1');
     assert.equal(service?.meta?.version?.index, 1);
-    tx.update('service', { ...service!, pendingDelete: true });
+    tx.update('service', { ...service!, previousSpecVersion: { index: 7 } });
   });
   const third = store.update((tx) => ids(tx.find('service', { name: 'WEB' })));
   assert.equal(proposer.inFlight, 2);
@@ -42,8 +42,8 @@ test('transactions do not wait for each other and see what is proposed', async (
   proposer.release(1);
   await first;
   assert.equal(
-    store.view((tx) => tx.get('service', 's1')?.pendingDelete),
-    false,
+    store.view((tx) => tx.get('service', 's1')?.previousSpecVersion),
+    undefined,
   );
   proposer.release();
   await second;
@@ -112,7 +112,7 @@ test('an update of a stale copy is out of sequence', async () => {
   const { store } = localStore();
   await store.update((tx) => tx.create('service', named.service('s1')));
   const stale = store.view((tx) => tx.get('service', 's1'))!;
-  await store.update((tx) => tx.update('service', { ...stale, pendingDelete: true }));
+  await store.update((tx) => tx.update('service', { ...stale, previousSpecVersion: { index: 7 } }));
   await assert.rejects(
     store.update((tx) => tx.update('service', stale)),
     { code: 'SWM_OUT_OF_SEQUENCE', message: 'update out of sequence' },
@@ -133,14 +133,14 @@ test('the version of a spec is that of the entry that replaced it last', async (
   assert.deepEqual(versions(), [1, 1]);
   const mark = () =>
     store.update((tx) =>
-      tx.update('service', { ...tx.get('service', 's1')!, pendingDelete: true }),
+      tx.update('service', { ...tx.get('service', 's1')!, previousSpecVersion: { index: 7 } }),
     );
   await mark();
   assert.deepEqual(versions(), [2, 1]);
   await store.update((tx) => {
     const { spec } = named.service('s1');
     tx.update('service', { ...tx.get('service', 's1')!, spec });
-    tx.update('service', { ...tx.get('service', 's1')!, pendingDelete: false });
+    tx.update('service', { ...tx.get('service', 's1')!, previousSpecVersion: undefined });
   });
   assert.deepEqual(versions(), [3, 3]);
   await mark();

@@ -35,7 +35,7 @@ function perform(tx: WriteTx, w: Write): void {
     const fields = { serviceId: `s${w.value}`, slot: w.value, nodeId: `h${w.value % 2}` };
     put(tx, 'task', { ...task(w.id, fields), meta: existing?.meta });
   } else if (existing && w.value === 0) {
-    tx.update('service', { ...(existing as Service), pendingDelete: true });
+    tx.update('service', { ...(existing as Service), previousSpecVersion: { index: 7 } });
   } else {
     put(tx, 'service', { ...named.service(w.id, `${w.id}-${w.value}`), meta: existing?.meta });
   }

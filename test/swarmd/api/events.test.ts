@@ -65,7 +65,10 @@ test('an updated service tells replicas, image and the state of the update', () 
 });
 
 test('bookkeeping is no event', () => {
-  assert.deepEqual(serviceUpdate(service(1, 'a'), service(1, 'a', { pendingDelete: true })), []);
+  assert.deepEqual(
+    serviceUpdate(service(1, 'a'), service(1, 'a', { previousSpecVersion: { index: 7 } })),
+    [],
+  );
   const task = { id: 't' } as never;
   assert.deepEqual(clusterEvents(commit({ type: 'create', kind: 'task', object: task }), NOW), []);
 });

@@ -90,6 +90,7 @@ test('a manager tells of its log, its store and its event loop', async () => {
   assert.equal(samples.get('swarm_raft_proposal_seconds_bucket{le="0.0025"}'), 0);
   assert.equal(samples.get('swarm_raft_proposal_seconds_bucket{le="0.005"}'), 1);
   assert.equal(samples.get('swarm_store_objects{kind="task"}'), 3);
+  assert.equal(samples.get('swarm_store_objects{kind="extension"}'), 0);
   assert.equal(samples.get('swarm_store_tasks{state="running"}'), 2);
   assert.equal(samples.get('swarm_store_tasks{state="new"}'), 1);
   assert.equal(samples.get('swarm_event_loop_delay_max_seconds'), 0.06);
