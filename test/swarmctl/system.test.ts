@@ -215,7 +215,7 @@ test('no daemon: what was tried, and how to name another', async () => {
   assert.equal(result.code, 1);
   assert.match(
     result.stderr,
-    /^Cannot connect to swarmd at unix:\/\/\/nonexistent\.sock: there is/,
+    /^Cannot connect to swarmd at unix:\/\/\/nonexistent\.sock: no such/,
   );
   const refused = await run(undefined, ['--host=tcp://127.0.0.1:1', 'ps']);
   assert.match(
