@@ -1,6 +1,6 @@
 import { wrapped } from './wrap.ts';
 
-/** What is wrong, and below it what to do. */
+/** Formats a problem, with its remedy below it. */
 export function problemLines({ advice, what }: { what: string; advice: string }): string[] {
   return [...wrapped(what, '- '), ...(advice ? wrapped(advice, '  ') : [])];
 }

@@ -5,56 +5,57 @@ import type {
   TracedNetwork,
 } from '../../netdriver/index.ts';
 
-/** What a node told of a network, or why it told nothing. */
+/** A node's report on a network, or the error that prevented it. Field names are part of the API. */
 export interface NodeReport {
   readonly id: string;
   readonly name: string;
-  /** Where the managers reach it. */
+  /** The address at which the managers reach the node. */
   readonly ip?: string;
-  /** All that its devices have. */
+  /** The addresses of all its interfaces. */
   readonly addresses?: readonly string[];
-  /** Undefined where the network is not on the node. */
+  /** Undefined if the network is not present on the node. */
   readonly ways?: NetworkPaths | undefined;
-  /** What is wrong there for its administrator to see to. */
+  /** Host problems that need an administrator. */
   readonly warnings?: readonly string[];
   readonly error?: string;
-  /** The managers hold it for down, though it answers. */
+  /** The node responds, but the managers have marked it down. */
   readonly isGivenUp?: boolean;
-  /** What others see of a node that did not answer. */
+  /** Why the node is unreachable. */
   readonly absence?: Problem;
   readonly repairs?: readonly RepairedDrift[];
-  /** Ports of other nodes to which it cannot connect. */
+  /** Ports of other nodes that this node cannot connect to. */
   readonly closed?: readonly { readonly nodeId: string; readonly port: number }[];
-  /** By how much its clock is ahead of the manager's. */
+  /** Clock skew: positive if the node is ahead of the manager. */
   readonly aheadMs?: number;
 }
 
 export interface Problem {
-  /** A sentence. */
+  /** The description, in full sentences. */
   readonly what: string;
-  /** What to do about it; '' when that is in `what`. */
+  /** The remedy; '' if `what` includes it. */
   readonly advice: string;
 }
 
-/** A trouble, and the way on which its cause may be found. */
+/** A problem, and the path to trace for its cause. */
 export interface Finding {
-  readonly trouble: Problem;
-  readonly way?: {
+  readonly problem: Problem;
+  readonly path?: {
     readonly from: NodeReport;
     readonly to: NodeReport;
-    /** Of TCP, between the hosts; without one, it is about packets of the overlay. */
+    /** A TCP port between the hosts; absent for overlay traffic. */
     readonly port?: number;
-    /** What is wrong where packets pass: the large ones do not, or not all, or none of TCP. */
+    /** The fault of a path that partly works: low MTU, packet loss, or no TCP. */
     readonly flaw?: 'size' | 'loss' | 'tcp';
   };
 }
 
-/** Certificates, logs and the ages of things are wrong by as much. */
+/** Clock skew that noticeably affects certificates, logs and ages. */
 const CLOCK_ERROR_MS = 10_000;
-/** Repairs of one thing within a minute that are no accident any more, if the last was just now. */
+/** Drift counts as recurring if it was repaired this often within a minute, and this recently. */
 const RECURRING = { times: 2, agoMs: 15_000 } as const;
 
-const AWAY = 'See whether it is on, and let 7946/tcp pass to it from the managers.';
+const UNREACHABLE_ADVICE =
+  'Check that the node is running, and allow 7946/tcp to it from the managers.';
 
 type Kind = 'gossip' | 'packets' | 'size' | 'loss' | 'tcp';
 type Pair = readonly [NodeReport, NodeReport];
@@ -63,32 +64,32 @@ interface Fault {
   readonly kind: Kind;
   readonly pair: Pair;
   readonly largest: number;
-  /** As of one of the ways. */
+  /** The loss in one of the two directions. */
   readonly lost?: string;
-  /** As of the ways, the later one. */
+  /** The later of the two directions' values. */
   readonly agreedAt?: string | undefined;
-  /** The earlier one. */
+  /** The earlier of the two directions' values. */
   readonly failingSince?: string | undefined;
 }
 
 export const problemsOf = (reports: readonly NodeReport[]): Problem[] =>
-  findingsOf(reports).map(({ trouble }) => trouble);
+  findingsOf(reports).map(({ problem }) => problem);
 
-/** What is wrong between the nodes of a network, the same trouble of one node with all others once. */
+/** The problems between the nodes of a network. One that a node has with all others is reported once. */
 export function findingsOf(reports: readonly NodeReport[]): Finding[] {
   const there = reports.filter(({ ways }) => ways);
   const faults = there.flatMap((a, i) => there.slice(i + 1).flatMap((b) => faultsOf([a, b])));
   const kinds: readonly Kind[] = ['gossip', 'packets', 'size', 'loss', 'tcp'];
-  const alone = (troubles: readonly Problem[]) => troubles.map((trouble) => ({ trouble }));
+  const alone = (problems: readonly Problem[]) => problems.map((problem) => ({ problem }));
   return [
     ...alone(
       reports.flatMap(({ absence, error }) =>
         error ? [unreachableProblem(sentence(error), absence)] : [],
       ),
     ),
-    ...alone(reports.flatMap(givenUp)),
-    ...alone(reports.flatMap((report) => twiceTaken(report, reports))),
-    ...reports.flatMap((report) => closedDoors(report, reports)),
+    ...alone(reports.flatMap(markedDown)),
+    ...alone(reports.flatMap((report) => duplicateAddresses(report, reports))),
+    ...reports.flatMap((report) => blockedPorts(report, reports)),
     ...kinds.flatMap((kind) =>
       grouped(
         faults.filter((fault) => fault.kind === kind),
@@ -96,7 +97,7 @@ export function findingsOf(reports: readonly NodeReport[]): Finding[] {
       ),
     ),
     ...alone([
-      ...reports.flatMap(clockTroubles),
+      ...reports.flatMap(clockSkewProblems),
       ...reports.flatMap(({ name, repairs = [] }) => recurrences(name, repairs)),
       ...reports.flatMap(({ name, warnings = [] }) =>
         warnings.map((warning) => ({ what: `${name}: ${warning}`, advice: '' })),
@@ -105,23 +106,25 @@ export function findingsOf(reports: readonly NodeReport[]): Finding[] {
   ];
 }
 
-/** With what others see of the node, if they were asked. */
+/** Appends the diagnosis of the unreachable node, if there is one. */
 export function unreachableProblem(what: string, absence?: Problem): Problem {
-  return absence ? { ...absence, what: `${what} ${absence.what}` } : { what, advice: AWAY };
+  return absence
+    ? { ...absence, what: `${what} ${absence.what}` }
+    : { what, advice: UNREACHABLE_ADVICE };
 }
 
-/** One cause hides the next: what does not arrive at all, or only by chance, has no largest size. */
+/** Faults mask each other: a dead or lossy path has no measurable MTU. */
 function faultsOf(pair: Pair): Fault[] {
   const [a, b] = pair;
-  const ways = [wayTo(a, b), wayTo(b, a)];
-  // A node that is new to the network is not known everywhere yet.
-  const known = ways.filter((way) => way !== undefined);
-  const largest = Math.min(...known.map((way) => way.largest ?? Infinity));
+  const ways = [pathTo(a, b), pathTo(b, a)];
+  // A node that has just joined the network is not known everywhere yet.
+  const known = ways.filter((path) => path !== undefined);
+  const largest = Math.min(...known.map((path) => path.largest ?? Infinity));
   const agreedAt = sorted(known, 'agreedAt').at(-1);
   const [failingSince] = sorted(known, 'failingSince');
-  const lost = known.find((way) => way.lost)?.lost;
+  const lost = known.find((path) => path.lost)?.lost;
   const faults: Fault[] = [];
-  // Which of both cannot connect to the other says more.
+  // A blocked port is more specific than a gossip failure, because it has a direction.
   const isClosed = pair.some(({ closed = [] }) => closed.some(({ nodeId }) => isOf(pair, nodeId)));
   if (!isClosed && known.some(({ isAlive }) => !isAlive))
     faults.push({ kind: 'gossip', pair, largest });
@@ -130,7 +133,7 @@ function faultsOf(pair: Pair): Fault[] {
   } else if (!lost && largest < (a.ways?.mtu ?? 0)) faults.push({ kind: 'size', pair, largest });
   if (lost) faults.push({ kind: 'loss', pair, largest, lost });
   else if (known.some(({ losesTcp }) => losesTcp)) {
-    // The cause is looked for from the first of the pair.
+    // The trace for the cause starts at the first node of the pair.
     faults.push({ kind: 'tcp', pair: ways[0]?.losesTcp ? pair : [b, a], largest });
   }
   return faults;
@@ -138,7 +141,7 @@ function faultsOf(pair: Pair): Fault[] {
 
 const isOf = (pair: Pair, nodeId: string): boolean => pair.some(({ id }) => id === nodeId);
 
-/** The times that are there, the earliest first. */
+/** The timestamps that are set, earliest first. */
 function sorted<K extends 'agreedAt' | 'failingSince'>(
   all: readonly { readonly [key in K]?: string | undefined }[],
   key: K,
@@ -146,11 +149,11 @@ function sorted<K extends 'agreedAt' | 'failingSince'>(
   return all.flatMap((one) => one[key] ?? []).sort();
 }
 
-function wayTo(from: NodeReport, to: NodeReport): PathCheck | undefined {
+function pathTo(from: NodeReport, to: NodeReport): PathCheck | undefined {
   return from.ways?.ways.find(({ nodeId }) => nodeId === to.id);
 }
 
-/** `others`: how many nodes each one has to do with. */
+/** `others` is the number of peers of each node. */
 function grouped(faults: readonly Fault[], others: number): Finding[] {
   const left = new Set(faults);
   const findings: Finding[] = [];
@@ -158,7 +161,7 @@ function grouped(faults: readonly Fault[], others: number): Finding[] {
     const own = [...left].filter(({ pair }) => pair.includes(node));
     if (others < 2 || own.length < others) continue;
     for (const fault of own) left.delete(fault);
-    findings.push(findingOf(own[0]!, `${node.name} and all others`, own));
+    findings.push(findingOf(own[0]!, `${node.name} and all other nodes`, own));
   }
   for (const fault of left) {
     const [a, b] = fault.pair;
@@ -168,14 +171,14 @@ function grouped(faults: readonly Fault[], others: number): Finding[] {
 }
 
 function findingOf(fault: Fault, between: string, same: readonly Fault[]): Finding {
-  const trouble = troubleOf(fault, between, same);
+  const problem = problemOf(fault, between, same);
   const [from, to] = fault.pair;
   const { kind } = fault;
-  if (kind === 'gossip') return { trouble };
-  return { trouble, way: { from, to, ...(kind === 'packets' ? {} : { flaw: kind }) } };
+  if (kind === 'gossip') return { problem };
+  return { problem, path: { from, to, ...(kind === 'packets' ? {} : { flaw: kind }) } };
 }
 
-function troubleOf(
+function problemOf(
   { kind, lost = '', pair }: Fault,
   between: string,
   same: readonly Fault[],
@@ -185,16 +188,16 @@ function troubleOf(
   switch (kind) {
     case 'gossip':
       return {
-        what: `${between} do not hear each other.`,
-        advice: 'Let 7946/tcp pass in both directions.',
+        what: `Gossip is failing between ${between}.`,
+        advice: 'Allow 7946/tcp in both directions.',
       };
     case 'packets': {
       const { what, advice } = packetsProblem(between, underlay);
       const [since] = sorted(same, 'failingSince');
       const agreedAt = sorted(same, 'agreedAt').at(-1);
       const times = [
-        ...(since ? [`It has been so since ${since}.`] : []),
-        ...(agreedAt ? [`They last agreed on keys at ${agreedAt}.`] : []),
+        ...(since ? [`Failing since ${since}.`] : []),
+        ...(agreedAt ? [`The last key exchange was at ${agreedAt}.`] : []),
       ];
       return { what: [what, ...times].join(' '), advice };
     }
@@ -207,112 +210,115 @@ function troubleOf(
   }
 }
 
-/** Whether somebody undoes it again and again. */
+/** Whether something keeps reverting the repair. */
 function isRecurring({ agoMs, times }: RepairedDrift): boolean {
   return times >= RECURRING.times && agoMs < RECURRING.agoMs;
 }
 
-/** One for each namespace; that of the host has no name. */
+/** One problem per namespace. The host namespace has no name. */
 function recurrences(node: string, repairs: readonly RepairedDrift[]): Problem[] {
   const found = repairs.filter(isRecurring);
   return [...new Set(found.map(({ netns }) => netns))].map((netns) => {
-    const where = netns ? `${node}, in the namespace ${netns}` : node;
+    const where = netns ? `${node}, in namespace ${netns}` : node;
     const own = found.filter((one) => one.netns === netns);
     return recurringDrift(where, own);
   });
 }
 
-/** Each port once, with the first node on which it is closed to this one. */
-function closedDoors(from: NodeReport, reports: readonly NodeReport[]): Finding[] {
+/** One finding per blocked port, to be traced to the first node that blocks it. */
+function blockedPorts(from: NodeReport, reports: readonly NodeReport[]): Finding[] {
   const { closed = [] } = from;
   return [...new Set(closed.map(({ port }) => port))].flatMap((port): Finding[] => {
     const own = closed.filter((one) => one.port === port).map(({ nodeId }) => nodeId);
     const [to, ...others] = reports.filter(({ error, id }) => !error && own.includes(id));
     if (!to) return [];
     const names = [to, ...others].map(({ name }) => name).join(', ');
-    const what = `${from.name} cannot connect to port ${port}/tcp of ${names}.`;
-    const advice = `Let ${port}/tcp pass from ${from.name} to ${names}.`;
-    return [{ trouble: { what, advice }, way: { from, to, port } }];
+    const what = `${from.name} cannot connect to port ${port}/tcp on ${names}.`;
+    const advice = `Allow ${port}/tcp from ${from.name} to ${names}.`;
+    return [{ problem: { what, advice }, path: { from, to, port } }];
   });
 }
 
-function givenUp({ isGivenUp, name }: NodeReport): Problem[] {
+function markedDown({ isGivenUp, name }: NodeReport): Problem[] {
   if (!isGivenUp) return [];
-  const what = `${name} is down for the managers, because it does not report to them, though it runs.`;
-  return [{ what, advice: `See on ${name}: journalctl -u swarmd` }];
+  const what = `${name} is running, but is marked down because the managers receive no heartbeats from it.`;
+  return [{ what, advice: `Check the log on ${name}: journalctl -u swarmd` }];
 }
 
-/** Packets for one go now here, now there. */
-function twiceTaken({ id, ip = '', name }: NodeReport, reports: readonly NodeReport[]): Problem[] {
+/** A duplicate address makes packets alternate between two hosts. */
+function duplicateAddresses(
+  { id, ip = '', name }: NodeReport,
+  reports: readonly NodeReport[],
+): Problem[] {
   const others = reports.filter((one) => one.id !== id && one.addresses?.includes(ip));
   return others.map((other) => ({
-    what: `${other.name} has the address of ${name} as well, ${ip}.`,
-    advice: `Take it away on ${other.name}: ip address show to ${ip}`,
+    what: `Duplicate address: ${other.name} also has ${ip}, the address of ${name}.`,
+    advice: `Remove it from ${other.name}. To find the interface: ip address show to ${ip}`,
   }));
 }
 
-function clockTroubles({ aheadMs = 0, name }: NodeReport): Problem[] {
+function clockSkewProblems({ aheadMs = 0, name }: NodeReport): Problem[] {
   if (Math.abs(aheadMs) < CLOCK_ERROR_MS) return [];
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
   const side = aheadMs > 0 ? 'ahead of' : 'behind';
   return [
     {
-      what: `The clock of ${name} is ${seconds} s ${side} that of the manager.`,
-      advice: 'Have all nodes set their clocks by NTP: certificates are valid by them.',
+      what: `The clock of ${name} is ${seconds} s ${side} the manager's.`,
+      advice: 'Run NTP on all nodes: certificate validation depends on the clock.',
     },
   ];
 }
 
-/** What swarmd repairs, and is missing all the same when it counts. */
+/** Reports drift that swarmd repairs, but that was present when it mattered. */
 export function recurringDrift(where: string, damage: readonly RepairedDrift[]): Problem {
   const times = Math.max(...damage.map((one) => one.times));
   const what = damage.map((one) => one.what).join('; ');
   if (times < 2) {
     return {
-      what: `On ${where}: ${what}. swarmd has repaired it just now.`,
-      advice: 'Ask again. If it is so again, find out who changes it.',
+      what: `On ${where}: ${what}. swarmd has just repaired it.`,
+      advice: 'Retry. If it recurs, find the process that changes it.',
     };
   }
   return {
-    what: `On ${where}: ${what}. swarmd repaired it ${times} times within a minute, and it is undone again.`,
+    what: `On ${where}: ${what}. swarmd repaired it ${times} times in the last minute, but it keeps being reverted.`,
     advice:
-      'Find out who changes it: a firewall or network manager that starts again, or a script.',
+      'Find the process that changes it, such as a restarting firewall or network manager, or a script.',
   };
 }
 
 type Underlay = Pick<TracedNetwork, 'dataPathPort' | 'isEsp' | 'mtu' | 'overhead'>;
 
-/** `between` is as in `a and b`. */
+/** `between` has the form `a and b`. */
 export function packetsProblem(between: string, underlay: Underlay): Problem {
   const { dataPathPort, isEsp } = underlay;
   return {
-    what: `Packets of overlay networks do not pass between ${between}.`,
-    advice: `Let ${isEsp ? 'ESP (IP protocol 50) and ' : ''}${dataPathPort}/udp pass in both directions.`,
+    what: `Overlay traffic is blocked between ${between}.`,
+    advice: `Allow ${isEsp ? 'ESP (IP protocol 50) and ' : ''}${dataPathPort}/udp in both directions.`,
   };
 }
 
 export function protocolProblem(between: string, protocol: string): Problem {
   return {
-    what: `Pings of overlay networks pass between ${between}, and ${protocol.toUpperCase()} does not.`,
+    what: `Overlay pings succeed between ${between}, but ${protocol.toUpperCase()} fails.`,
     advice:
-      'A network card may spoil checksums: try ethtool -K DEVICE tx off on both hosts. Else see what filters between them.',
+      'NIC checksum offload may be corrupting packets: try ethtool -K DEVICE tx off on both hosts. Otherwise check for filters between them.',
   };
 }
 
 export function lossProblem(between: string, lost: string): Problem {
   return {
-    what: `Some packets get lost between ${between}: ${lost}.`,
-    advice: 'See cables and network cards (ip -s link), and whether a host is overloaded.',
+    what: `Packet loss between ${between}: ${lost} lost.`,
+    advice: 'Check the cables and NICs (ip -s link), and whether a host is overloaded.',
   };
 }
 
 export function mtuProblem(between: string, largest: number, underlay: Underlay): Problem {
   const { mtu, overhead } = underlay;
   return {
-    what: `Packets above ${largest} of ${mtu} bytes get lost between ${between}.`,
-    // The option is about the packets between the nodes.
+    what: `Packets larger than ${largest} bytes are lost between ${between}; the network's MTU is ${mtu}.`,
+    // The option sets the underlay MTU, so it includes the overhead.
     advice:
-      'Let the path carry larger packets, or make networks with ' +
+      'Raise the path MTU, or create networks with ' +
       `--opt com.docker.network.driver.mtu=${largest + overhead}.`,
   };
 }

@@ -7,25 +7,25 @@ import { misrouteProblem } from './trace/misroutes.ts';
 import { callTracer } from './trace/remote-tracer.ts';
 import { exhaustionProblem } from './trace/repairs.ts';
 
-const PATIENCE_MS = 1_500;
-const AWAY =
-  'See whether it is on, its cable, its firewall, and there ip address: DOWN, NOARP or another address explain it.';
-/** Nodes that are asked whether they reach it. */
-const WITNESSES = 3;
+const PROBE_TIMEOUT_MS = 1_500;
+const UNREACHABLE_ADVICE =
+  'Check its power, cabling and firewall. Run ip address on it, and look for DOWN, NOARP or a changed address.';
+/** How many other nodes also probe it. */
+const PROBERS_MAX = 3;
 
-/** What a manager, and some others, see of a node that does not answer. */
+/** What a manager and some other nodes observe of an unresponsive node. */
 export interface Unreachability {
   readonly node: Pick<ClusterNode, 'gossipPort' | 'isUp' | 'name'>;
   /** The manager. */
   readonly own: { readonly name: string; readonly ip: string };
-  readonly detours: readonly Misroute[];
-  /** What becomes of a connection to its port for gossip; undefined when that could not be tried. */
+  readonly misroutes: readonly Misroute[];
+  /** The outcome of connecting to its gossip port; undefined if that could not be tried. */
   readonly outcome?: Outcome | undefined;
-  /** The nodes that it answers. */
+  /** The nodes that can reach it. */
   readonly answers: readonly string[];
 }
 
-/** Finds out why a node is away. */
+/** Diagnoses why a node is unreachable. */
 export async function unreachabilityOf(
   components: { readonly call: ClusterCall; readonly clock: Clock },
   node: ClusterNode,
@@ -36,66 +36,66 @@ export async function unreachabilityOf(
   const to = { address: node.ip, port: node.gossipPort, protocol: 'tcp' } as const;
   const reach = async (from: ClusterNode) => {
     const [outcome] = await callTracer(components, from, 'attempt', '', [
-      { ...to, timeoutMs: PATIENCE_MS },
+      { ...to, timeoutMs: PROBE_TIMEOUT_MS },
     ]);
     return outcome;
   };
   const others = nodes.filter((one) => one.isUp && one.id !== own.id && one.id !== node.id);
-  const [detours, outcome, ...seen] = await Promise.all([
+  const [misroutes, outcome, ...seen] = await Promise.all([
     callTracer(components, own, 'detours', [{ netns: '', address: node.ip }]).catch(() => []),
     reach(own).catch(() => undefined),
-    ...others.slice(0, WITNESSES).map(async (one) => {
+    ...others.slice(0, PROBERS_MAX).map(async (one) => {
       const found = await reach(one).catch(() => undefined);
-      return isThere(found) ? [one.name] : [];
+      return isReachable(found) ? [one.name] : [];
     }),
   ]);
-  return unreachabilityProblem({ node, own, detours, outcome, answers: seen.flat() });
+  return unreachabilityProblem({ node, own, misroutes, outcome, answers: seen.flat() });
 }
 
 export function unreachabilityProblem({
   answers,
-  detours,
+  misroutes,
   node,
   outcome,
   own,
 }: Unreachability): Problem {
-  const [detour] = detours;
+  const [misroute] = misroutes;
   const port = `${node.gossipPort}/tcp`;
-  if (detour) return misrouteProblem(own.name, detour);
-  // Without a port there was only a ping.
+  if (misroute) return misrouteProblem(own.name, misroute);
+  // Without a port, the probe was only a ping.
   if (outcome?.kind === 'answered' && node.gossipPort > 0) {
-    const what = `Something answers at its address, on ${port}, and does not speak as ${node.name}.`;
+    const what = `Its address accepts connections on ${port}, but the peer does not identify as ${node.name}.`;
     return {
       what,
       advice:
-        'See whether swarmd there is stuck, its clock is far off (swarmctl info there), or another machine has its address.',
+        'Check whether its swarmd is hung, its clock is far off (run swarmctl info on it), or another machine has its address.',
     };
   }
-  // Its heartbeats go the other way, and pass a firewall that rejects what comes in.
+  // Heartbeats are outbound, so they pass a firewall that rejects inbound connections.
   if (outcome?.kind === 'refused' && node.isUp) {
-    const what = `It still counts as ready: a firewall rejects ${port}, or swarmd has ended there just now.`;
+    const what = `It is still marked ready: either a firewall rejects ${port}, or its swarmd has just exited.`;
     return {
       what,
-      advice: `Let ${port} pass from ${own.ip}, and see on the node: systemctl status swarmd`,
+      advice: `Allow ${port} from ${own.ip}, and run on the node: systemctl status swarmd`,
     };
   }
   if (outcome?.kind === 'refused') {
-    const what = `The machine is on, and swarmd does not run there.`;
-    return { what, advice: 'See why, on the node: systemctl status swarmd' };
+    const what = 'The host is up, but swarmd is not running on it.';
+    return { what, advice: 'Run on the node: systemctl status swarmd' };
   }
-  if (isThere(outcome)) {
-    const what = `It answers pings of ${own.name}, and lets no connection to ${port} in.`;
-    return { what, advice: `Let ${port} pass from ${own.ip}: see the firewall of ${node.name}.` };
+  if (isReachable(outcome)) {
+    const what = `It replies to pings from ${own.name}, but does not accept connections on ${port}.`;
+    return { what, advice: `Allow ${port} from ${own.ip} in the firewall of ${node.name}.` };
   }
   if (answers.length > 0) {
-    const what = `It answers ${answers.join(', ')}, and not ${own.name}.`;
-    const advice = `See on ${node.name}: ip route get ${own.ip}, and which firewalls are between the two.`;
+    const what = `It is reachable from ${answers.join(', ')}, but not from ${own.name}.`;
+    const advice = `Run ip route get ${own.ip} on ${node.name}, and check the firewalls between the two nodes.`;
     return { what, advice };
   }
-  const what = 'No other node gets an answer from it either.';
-  return { what, advice: AWAY };
+  const what = 'No other node can reach it either.';
+  return { what, advice: UNREACHABLE_ADVICE };
 }
 
-function isThere(outcome: Outcome | undefined): boolean {
+function isReachable(outcome: Outcome | undefined): boolean {
   return outcome !== undefined && (outcome.kind === 'answered' || outcome.replyMs !== undefined);
 }

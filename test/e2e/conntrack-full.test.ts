@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, noLab } from './lab.ts';
 
-/** In a lab of its own: a manager that asked the node before would still have connections to it. */
+/** Needs its own lab: a manager that had queried the node earlier would still have connections to it. */
 const skip = noLab;
 const HOST = 'worker-1';
-/** Of the addresses for benchmarks (RFC 2544). No packet is sent there. */
+/** From the benchmarking range (RFC 2544). No packet is sent there. */
 const NOWHERE = '198.19.0.1';
 let lab: Lab;
 let fillings = 0;
@@ -20,7 +20,10 @@ after(async () => {
   await lab?.down();
 });
 
-/** Adds flows until the kernel takes no more. The limit is for each namespace: others do not notice. */
+/**
+ * Adds flows until the conntrack table is full. The limit is per namespace, so other hosts are
+ * unaffected.
+ */
 async function fill(): Promise<void> {
   const most = await lab.exec(HOST, 'sysctl', '-n', 'net.netfilter.nf_conntrack_max');
   const ends = `-s 198.18.%d.1 --sport %d -d ${NOWHERE} --dport ${++fillings}`;
@@ -31,12 +34,14 @@ async function fill(): Promise<void> {
 
 const status = () => lab.swarmctl('manager', 'node', 'inspect', '-f', '{{json .Status}}', HOST);
 
-test('a host that takes no new connections says why over the one it has', { skip }, async () => {
+test('a host with a full conntrack table reports it over its existing session', {
+  skip,
+}, async () => {
   await fill();
   await converges(async () => assert.match(await status(), /its table of connections is full/));
   for (const question of [['doctor'], ['trace', HOST, ':8080']]) {
     await converges(async () => {
-      // Some of the host's own flows have ended meanwhile.
+      // Some of the host's own flows have expired meanwhile.
       await fill();
       const { code, stderr, stdout } = await lab.trySwarmctl('manager', 'network', ...question);
       const said = `${stdout}${stderr}`.replace(/\s+/g, ' ');
@@ -46,7 +51,7 @@ test('a host that takes no new connections says why over the one it has', { skip
   }
 });
 
-test('and takes it back when there is room', { skip }, async () => {
+test('the report clears when the table has free entries', { skip }, async () => {
   await lab.exec(HOST, 'sh', '-c', 'conntrack -D -d "$1" >/dev/null', 'sh', NOWHERE);
   await converges(async () => assert.doesNotMatch(await status(), /is full/));
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type CommandResult, converges, image, Lab, noLab } from './lab.ts';
 
-/** `network trace` names the cause of what is broken on purpose, whichever kind it is of. */
+/** Breaks the network in many different ways, and checks that `network trace` names each cause. */
 const skip = noLab;
 let lab: Lab;
 
@@ -30,7 +30,7 @@ before(async () => {
   await run('lost', '--network', 'app');
   await run('misled', '--network', 'app');
   await run('neighbour', '--network', 'back');
-  await converges(() => traced(['client', 'web:80'], /It gets through\.$/));
+  await converges(() => traced(['client', 'web:80'], /The destination is reachable\.$/));
 });
 after(async () => {
   await lab?.down();
@@ -48,7 +48,7 @@ async function traced(args: readonly string[], wanted: RegExp, exit = 0): Promis
   told(await trace(...args), wanted, exit);
 }
 
-/** Sentences are broken into lines; hops have a line each, and a mark. */
+/** Joins wrapped sentences; each hop keeps its own line and mark. */
 function told({ code, stderr, stdout }: CommandResult, wanted: RegExp, exit: number): void {
   assert.match(stdout.replace(/\n +(?!ok|FAILS|\?| )/g, ' '), wanted, stderr);
   assert.equal(code, exit, stdout);
@@ -56,29 +56,38 @@ function told({ code, stderr, stdout }: CommandResult, wanted: RegExp, exit: num
 
 const mustFail = (args: readonly string[], wanted: RegExp) => traced(args, wanted, 1);
 
-test('containers, nodes and clients outside get through', { skip }, async () => {
-  await traced(['client', 'web:80'], /web means 10\.0\.1\.2.*\n.*\n.*balancer on manager/s);
-  await traced(['client', 'web'], /web\.1 on worker-1: .* answers/);
-  await traced(['outside', 'web'], /nodes that answer: manager, worker-1, worker-2\n/);
-  await traced(['worker-2', ':8080'], /port 80 inside, between nodes: connected/);
-  await traced(['-6', 'client', 'worker-1'], /fd77::12: answers/);
-  await traced(['-6', 'outside', 'web'], /port 80 inside, between nodes: connected/);
+test('containers, nodes and external clients reach a service', { skip }, async () => {
+  await traced(['client', 'web:80'], /web resolves to 10\.0\.1\.2.*\n.*\n.*balancer on manager/s);
+  await traced(['client', 'web'], /web\.1 on worker-1: .* responds/);
+  await traced(['outside', 'web'], /responding nodes: manager, worker-1, worker-2\n/);
+  await traced(['worker-2', ':8080'], /target port 80, cross-node: connected/);
+  await traced(['-6', 'client', 'worker-1'], /fd77::12: responds/);
+  await traced(['-6', 'outside', 'web'], /target port 80, cross-node: connected/);
   const { stdout } = await trace('client', 'web:80', '--format', 'json');
   assert.equal(JSON.parse(stdout).reached, 'yes');
 });
 
-test('what was asked for cannot be: names, networks and ports', { skip }, async () => {
-  await mustFail(['client', 'nobody:80'], /- nobody means nothing to client on manager/);
-  await mustFail(['client', 'lone:80'], /no network in common: the one has app, the other back/);
-  await mustFail(['client', 'web:81'], /- web\.1 does not listen on 81\/tcp, but on 80\/tcp/);
+test('wrong names, networks and ports are diagnosed', { skip }, async () => {
+  await mustFail(['client', 'nobody:80'], /- client on manager cannot resolve nobody/);
+  await mustFail(
+    ['client', 'lone:80'],
+    /attached to network app, and .* to network back: they share no network/,
+  );
+  await mustFail(
+    ['client', 'web:81'],
+    /- web\.1 is not listening on 81\/tcp; it listens on 80\/tcp/,
+  );
   await mustFail(['hermit', 'web:80'], /- hermit on manager has no network: .*--network none/);
   await mustFail(['outside', 'lone:80'], /- Service lone does not publish port 80\/tcp/);
-  await mustFail(['-6', 'client', 'web:80'], /- web has no address of IPv6/);
-  await mustFail(['manager', '10.0.1.2:80'], /- 10\.0\.1\.2 is of the overlay network app, which/);
-  await mustFail(['outside', 'worker-1:9'], /- Nothing on worker-1 has port 9\/tcp/);
+  await mustFail(['-6', 'client', 'web:80'], /- web has no IPv6 address/);
+  await mustFail(
+    ['manager', '10.0.1.2:80'],
+    /- 10\.0\.1\.2 belongs to overlay network app, to which/,
+  );
+  await mustFail(['outside', 'worker-1:9'], /- Port 9\/tcp is not published on worker-1/);
 });
 
-test('firewalls of hosts: the rule is named, whoever made it', { skip }, async () => {
+test('the host firewall rule that drops packets is named', { skip }, async () => {
   const rule = ['INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP'];
   await lab.exec('worker-1', 'iptables', '-I', ...rule);
   const named = /- The rule "udp dport 4789 drop" in chain INPUT of table ip filter on worker-1/;
@@ -88,13 +97,16 @@ test('firewalls of hosts: the rule is named, whoever made it', { skip }, async (
   await iptables('-N', 'DOCKER-USER');
   await iptables('-I', 'FORWARD', '-j', 'DOCKER-USER');
   await iptables('-I', 'DOCKER-USER', '-p', 'tcp', '--dport', '8080', '-j', 'DROP');
-  await mustFail(['outside', 'web'], /and not worker-2\n.*chain DOCKER-USER of .* on worker-2/s);
-  const port = /Port 8080\/tcp of web does not answer through worker-2\..* chain DOCKER-USER/;
+  await mustFail(
+    ['outside', 'web'],
+    /no response from worker-2\n.*chain DOCKER-USER of .* on worker-2/s,
+  );
+  const port = /Port 8080\/tcp of web does not respond through worker-2\..* chain DOCKER-USER/;
   await converges(async () => told(await doctor(), port, 1));
   await iptables('-F');
 });
 
-test('the doctor looks for the cause too, and at the ports of each direction', {
+test('the doctor traces causes, and checks control ports in each direction', {
   skip,
 }, async () => {
   const chain = 'add chain netdev guard out { type filter hook egress device eth0 priority 0; }';
@@ -107,27 +119,32 @@ test('the doctor looks for the cause too, and at the ports of each direction', {
   const neighbour = ['192.168.77.13', 'dev', 'eth0'];
   const wrong = ['lladdr', '02:00:00:00:00:01', 'nud', 'permanent'];
   await lab.exec('worker-1', 'ip', 'neigh', 'replace', ...neighbour, ...wrong);
-  told(await doctor(), /between worker-1 and worker-2\. worker-1 has a neighbour .*77\.13/, 1);
+  told(
+    await doctor(),
+    /between worker-1 and worker-2\. worker-1 has a permanent neighbour .*77\.13/,
+    1,
+  );
   await lab.exec('worker-1', 'ip', 'neigh', 'del', ...neighbour);
   const rule = ['OUTPUT', '-p', 'tcp', '--dport', '7946', '-j', 'DROP'];
   await lab.exec('worker-1', 'iptables', '-I', ...rule);
-  const closed = /- worker-1 cannot connect to port 7946\/tcp of manager, .* in chain OUTPUT/;
+  const closed = /- worker-1 cannot connect to port 7946\/tcp on manager, .* in chain OUTPUT/;
   told(await doctor(), closed, 1);
   await lab.exec('worker-1', 'iptables', '-D', ...rule);
-  await converges(async () => told(await doctor(), /No trouble found/, 0));
+  await converges(async () => told(await doctor(), /No problems found/, 0));
 });
 
-test('the doctor tries names and virtual addresses as a task does', { skip }, async () => {
+test('the doctor checks DNS names and VIPs from a task', { skip }, async () => {
   const balancer = `lb_${(await lab.networkId('manager', 'app')).slice(0, 9)}`;
   const task = (await lab.swarmctl('worker-2', 'ps', '-q', '-f', 'name=lone.')).slice(0, 12);
   const breakages = [
     {
       ...{ network: 'app', host: 'worker-1', netns: balancer, hook: 'forward' },
-      cause: /web\.1 on worker-1 gets no answer from web\.app .* table inet wall on the balancer/,
+      cause:
+        /web\.1 on worker-1 gets no response from web\.app .* table inet wall on the load balancer/,
     },
     {
       ...{ network: 'back', host: 'worker-2', netns: task, hook: 'input' },
-      cause: /The name server of lone\.1 on worker-2 does not answer/,
+      cause: /The embedded DNS server of lone\.1 on worker-2 does not respond/,
     },
   ];
   await Promise.all(
@@ -136,30 +153,33 @@ test('the doctor tries names and virtual addresses as a task does', { skip }, as
       await nft(`table inet wall { chain c { type filter hook ${hook} priority 0; drop; }; }`);
       await converges(async () => told(await doctor(network), cause, 1));
       await nft('delete table inet wall');
-      await converges(async () => told(await doctor(network), /No trouble found/, 0));
+      await converges(async () => told(await doctor(network), /No problems found/, 0));
     }),
   );
 });
 
-test('between the nodes: blocked packets, and large ones', { skip }, async () => {
+test('blocked packets and a low MTU on the underlay are diagnosed', { skip }, async () => {
   await lab.client(
     'nft',
     'add table bridge fw; ' +
       'add chain bridge fw f { type filter hook forward priority 0; }; ' +
       'add rule bridge fw f udp dport 4789 drop',
   );
-  const lost = /- Packets of overlay networks leave manager and do not arrive at worker-1\..*4789/;
+  const lost = /- Overlay packets leave manager but do not arrive at worker-1\..*4789/;
   await mustFail(['client', 'web:80'], lost);
   await lab.client('nft', 'delete', 'table', 'bridge', 'fw');
   const mtu = (bytes: string) => lab.client('ip', 'link', 'set', 'h-worker-1', 'mtu', bytes);
   await mtu('1400');
-  await mustFail(['client', 'web:80'], /- Packets above 13\d\d of 1450 bytes get lost between/);
+  await mustFail(
+    ['client', 'web:80'],
+    /- Packets larger than 13\d\d bytes are lost between .* MTU is 1450/,
+  );
   await mtu('1500');
 });
 
 interface Breakage {
   readonly host: string;
-  /** Absent for the host's own. */
+  /** Absent for the host namespace. */
   readonly namespace?: string;
   readonly breaks: string;
   readonly mends: string;
@@ -167,7 +187,7 @@ interface Breakage {
   readonly cause: RegExp;
 }
 
-/** Those of a round are there at once, since none is on the way of another's packets. */
+/** Applies the faults of a round together, since none is on the path of another. */
 async function brokenAtOnce(round: readonly Breakage[]): Promise<void> {
   const each = (what: 'breaks' | 'mends') =>
     Promise.all(
@@ -198,7 +218,7 @@ function wall(port: number): Pick<Breakage, 'breaks' | 'mends'> {
   };
 }
 
-test('routes, rules, settings and files that others change, on each part of the way', {
+test('foreign routes, rules, sysctls and files are diagnosed on each part of the path', {
   skip,
 }, async () => {
   const back = await lab.networkId('manager', 'back');
@@ -213,18 +233,19 @@ test('routes, rules, settings and files that others change, on each part of the 
       ...{ host: manager, namespace: await netnsOf('lost'), args: ['lost', 'web:80'] },
       breaks: 'ip route add blackhole 10.0.1.2',
       mends: 'ip route del blackhole 10.0.1.2',
-      cause: /- lost on manager cannot send to 10\.0\.1\.2: a route throws it away/,
+      cause: /- lost on manager cannot send to 10\.0\.1\.2: a blackhole route matches/,
     },
     {
       ...{ host: manager, namespace: `lb_${back.slice(0, 9)}`, args: ['neighbour', 'lone:80'] },
       breaks: 'ip route add 10.0.2.0/25 via 10.0.2.1',
       mends: 'ip route del 10.0.2.0/25',
-      cause: /- A route on the balancer on manager leads what is for \S+ to the router 10\.0\.2\.1/,
+      cause:
+        /- A route on the load balancer on manager sends packets for \S+ to the router 10\.0\.2\.1/,
     },
     {
       ...{ host: manager, args: ['misled', 'web:80'] },
       ...file('resolv.conf', 'nameserver 192.0.2.9'),
-      cause: /- misled .* its \/etc\/resolv\.conf has the name server 192\.0\.2\.9/,
+      cause: /- misled .* its \/etc\/resolv\.conf has nameserver 192\.0\.2\.9/,
     },
     {
       ...{ host: other, namespace: `1-${ingress.slice(0, 10)}`, args: ['outside', 'web'] },
@@ -241,18 +262,20 @@ test('routes, rules, settings and files that others change, on each part of the 
     {
       ...{ host: manager, args: ['misled', 'web:80'] },
       ...file('hosts', '192.0.2.9 web'),
-      cause: /- \/etc\/hosts of misled on manager leads web to 192\.0\.2\.9/,
+      cause: /- \/etc\/hosts of misled on manager maps web to 192\.0\.2\.9/,
     },
     {
       ...{ host: other, args: ['outside', 'web'] },
       breaks: 'sysctl -w net.ipv4.conf.eth0.forwarding=0',
       mends: 'sysctl -w net.ipv4.conf.eth0.forwarding=1',
-      cause: /- worker-2 throws packets away, .* net\.ipv4\.conf\.eth0\.forwarding=0/,
+      cause: /- worker-2 drops packets .* net\.ipv4\.conf\.eth0\.forwarding=0/,
     },
   ]);
 });
 
-test('what swarmd repairs is told afterwards, and what it leaves alone', { skip }, async () => {
+test('repaired drift is noted, and drift in a NET_ADMIN container is a cause', {
+  skip,
+}, async () => {
   const overlay = `1-${(await lab.networkId('manager', 'app')).slice(0, 10)}`;
   const entries = await lab.inNamespace(
     'manager',
@@ -275,14 +298,14 @@ test('what swarmd repairs is told afterwards, and what it leaves alone', { skip 
   await mustFail(['free', 'web:80'], /- On free on manager: .*device eth0 down.*NET_ADMIN/s);
 });
 
-test('what somebody undoes again and again is the cause, and so is a missing way back', {
+test('recurring drift and a missing return route are causes', {
   skip,
 }, async () => {
   const overlay = `1-${(await lab.networkId('manager', 'app')).slice(0, 10)}`;
   const down = `ip netns exec ${overlay} ip link set br0 down`;
   const undo = `touch /run/undoing; while [ -e /run/undoing ]; do ${down}; sleep 0.05; done`;
   const undoing = lab.tryExec('manager', 'sh', '-c', undo);
-  const again = /- On network app on manager: device br0 down\. swarmd (has )?repaired it/;
+  const again = /- On network app on manager: device br0 down\. swarmd (has just )?repaired it/;
   try {
     await converges(() => mustFail(['client', 'web:80'], again));
   } finally {
@@ -305,7 +328,7 @@ test('what somebody undoes again and again is the cause, and so is a missing way
   );
 });
 
-test('nobody behind a virtual address', { skip }, async () => {
+test('a VIP without backends is diagnosed', { skip }, async () => {
   await lab.swarmctl('manager', 'service', 'scale', '-d', 'web=0');
   await converges(() => mustFail(['client', 'web:80'], /- Service web has no tasks\./));
 });

@@ -248,7 +248,7 @@ test('the doctor finds what is lost between nodes, and which of them it is', { s
   const doctor = (...args: string[]) => lab.trySwarmctl('manager', 'network', 'doctor', ...args);
   await onEach(async ({ name }) => {
     const healthy = await doctor(`nginx-${name}`);
-    assert.match(healthy.stdout, /^Network nginx-\w+: 3 nodes, .* bytes\nNo trouble found\.$/);
+    assert.match(healthy.stdout, /^Network nginx-\w+: 3 nodes, .* bytes\nNo problems found\.$/);
     assert.match(healthy.stdout, new RegExp(` ${MTU} bytes$`, 'm'));
   });
   const table = (...rules: string[]) => lab.exec('worker-1', 'nft', ...rules);
@@ -262,7 +262,7 @@ test('the doctor finds what is lost between nodes, and which of them it is', { s
     assert.equal(code, 1);
     assert.match(
       stdout.replaceAll(/\s+/g, ' '),
-      /do not pass between worker-1 and all others\. The rule "udp dport 4789 drop" in chain in of table inet fw on worker-1 drops/,
+      /blocked between worker-1 and all other nodes\. The rule "udp dport 4789 drop" in chain in of table inet fw on worker-1 drops/,
     );
   } finally {
     await table('delete', 'table', 'inet', 'fw');

@@ -10,7 +10,7 @@ const NODES = [
 const LOST = {
   ...{ from: 'web.1 on one', to: 'db:53/udp', reached: 'no' },
   hops: [
-    { at: 'name', what: 'db means 10.0.1.2', isOk: true },
+    { at: 'name', what: 'db resolves to 10.0.1.2', isOk: true },
     { at: 'db.1 on two', what: 'no answer', isOk: false },
     { at: 'more', what: '2 others, not tried' },
   ],
@@ -139,7 +139,7 @@ testCases('networks', [
     args: ['network', 'doctor', 'net'],
     routes: { 'GET /cluster/network': { json: { network: 'net', nodes: NODES, troubles: [] } } },
     stdout:
-      'Network net: 2 nodes, answers in 0.5 to 1.2 ms, packets up to 1450 bytes\nNo trouble found.\n',
+      'Network net: 2 nodes, latency 0.5 to 1.2 ms, path MTU 1450 bytes\nNo problems found.\n',
   },
   {
     args: ['network', 'doctor'],
@@ -149,7 +149,7 @@ testCases('networks', [
       },
     },
     code: 1,
-    stdout: /^Network ingress is on no node: .*\n- It is\.\n {2}Do\.\n$/,
+    stdout: /^Network ingress is not present on any node: .*\n- It is\.\n {2}Do\.\n$/,
   },
   {
     args: ['network', 'doctor', 'secret'],
@@ -175,8 +175,8 @@ testCases('networks', [
     stdout: [
       'Network secret: 2 nodes',
       'one: encrypted with 1 other node since 2026-01-01T02:00:00.000Z',
-      'two: encrypted with 2 other nodes, with all since 2026-01-01T02:00:00.000Z',
-      'No trouble found.',
+      'two: encrypted with 2 other nodes, all since 2026-01-01T02:00:00.000Z',
+      'No problems found.',
     ],
   },
   { args: ['network', 'doctor', '--format', 'yaml'], code: 1, stderr: /only "json"/ },
@@ -187,10 +187,10 @@ testCases('networks', [
     code: 1,
     stdout: [
       'From web.1 on one to db:53/udp',
-      '  ok    name: db means 10.0.1.2',
+      '  ok    name: db resolves to 10.0.1.2',
       '  FAILS db.1 on two: no answer',
       '  ?     more: 2 others, not tried',
-      'It does not get through:',
+      'The destination is unreachable:',
       '- A rule drops it, and this sentence goes on until it is wider than a terminal,',
       '  where it has to be broken.',
       '  Remove it.',

@@ -5,10 +5,10 @@ import { type Context, print } from '../../context.ts';
 import { queryEveryNode } from '../../every-node.ts';
 import { problemLines } from '../../output/problems.ts';
 
-interface Way {
+interface PathCheck {
   readonly replyMs?: number;
   readonly largest?: number;
-  /** On encrypted networks, as long as packets pass. */
+  /** Set on encrypted networks while the path works. */
   readonly encryptedSince?: string;
 }
 
@@ -16,7 +16,7 @@ interface Diagnosis {
   readonly network: string;
   readonly nodes: readonly {
     readonly name: string;
-    readonly ways?: { readonly ways: readonly Way[] };
+    readonly ways?: { readonly ways: readonly PathCheck[] };
   }[];
   readonly troubles: readonly { readonly what: string; readonly advice: string }[];
 }
@@ -24,17 +24,17 @@ interface Diagnosis {
 export function addDoctor(network: Command, context: Context): void {
   network
     .command('doctor')
-    .description('Have all nodes send packets to each other, and say what is wrong')
-    .argument('[network]', 'an overlay; without one, the ingress network, which all nodes have')
-    .option('--format <format>', '"json" for all that was measured')
+    .description('Check connectivity between all nodes and diagnose problems')
+    .argument('[network]', 'overlay network to check (default: ingress, which spans all nodes)')
+    .option('--format <format>', 'output format: "json" prints all measurements')
     .action((name: string | undefined, flags: { format?: string }) => doctor(context, name, flags));
 }
 
-/** The exit code is 1 when there is trouble. */
+/** Exits with 1 if a problem is found. */
 async function doctor(context: Context, name = '', { format }: { format?: string }): Promise<void> {
   const path = `/cluster/network?network=${encodeURIComponent(name)}`;
   if (format !== undefined && format !== 'json') {
-    throw new CliError(`there is no format "${format}" here, only "json"`);
+    throw new CliError(`unsupported format "${format}": this command supports only "json"`);
   }
   const ask = (api: ApiClient) => api.get<Diagnosis>(path);
   const { answer } = await queryEveryNode(context.api, ask);
@@ -43,35 +43,39 @@ async function doctor(context: Context, name = '', { format }: { format?: string
 }
 
 export function textOf({ network, nodes, troubles }: Diagnosis): string {
-  const there = nodes.filter(({ ways }) => ways);
+  const present = nodes.filter(({ ways }) => ways);
   const lines = troubles.flatMap(problemLines);
-  if (there.length === 0) {
-    const nowhere = `Network ${network} is on no node: an overlay is where containers are attached to it.`;
+  if (present.length === 0) {
+    const nowhere = `Network ${network} is not present on any node: an overlay exists only on nodes with attached containers.`;
     return [nowhere, ...lines].join('\n');
   }
-  const replies = there.flatMap(({ ways }) => ways?.ways ?? []).flatMap((way) => way.replyMs ?? []);
-  const sizes = there.flatMap(({ ways }) => ways?.ways ?? []).flatMap((way) => way.largest ?? []);
-  const largest = sizes.length > 0 ? `, packets up to ${range(sizes)} bytes` : '';
+  const replies = present
+    .flatMap(({ ways }) => ways?.ways ?? [])
+    .flatMap((path) => path.replyMs ?? []);
+  const sizes = present
+    .flatMap(({ ways }) => ways?.ways ?? [])
+    .flatMap((path) => path.largest ?? []);
+  const largest = sizes.length > 0 ? `, path MTU ${range(sizes)} bytes` : '';
   const measured =
     replies.length > 0
-      ? `, answers in ${range(replies.map((ms) => Number(ms.toFixed(1))))} ms${largest}`
+      ? `, latency ${range(replies.map((ms) => Number(ms.toFixed(1))))} ms${largest}`
       : '';
-  const count = there.length === 1 ? '1 node' : `${there.length} nodes`;
-  const summary = [`Network ${network}: ${count}${measured}`, ...there.flatMap(encryptionOf)];
+  const count = present.length === 1 ? '1 node' : `${present.length} nodes`;
+  const summary = [`Network ${network}: ${count}${measured}`, ...present.flatMap(encryptionOf)];
   if (sizes.length < replies.length) {
     summary.push(
-      'Some balancers answer TCP and no pings: large and lost packets were not looked for there.',
+      'Some load balancers respond to TCP but not to pings: path MTU and packet loss were not measured present.',
     );
   }
-  return [...summary, ...(lines.length > 0 ? lines : ['No trouble found.'])].join('\n');
+  return [...summary, ...(lines.length > 0 ? lines : ['No problems found.'])].join('\n');
 }
 
-/** One line for a node, however many others there are. Those to which nothing passes are in the troubles. */
+/** One line per node, however many peers it has. Unreachable peers are reported as problems. */
 function encryptionOf({ name, ways }: Diagnosis['nodes'][number]): string[] {
   const times = (ways?.ways ?? []).flatMap(({ encryptedSince }) => encryptedSince ?? []).sort();
   const last = times.at(-1);
   if (!last) return [];
-  const others = times.length === 1 ? '1 other node' : `${times.length} other nodes, with all`;
+  const others = times.length === 1 ? '1 other node' : `${times.length} other nodes, all`;
   return [`${name}: encrypted with ${others} since ${last}`];
 }
 

@@ -22,34 +22,36 @@ interface Flags {
 }
 
 const ENDS = {
-  yes: 'It gets through.',
-  partly: 'It gets through only in part:',
-  no: 'It does not get through:',
+  yes: 'The destination is reachable.',
+  partly: 'The destination is only partly reachable:',
+  no: 'The destination is unreachable:',
 } as const;
 
 export function addTrace(network: Command, context: Context): void {
   network
     .command('trace')
-    .description('Send packets from one end to the other, and say where they end and why')
-    .argument('<from>', 'a container or task, as web.1 or NODE/NAME; a node; or "outside"')
+    .description(
+      'Trace packets from a source to a destination, and show where and why they are lost',
+    )
+    .argument('<from>', 'source: a container or task (web.1, NODE/NAME), a node, or "outside"')
     .argument(
       '<to>',
-      'NAME[:PORT] of a service, container, task, node or host, or a published :PORT',
+      'destination: NAME[:PORT] of a service, container, task, node or host, or a published :PORT',
     )
-    .option('--udp', 'datagrams instead of a connection of TCP')
-    .option('-6, --ipv6', 'by IPv6; an address of it, as [fd00::1]:80, needs no flag')
-    .option('--format <format>', '"json" for all that was found')
+    .option('--udp', 'use UDP instead of TCP')
+    .option('-6, --ipv6', 'use IPv6 (implied by an IPv6 address such as [fd00::1]:80)')
+    .option('--format <format>', 'output format: "json" prints the full result')
     .action((from: string, to: string, flags: Flags) => trace(context, { from, to }, flags));
 }
 
-/** The exit code is 1 when not everything gets through. */
+/** Exits with 1 unless the destination is fully reachable. */
 async function trace(
   context: Context,
   ends: { from: string; to: string },
   { format, ipv6, udp }: Flags,
 ): Promise<void> {
   if (format !== undefined && format !== 'json') {
-    throw new CliError(`there is no format "${format}" here, only "json"`);
+    throw new CliError(`unsupported format "${format}": this command supports only "json"`);
   }
   const query = new URLSearchParams({ ...ends, protocol: udp ? 'udp' : 'tcp' });
   if (ipv6) query.set('family', '6');

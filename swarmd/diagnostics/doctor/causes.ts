@@ -10,39 +10,39 @@ import { misrouteCauses } from '../trace/repairs.ts';
 import type { TraceDestination, Tracing } from '../trace/tracing.ts';
 import { verdictOf } from '../trace/verdict.ts';
 
-type Way = NonNullable<Finding['way']>;
+type Path = NonNullable<Finding['path']>;
 
-/** Troubles whose cause is looked for. */
+/** How many problems are traced for their cause. */
 export const CAUSES_MAX = 4;
 
 const NOTHING = { endpoints: [], listeners: [], ports: [], damage: [], isLeftAlone: false };
 
-/** The troubles with their causes, as far as packets that are sent once more tell them. */
+/** Adds to each problem the causes that a trace of its path reveals. */
 export async function withCauses(
   tracing: Tracing,
   findings: readonly Finding[],
 ): Promise<Problem[]> {
-  const looked = findings.filter(({ way }) => way).slice(0, CAUSES_MAX);
+  const looked = findings.filter(({ path }) => path).slice(0, CAUSES_MAX);
   const all = await Promise.all(
     findings.map(async (finding) => {
-      const { trouble, way } = finding;
-      const isLooked = way && looked.includes(finding);
-      return { trouble, causes: isLooked ? await causesOn(tracing, way).catch(() => []) : [] };
+      const { problem, path } = finding;
+      const isLooked = path && looked.includes(finding);
+      return { problem, causes: isLooked ? await causesOn(tracing, path).catch(() => []) : [] };
     }),
   );
   return groupedByCause(all);
 }
 
-/** What has one cause is one trouble. */
+/** Merges problems that have the same cause. */
 export function groupedByCause(
-  all: readonly { readonly trouble: Problem; readonly causes: readonly Problem[] }[],
+  all: readonly { readonly problem: Problem; readonly causes: readonly Problem[] }[],
 ): Problem[] {
   const found = new Map<string, { readonly cause: Problem; readonly effects: string[] }>();
-  for (const { causes, trouble } of all) {
-    for (const [index, cause] of (causes.length > 0 ? causes : [trouble]).entries()) {
+  for (const { causes, problem } of all) {
+    for (const [index, cause] of (causes.length > 0 ? causes : [problem]).entries()) {
       const one = found.get(cause.what) ?? { cause, effects: [] };
       found.set(cause.what, one);
-      if (index === 0 && cause !== trouble) one.effects.push(trouble.what);
+      if (index === 0 && cause !== problem) one.effects.push(problem.what);
     }
   }
   return [...found.values()].map(({ cause, effects }) => {
@@ -50,7 +50,7 @@ export function groupedByCause(
   });
 }
 
-/** Published ports do not answer by IPv6 on a node where it was turned off, and do on the others. */
+/** Finds nodes with IPv6 disabled, whose published ports fail over IPv6 while those of others work. */
 export async function ipv6Problems(
   tracing: Tracing,
   reports: readonly NodeReport[],
@@ -59,17 +59,17 @@ export async function ipv6Problems(
   const [address] = reports.flatMap((one) => ipv6Of(one) ?? []);
   if (!address) return [];
   const without = reports.filter((one) => one.addresses && !ipv6Of(one));
-  const troubles = without.map(async ({ id, name }) => {
-    const detours = await tracing.ask(tracing.node(id), 'detours', [{ netns: HOST, address }]);
-    return detours.filter(({ setting }) => setting).map((one) => misrouteProblem(name, one));
+  const problems = without.map(async ({ id, name }) => {
+    const misroutes = await tracing.ask(tracing.node(id), 'detours', [{ netns: HOST, address }]);
+    return misroutes.filter(({ setting }) => setting).map((one) => misrouteProblem(name, one));
   });
-  return (await Promise.all(troubles.map((one) => one.catch(() => [])))).flat();
+  return (await Promise.all(problems.map((one) => one.catch(() => [])))).flat();
 }
 
-async function causesOn(tracing: Tracing, way: Way): Promise<readonly Problem[]> {
-  const { flaw, from, port, to } = way;
+async function causesOn(tracing: Tracing, path: Path): Promise<readonly Problem[]> {
+  const { flaw, from, port, to } = path;
   if (!port) {
-    const facts = await betweenBalancers(tracing, way);
+    const facts = await betweenBalancers(tracing, path);
     if (!facts) return [];
     if (flaw === 'size') return [...misrouteCauses(facts), ...allDrops(facts)];
     if (flaw === 'tcp') return allDrops(facts);
@@ -77,35 +77,43 @@ async function causesOn(tracing: Tracing, way: Way): Promise<readonly Problem[]>
     return flaw === 'loss' || causes.length === 0 ? allDrops(facts) : causes;
   }
   const node = tracing.node(to.id);
-  const goal = goalOf(to, node.ip, port);
-  return verdictOf(await tracing.run(sourceOn(tracing.node(from.id)), { ...goal, node })).causes;
+  const resolved = destinationOf(to, node.ip, port);
+  return verdictOf(await tracing.run(sourceOn(tracing.node(from.id)), { ...resolved, node }))
+    .causes;
 }
 
-/** Undefined where a node of an earlier release does not say where its balancer is. */
+/** Undefined if a node of an earlier release does not report its load balancer's namespace. */
 async function betweenBalancers(
   tracing: Tracing,
-  { flaw, from: { id: nodeId, name, ways: network }, to }: Way,
+  { flaw, from: { id: nodeId, name, ways: network }, to }: Path,
 ): Promise<TraceFacts | undefined> {
   const found = network?.ways.find((one) => one.nodeId === to.id);
   if (!network?.balancer || !found?.address || !to.ways?.balancer) return undefined;
   const { address, wire } = found;
   const port = flaw === 'tcp' ? UNUSED_PORT : 0;
-  const label = `the balancer on ${name}`;
+  const label = `the load balancer on ${name}`;
   const source = { nodeId, netns: network.balancer, containerId: '', label };
   const candidate = {
-    ...{ name: 'the balancer', nodeId: to.id, containerId: '', address, port, targetPort: port },
+    ...{
+      name: 'the load balancer',
+      nodeId: to.id,
+      containerId: '',
+      address,
+      port,
+      targetPort: port,
+    },
     ...{ weight: 1, lacks: [], ...(wire ? { wire } : {}) },
   };
-  const station = { netns: to.ways.balancer, ...NOTHING };
-  return tracing.follow(source, goalOf(to, address, port), {
+  const netState = { netns: to.ways.balancer, ...NOTHING };
+  return tracing.follow(source, destinationOf(to, address, port), {
     destination: { network, candidates: [candidate] },
     start: source,
     isSuspect: true,
-    parts: [{ candidate, station, from: source }],
+    parts: [{ candidate, netState, from: source }],
   });
 }
 
-function goalOf({ name }: NodeReport, address: string, port: number): TraceDestination {
+function destinationOf({ name }: NodeReport, address: string, port: number): TraceDestination {
   const family = isIP(address) === 6 ? 6 : 4;
   const target = { name, port, protocol: 'tcp', family } as const;
   return { target, addresses: [address], meaning: [] };

@@ -3,22 +3,22 @@ import { Semaphore } from '../../../common/async/semaphore.ts';
 import type { Problem } from '../problems.ts';
 import { CAUSES_MAX, groupedByCause } from './causes.ts';
 
-const AT_ONCE = 8;
-/** In this time all nodes hear of a task that came or went. */
+const CONCURRENCY = 8;
+/** Time for a task change to reach all nodes. */
 const SETTLING_MS = 2_000;
 
 export interface Failure {
-  readonly trouble: Problem;
-  /** Follows packets, which takes seconds. Resolves with undefined when it turns out to be no trouble. */
+  readonly problem: Problem;
+  /** Traces packets, which takes seconds. Resolves with undefined if there is no problem after all. */
   readonly causes?: () => Promise<readonly Problem[] | undefined>;
 }
 
-/** Tries one thing as it should be right now, cheaply. */
+/** A cheap check of one thing against the current desired state. */
 export type Check = () => Promise<Failure | undefined>;
 
-/** The first few things that fail twice in a row, with their causes. */
+/** The first few checks that fail twice in a row, with their causes. */
 export async function problemsOf(clock: Clock, checks: readonly Check[]): Promise<Problem[]> {
-  const limit = new Semaphore(AT_ONCE);
+  const limit = new Semaphore(CONCURRENCY);
   const failures: Failure[] = [];
   const tryTwice = async (check: Check) => {
     if (failures.length >= CAUSES_MAX || !(await check())) return;
@@ -26,11 +26,11 @@ export async function problemsOf(clock: Clock, checks: readonly Check[]): Promis
     const failure = await check();
     if (failure) failures.push(failure);
   };
-  // A check rejects when its container or node has gone meanwhile.
+  // A check rejects if its container or node has disappeared meanwhile.
   await Promise.allSettled(checks.map((check) => limit.run(() => tryTwice(check))));
-  const explained = failures.slice(0, CAUSES_MAX).map(async ({ causes, trouble }) => {
+  const explained = failures.slice(0, CAUSES_MAX).map(async ({ causes, problem }) => {
     const found = causes ? await causes().catch(() => []) : [];
-    return found ? [{ trouble, causes: found }] : [];
+    return found ? [{ problem, causes: found }] : [];
   });
   return groupedByCause((await Promise.all(explained)).flat());
 }

@@ -16,12 +16,12 @@ import { ipv6Problems, withCauses } from './causes.ts';
 import { problemsOf } from './checks.ts';
 import { overlayChecks, portChecks } from './service-checks.ts';
 
-/** A node that searches for the largest packet to many others takes some seconds. */
-const PATIENCE_MS = 15_000;
-/** The kernel asks a second time after one second, and a third time after three. */
-const CONNECT_MS = 3_500;
-/** Nodes that each one connects to: all of them, in most swarms. */
-const DOORS_MAX = 50;
+/** Path MTU discovery to many peers takes several seconds. */
+const REPORT_TIMEOUT_MS = 15_000;
+/** The kernel retransmits a SYN after one second, and again after three. */
+const CONNECT_TIMEOUT_MS = 3_500;
+/** How many peers each node connects to: all of them, in most swarms. */
+const PEERS_MAX = 50;
 
 interface Diagnosis {
   readonly network: string;
@@ -29,25 +29,27 @@ interface Diagnosis {
   readonly troubles: readonly Problem[];
 }
 
-/** Has each node send packets to all others through an overlay, and to its services, and says what is wrong. */
+/** Serves `network doctor`: each node probes its peers and services over an overlay. */
 export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRouteComponents) {
   app.get(NETWORK_PATH, async (request): Promise<Diagnosis> => {
     const call = new ClusterCall(components, request);
     const name = new Query(request).string('network');
-    const { Id: id, Ingress } = name ? await overlayCalled(call, name) : { Id: '', Ingress: true };
+    const { Id: id, Ingress } = name
+      ? await findOverlayNetwork(call, name)
+      : { Id: '', Ingress: true };
     const path = `${NETWORK_PATH}${id && `?network=${id}`}`;
     const { clock } = components;
     const tracing = new Tracing({ call, clock });
     const ask = async (node: ClusterNode): Promise<NodeReport> => {
       const late = () => new NodeUnreachableError(node);
-      const question = { path, isSlow: true, isForDown: true };
-      const limit = { ms: PATIENCE_MS, late };
+      const request = { path, isSlow: true, isForDown: true };
+      const limit = { ms: REPORT_TIMEOUT_MS, late };
       try {
-        // Who is away is known at once.
+        // Fail fast if the node is unreachable.
         await call.ask(node, { path: '/version', isForDown: true });
         const [answer, closed] = await Promise.all([
-          within(clock, limit, () => call.ask(node, question)),
-          closedTo(tracing, node, call.nodes),
+          within(clock, limit, () => call.ask(node, request)),
+          blockedPortsFrom(tracing, node, call.nodes),
         ]);
         const { time, ...report } = contentOf<{ time: number }>(answer);
         return {
@@ -77,46 +79,48 @@ export function networkDoctorRoutes(app: FastifyInstance, components: ClusterRou
       nodes,
       troubles: [...versions, ...troubles.flat()],
     };
-    // Services fail where nodes do not reach each other, which would only be told again.
+    // Service checks would only repeat the problems between nodes.
     if (diagnosis.troubles.length > 0) return diagnosis;
     const parts = {
       call,
       tracing,
-      goals: new DestinationResolver({ ...components, call, tracing }),
+      resolver: new DestinationResolver({ ...components, call, tracing }),
     };
     const checks = Ingress ? portChecks(parts) : overlayChecks(parts, id);
     return { ...diagnosis, troubles: await problemsOf(clock, checks) };
   });
 }
 
-/** What a node cannot connect to: the ports for gossip of all others, and those of the managers. */
-async function closedTo(
+/** The gossip and manager ports of other nodes that a node cannot connect to. */
+async function blockedPortsFrom(
   tracing: Tracing,
   node: ClusterNode,
   nodes: readonly ClusterNode[],
 ): Promise<NonNullable<NodeReport['closed']>> {
-  // That is told as what it is, and not as a firewall at each port.
+  // A full conntrack table is reported as such, not as a firewall on every port.
   if (node.isConntrackFull) return [];
   const others = nodes
     .filter(({ id, isConntrackFull, isUp }) => isUp && !isConntrackFull && id !== node.id)
-    .slice(0, DOORS_MAX);
-  const doors = others.flatMap(({ gossipPort, id: nodeId, ip: address, managerPort = 0 }) =>
+    .slice(0, PEERS_MAX);
+  const ports = others.flatMap(({ gossipPort, id: nodeId, ip: address, managerPort = 0 }) =>
     [gossipPort, managerPort].filter(Boolean).map((port) => ({ nodeId, address, port })),
   );
-  const attempts = doors.map(({ address, port }) => {
-    return { address, port, protocol: 'tcp', timeoutMs: CONNECT_MS } as const;
+  const attempts = ports.map(({ address, port }) => {
+    return { address, port, protocol: 'tcp', timeoutMs: CONNECT_TIMEOUT_MS } as const;
   });
   const outcomes = await tracing.ask(node, 'attempt', '', attempts);
-  return doors
+  return ports
     .filter((_, index) => outcomes[index]?.kind !== 'answered')
     .map(({ nodeId, port }) => ({ nodeId, port }));
 }
 
-async function overlayCalled(call: ClusterCall, name: string) {
+async function findOverlayNetwork(call: ClusterCall, name: string) {
   const answer = await call.ask(call.own, { path: `/networks/${encodeURIComponent(name)}` });
   const { Driver, Id, Ingress } = contentOf<{ Driver: string; Id: string; Ingress: boolean }>(
     answer,
   );
   if (Driver === 'overlay') return { Id, Ingress };
-  throw badRequest(`network ${name} is of the driver ${Driver}, and not between nodes`);
+  throw badRequest(
+    `network ${name} uses the ${Driver} driver: only overlay networks can be checked`,
+  );
 }

@@ -16,18 +16,18 @@ import { FIRST_TIMEOUT_MS, type Tracing } from '../trace/tracing.ts';
 import { verdictOf } from '../trace/verdict.ts';
 import type { Check, Failure } from './checks.ts';
 
-/** Services, or published ports, that are tried at each node; a swarm may have thousands. */
+/** How many services or published ports are checked per node; a swarm may have thousands. */
 const TRIED_MAX = 20;
 const NODES_MAX = 50;
 const FAMILIES = [4, 6] as const;
 
 interface Components {
   readonly call: ClusterCall;
-  readonly goals: DestinationResolver;
+  readonly resolver: DestinationResolver;
   readonly tracing: Tracing;
 }
 
-/** Whether published ports of TCP answer through each node. */
+/** Checks that published TCP ports respond through every node. */
 export function portChecks(components: Components): Check[] {
   const ports = components.call.manager.readLocal((tx) =>
     [...tx.all('service')]
@@ -45,40 +45,40 @@ export function portChecks(components: Components): Check[] {
     .flatMap((port) => FAMILIES.map((family) => () => tryPort(components, { ...port, family })));
 }
 
-/** Whether on each node the names and virtual addresses of an overlay lead to the tasks that run. */
+/** Checks on each node that an overlay's service names and VIPs lead to the running tasks. */
 export function overlayChecks(components: Components, networkId: string): Check[] {
   const tasks = components.call.manager.readLocal((tx) => runningOn(tx, networkId));
   const onePer = (key: 'nodeId' | 'serviceId') => [
     ...new Map(tasks.map((t) => [t[key], t])).values(),
   ];
-  const askers = onePer('nodeId').slice(0, NODES_MAX);
+  const clients = onePer('nodeId').slice(0, NODES_MAX);
   return onePer('serviceId')
     .slice(0, TRIED_MAX)
     .flatMap(({ serviceId }) =>
-      askers.map((asker) => () => tryService(components, asker, { networkId, serviceId })),
+      clients.map((client) => () => tryService(components, client, { networkId, serviceId })),
     );
 }
 
 async function tryPort(
-  { call, goals, tracing }: Components,
+  { call, resolver, tracing }: Components,
   target: Target,
 ): Promise<Failure | undefined> {
-  const goal = await goals.fromHost(undefined, target);
-  if ('trouble' in goal) return undefined;
-  // Where there is no IPv4, the check of the other family tries the same.
-  if (target.family === 4 && isIP(goal.node?.ip ?? '') === 6) return undefined;
+  const resolved = await resolver.fromHost(undefined, target);
+  if ('problem' in resolved) return undefined;
+  // Without IPv4, the IPv6 check covers the same address.
+  if (target.family === 4 && isIP(resolved.node?.ip ?? '') === 6) return undefined;
   const besides = (node: ClusterNode | undefined) =>
     sourceOn(call.nodes.find(({ id, isUp }) => isUp && id !== node?.id) ?? call.own);
-  const entry = await tracing.worstEntry(goal, besides);
+  const entry = await tracing.worstEntry(resolved, besides);
   const { answering = [], silent = [] } = entry.tried ?? {};
-  // What no node lets through may be meant so, by its server or by the administrator.
+  // A port that responds on no node may be closed on purpose, by its server or the administrator.
   if (answering.length === 0 || silent.length === 0) return undefined;
   const { family, name, port } = target;
-  const [by, flag] = family === 6 ? [' by IPv6', '-6 '] : ['', ''];
+  const [by, flag] = family === 6 ? [' over IPv6', '-6 '] : ['', ''];
   return {
-    trouble: {
-      what: `Port ${port}/tcp of ${name} does not answer${by} through ${silent.join(', ')}.`,
-      advice: `See why: swarmctl network trace ${flag}outside ${name}:${port}`,
+    problem: {
+      what: `Port ${port}/tcp of ${name} does not respond${by} through ${silent.join(', ')}.`,
+      advice: `For details, run: swarmctl network trace ${flag}outside ${name}:${port}`,
     },
     causes: async () => {
       const { causes, reached } = verdictOf(await tracing.run(besides(entry.node), entry));
@@ -87,23 +87,23 @@ async function tryPort(
   };
 }
 
-/** As the container of `asker` sees it. */
+/** Checks a service from the container of `asker`. */
 async function tryService(
   { call, tracing }: Components,
-  asker: Task,
+  client: Task,
   { networkId, serviceId }: { readonly networkId: string; readonly serviceId: string },
 ): Promise<Failure | undefined> {
   const { network, tasks } = call.manager.readLocal((tx) => ({
     network: tx.get('network', networkId)?.spec?.annotations?.name,
     tasks: runningOn(tx, networkId, serviceId),
   }));
-  const [node, containerId] = [tracing.node(asker.nodeId), containerOf(asker)];
-  const station = await tracing.ask(node, 'station', containerId);
-  // Who configures its own network tells nothing of the node's.
-  if (!tasks[0] || !station || station.isLeftAlone) return undefined;
+  const [node, containerId] = [tracing.node(client.nodeId), containerOf(client)];
+  const netState = await tracing.ask(node, 'station', containerId);
+  // A container that configures its own network says nothing about the node's.
+  if (!tasks[0] || !netState || netState.isLeftAlone) return undefined;
   const name = `${tasks[0].serviceAnnotations?.name}.${network}`;
-  const label = `${nameOf(asker)} on ${node.name}`;
-  const advice = `See why: swarmctl network trace ${containerId.slice(0, 12)} ${name}:PORT`;
+  const label = `${nameOf(client)} on ${node.name}`;
+  const advice = `For details, run: swarmctl network trace ${containerId.slice(0, 12)} ${name}:PORT`;
   const meanings = await Promise.all(
     FAMILIES.map((family) =>
       tracing.ask(node, 'lookUp', containerId, { name, family, isForeign: false }),
@@ -113,17 +113,17 @@ async function tryService(
   const addresses = meanings.flatMap((meaning) => meaning.addresses.slice(0, 1));
   if (addresses.length === 0) {
     const isSilent = meanings.some((meaning) => meaning.isSilent);
-    const fault = isSilent ? 'does not answer' : `has no address for ${name}`;
-    return { trouble: { what: `The name server of ${label} ${fault}.`, advice } };
+    const fault = isSilent ? 'does not respond' : `has no address for ${name}`;
+    return { problem: { what: `The embedded DNS server of ${label} ${fault}.`, advice } };
   }
-  const from = { nodeId: node.id, netns: station.netns, containerId, label, station };
+  const from = { nodeId: node.id, netns: netState.netns, containerId, label, netState };
   const failures = addresses.map((address) =>
     tryAddress(tracing, from, { address, advice, name, tasks }),
   );
   return (await Promise.all(failures)).find(Boolean);
 }
 
-/** What the name of a service means, and who should be behind it. */
+/** The address that a service name resolves to, and the tasks expected behind it. */
 interface Planned {
   readonly name: string;
   readonly address: string;
@@ -137,7 +137,7 @@ async function tryAddress(
   { address, advice, name, tasks }: Planned,
 ): Promise<Failure | undefined> {
   const node = tracing.node(from.nodeId);
-  // The kernel of a task refuses it: that shows the whole way, and its server notices nothing.
+  // The task's kernel refuses this port, which tests the whole path without involving its server.
   const to = { port: UNUSED_PORT, protocol: 'tcp' } as const;
   const [{ balancer, candidates }, [outcome]] = await Promise.all([
     tracing.ask(node, 'destination', from.containerId, address, to.port),
@@ -146,24 +146,24 @@ async function tryAddress(
   const known = new Set(candidates.map(({ containerId }) => containerId));
   const missing = balancer && tasks.find((task) => !known.has(containerOf(task)));
   if (missing) {
-    const what = `On ${node.name}, ${name} (${address}) does not lead to ${nameOf(missing)}, which runs.`;
-    return { trouble: { what, advice } };
+    const what = `On ${node.name}, running task ${nameOf(missing)} is not a backend of ${name} (${address}).`;
+    return { problem: { what, advice } };
   }
   if (outcome?.kind === 'refused' || outcome?.kind === 'answered') return undefined;
   const target = { ...to, name, family: isIP(address) === 6 ? 6 : 4 } as const;
   return {
-    trouble: { what: `${from.label} gets no answer from ${name} (${address}).`, advice },
+    problem: { what: `${from.label} gets no response from ${name} (${address}).`, advice },
     causes: async () => {
       const facts = await tracing.run(from, { target, addresses: [address], meaning: [] });
       const hasOwnFirewall = facts.legs.some(
-        ({ outcome, station }) => station?.isLeftAlone && outcome.kind !== 'refused',
+        ({ outcome, netState }) => netState?.isLeftAlone && outcome.kind !== 'refused',
       );
       return hasOwnFirewall ? undefined : [...misrouteCauses(facts), ...allDrops(facts)];
     },
   };
 }
 
-/** Tasks of services, or of one, that run on a network and are meant to. */
+/** The service tasks on a network whose desired and actual state is running, optionally of one service. */
 function runningOn(tx: ReadTx, networkId: string, serviceId?: string): Task[] {
   return tx
     .find('task', serviceId ? { serviceId } : { networkId })

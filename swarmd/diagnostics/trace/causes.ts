@@ -16,76 +16,82 @@ import { gapIn, pathBetween, pathThrough } from './path.ts';
 import { isRepairedAt } from './repairs.ts';
 import { portText } from './target.ts';
 
-const PORTS =
-  'Have the program keep and reuse connections, or give it more: net.ipv4.ip_local_port_range';
-const NOBODY = 'See whether the address is right: what had it may be gone.';
-const ROUTES = 'See its routes, and whether its networks are --internal: those have no way out.';
-const REPAIRED = 'swarmd puts it back within a second: if it stays so, see its log.';
-const LEFT_ALONE =
-  'The container may configure its network (NET_ADMIN), so swarmd leaves it alone: put it right inside, or restart it.';
+const PORTS_ADVICE = 'Reuse connections in the application, or widen net.ipv4.ip_local_port_range.';
+const ADDRESS_ADVICE = 'Check the address: its container or host may no longer exist.';
+const ROUTES_ADVICE =
+  'Check its routes, and whether its networks are --internal, which have no egress.';
+const RECONCILED_ADVICE =
+  'swarmd reconciles this within a second. If it persists, check the swarmd log.';
+const NET_ADMIN_ADVICE =
+  'The container has NET_ADMIN, so swarmd does not reconcile its network. Fix it inside the container, or restart the container.';
 
 export interface CausesInit {
-  /** It is known why nothing gets through, unless something forbids it. */
+  /** A cause is already known, so only dropping rules are worth reporting as well. */
   readonly isExplained: boolean;
 }
 
-/** What is wrong where the packets begin. */
+/** Problems at the source. */
 export function sourceCauses(facts: TraceFacts): Problem[] {
   const { destination, from } = facts;
-  // A detour there says why.
-  const isKnown = facts.detours.some((one) => isSame(one, from));
+  // A misroute at the source already explains the failure.
+  const isKnown = facts.misroutes.some((one) => isSame(one, from));
   const unsendable = isKnown ? undefined : sendFailure(facts, destination?.failure);
   return [
     ...(unsendable ? [unsendable] : []),
-    ...(from.station && !isRepairedAt(facts, from) ? driftOf(from.label, from.station) : []),
+    ...(from.netState && !isRepairedAt(facts, from) ? driftOf(from.label, from.netState) : []),
   ];
 }
 
-/** Why one of those who may get the packets does not; the most certain first. */
+/** Why a backend is not reached, most certain cause first. */
 export function causesOf(facts: TraceFacts, leg: Leg, { isExplained }: CausesInit): Problem[] {
-  const { candidate, from, outcome, station } = leg;
+  const { candidate, from, outcome, netState } = leg;
   const { name, nodeId } = candidate;
-  if (!station) {
+  if (!netState) {
     const node = nodeName(facts, nodeId);
-    const failure = leg.failure?.replaceAll(nodeId, node) ?? 'that does not answer';
-    return [unreachableProblem(`${name} is on node ${node}, and ${failure}.`, leg.absence)];
+    const failure = leg.failure?.replaceAll(nodeId, node) ?? 'the node is not responding';
+    return [unreachableProblem(`${name} is on node ${node}: ${failure}.`, leg.absence)];
   }
   if (leg.isPaused) {
-    const what = `${name} is paused: connections wait, and nobody answers.`;
-    return [{ what, advice: `Wake it: swarmctl unpause ${name}` }];
+    const what = `${name} is paused: it accepts connections but does not respond.`;
+    return [{ what, advice: `Unpause it: swarmctl unpause ${name}` }];
   }
-  const deaf = isNotListening(facts, leg) ? [notListeningProblem(facts, leg)] : [];
-  if (outcome.kind === 'refused' && deaf.length > 0) return deaf;
+  const notListening = isNotListening(facts, leg) ? [notListeningProblem(facts, leg)] : [];
+  if (outcome.kind === 'refused' && notListening.length > 0) return notListening;
   const certain = [
     ...dropsOf(facts, outcome.mark),
     ...driftOf(labelOf(facts, from), { damage: candidate.lacks }),
     ...(isRepairedAt(facts, namespaceOf(leg))
       ? []
-      : driftOf(labelOf(facts, namespaceOf(leg)), station)),
+      : driftOf(labelOf(facts, namespaceOf(leg)), netState)),
   ];
   const losses = certain.length > 0 || isExplained ? [] : lossesOf(facts, leg);
-  return [...certain, ...losses, ...deaf];
+  return [...certain, ...losses, ...notListening];
 }
 
-/** Every task could be reached, or there is none, and the client gets no further all the same. */
+/** Why the client's own probe failed, when every backend is reachable or there is none. */
 export function firstCauses(facts: TraceFacts, { isExplained }: CausesInit): Problem[] {
-  const { address = '', entry, first, resting } = facts;
+  const { address = '', entry, first, draining } = facts;
   if (!first) return [];
   const drops = dropsOf(facts, first.mark);
   if (drops.length > 0 || isExplained) return drops;
-  if (resting > 0) {
-    const what = `None of the ${resting} tasks behind ${address} gets new connections.`;
-    return [{ what, advice: 'They are being stopped, not healthy yet, or on silent nodes.' }];
+  if (draining > 0) {
+    const what = `None of the ${draining} tasks behind ${address} accepts new connections.`;
+    return [{ what, advice: 'They are stopping, not yet healthy, or on unreachable nodes.' }];
   }
   if (entry?.silence) {
     const node = nodeName(facts, entry.nodeId);
-    return [unreachableProblem(`${node} lets nobody in, and ${entry.silence}.`, entry.absence)];
+    return [
+      unreachableProblem(
+        `${node} does not accept the connection, and ${entry.silence}.`,
+        entry.absence,
+      ),
+    ];
   }
   if (entry?.candidates.length === 0 && !entry.program) {
     return [unpublished(facts, entry)];
   }
   if (facts.suspicion) return [facts.suspicion];
-  const kept = keptByHost(facts, first.mark);
+  const kept = missingDnat(facts, first.mark);
   return kept ? [kept] : firstLosses(facts, first);
 }
 
@@ -95,98 +101,100 @@ function unpublished(
 ): Problem {
   const [node, port] = [nodeName(facts, nodeId), portText(facts.target)];
   if (!elsewhere) {
-    const what = `Nothing on ${node} has port ${port}: nobody publishes it there.`;
+    const what = `Port ${port} is not published on ${node}, and no host process listens on it.`;
     return { what, advice: 'Publish it: swarmctl service update --publish-add PORT:PORT SERVICE' };
   }
   if (elsewhere.includes('0.0.0.0')) {
     const advice =
-      'Ask by IPv4, or publish it without an address from a container on overlays alone or on a bridge with --ipv6.';
-    return { what: `Port ${port} is published on ${node} by IPv4 alone.`, advice };
+      'Connect over IPv4, or publish the port without a host address from a container that is only on overlay networks or on a bridge with --ipv6.';
+    return { what: `Port ${port} is published on ${node} for IPv4 only.`, advice };
   }
-  const what = `Port ${port} is published on ${node} at ${elsewhere.join(', ')} alone.`;
-  return { what, advice: 'Ask there, or publish it without an address.' };
+  const what = `Port ${port} is published on ${node} only at ${elsewhere.join(', ')}.`;
+  return { what, advice: 'Connect to that address, or publish the port without a host address.' };
 }
 
-/** What comes to a published port is forwarded, if its address was translated. */
-function keptByHost(facts: TraceFacts, mark: number): Problem | undefined {
-  const { entry, legs, sightings, target } = facts;
+/** Detects a missing DNAT: packets to a published port are delivered locally instead of forwarded. */
+function missingDnat(facts: TraceFacts, mark: number): Problem | undefined {
+  const { entry, legs, events, target } = facts;
   if (!entry || legs.length === 0) return undefined;
   const host = { nodeId: entry.nodeId, netns: HOST };
-  const own = sightings.filter((one) => one.mark === mark && !one.isReply && isSame(one, host));
-  // Nodes of earlier releases give their pings the same mark, and these are for the host.
-  const isAnswered = sightings.some((one) => one.mark === mark && one.isReply);
+  const own = events.filter((one) => one.mark === mark && !one.isReply && isSame(one, host));
+  // Earlier releases put the same mark on their pings, which are addressed to the host.
+  const isAnswered = events.some((one) => one.mark === mark && one.isReply);
   if (isAnswered || !own.some(({ at }) => at === 'delivered')) return undefined;
   return {
-    what: `${labelOf(facts, host)} keeps what comes to ${portText(target)} for itself: its address is not translated.`,
-    advice:
-      'Look there for a rule that hides it from the connection tracker: notrack in nft list ruleset, or iptables -t raw -S',
+    what: `${labelOf(facts, host)} delivers packets for ${portText(target)} locally: DNAT is not applied.`,
+    advice: 'Look for a notrack rule on that node: nft list ruleset, or iptables -t raw -S',
   };
 }
 
-/** Where the client's packet was seen last. */
+/** Derives a cause from where the client's packet was last seen. */
 function firstLosses(facts: TraceFacts, first: Outcome): Problem[] {
   const { address = '', entry, from } = facts;
   const overlay = entry ? undefined : overlayOf(facts);
-  const gap = gapIn(pathThrough(from, spotsTo(facts), overlay), facts.sightings, first.mark);
-  // A rule that rejects makes it look as if nobody listened, or had the address.
+  const gap = gapIn(pathThrough(from, namespacesTo(facts), overlay), facts.events, first.mark);
+  // A REJECT rule looks like a closed port or an unreachable host.
   const suspects = gap ? rejectersAt(facts, gap, first.mark) : [];
   if (suspects.length > 0) return suspects;
   const unsendable =
-    gateUnknown(facts, first) ?? expiry(facts, first) ?? sendFailure(facts, first.code);
+    unresolvedGateway(facts, first) ?? ttlExpiry(facts, first) ?? sendFailure(facts, first.code);
   if (unsendable) return [unsendable];
   if (gap && first.kind === 'silent') return lossProblems(facts, gap);
-  const balancer = spotsTo(facts).find(({ netns }) => netns !== HOST);
+  const balancer = namespacesTo(facts).find(({ netns }) => netns !== HOST);
   if (balancer && first.kind === 'silent' && facts.legs.length > 0) {
-    const what = `Packets reach ${labelOf(facts, balancer)} and get no further, though the tasks answer.`;
+    const what = `Packets reach ${labelOf(facts, balancer)} but are not forwarded, although the tasks respond.`;
     const { netns } = balancer;
     return [
-      { what, advice: `See its devices and neighbours: ip -n ${netns} link, ip -n ${netns} neigh` },
+      {
+        what,
+        advice: `Check its interfaces and neighbours: ip -n ${netns} link, ip -n ${netns} neigh`,
+      },
     ];
   }
-  const what = first.kind === 'refused' ? 'refuses the connection' : 'does not answer';
-  const advice = 'See whether something listens there, and which firewalls are on the way.';
+  const what = first.kind === 'refused' ? 'refuses the connection' : 'does not respond';
+  const advice = 'Check that a server listens there, and check the firewalls on the path.';
   return [{ what: `${address} ${what}.`, advice }];
 }
 
-/** The node that was asked got the packet, so it is that node which finds nobody at the next address. */
-function gateUnknown(facts: TraceFacts, { code, mark }: Outcome): Problem | undefined {
-  const { entry, sightings } = facts;
+/** The entry node received the packet, so EHOSTUNREACH means that its own next hop did not resolve. */
+function unresolvedGateway(facts: TraceFacts, { code, mark }: Outcome): Problem | undefined {
+  const { entry, events } = facts;
   if (!entry?.gate || code !== 'EHOSTUNREACH') return undefined;
   const host = { nodeId: entry.nodeId, netns: HOST };
-  if (!sightings.some((one) => one.mark === mark && isSame(one, host))) return undefined;
+  if (!events.some((one) => one.mark === mark && isSame(one, host))) return undefined;
   const asking = entry.gate.includes(':')
     ? 'ICMPv6 (nd-neighbor-solicit, nd-neighbor-advert)'
     : 'ARP';
   return {
-    what: `${labelOf(facts, host)} gets the packets, and does not find its balancer at ${entry.gate}.`,
-    advice: `Let ${asking} pass its firewall on swarm_gwbridge; see ip neigh show dev swarm_gwbridge`,
+    what: `${labelOf(facts, host)} receives the packets but cannot resolve its load balancer at ${entry.gate}.`,
+    advice: `Allow ${asking} on swarm_gwbridge in its firewall, and check: ip neigh show dev swarm_gwbridge`,
   };
 }
 
-/** A balancer is a router. One that got the packet, and whose tasks answer, sends it back when it is too old. */
-function expiry(facts: TraceFacts, { code, mark }: Outcome): Problem | undefined {
-  const { address = '', destination, from, legs, sightings } = facts;
+/** A load balancer is a router: EHOSTUNREACH from one whose backends respond means that the TTL expired. */
+function ttlExpiry(facts: TraceFacts, { code, mark }: Outcome): Problem | undefined {
+  const { address = '', destination, from, legs, events } = facts;
   if (!destination?.balancer || legs.length === 0 || code !== 'EHOSTUNREACH') return undefined;
   const balancer = { nodeId: from.nodeId, netns: destination.balancer };
-  if (!sightings.some((one) => one.mark === mark && isSame(one, balancer))) return undefined;
+  if (!events.some((one) => one.mark === mark && isSame(one, balancer))) return undefined;
   const setting = address.includes(':') ? 'net.ipv6.conf.*.hop_limit' : 'net.ipv4.ip_default_ttl';
   return {
-    what: `Packets reach ${labelOf(facts, balancer)}, which says that they can go no further.`,
-    advice: `They need more than one hop: see ${setting} of ${from.label}.`,
+    what: `The TTL of the packets expires at ${labelOf(facts, balancer)}.`,
+    advice: `The path has more than one hop: raise ${setting} in ${from.label}.`,
   };
 }
 
-/** What is not as swarmd made it. */
+/** Reports drift from the state that swarmd configured. */
 export function driftOf(
   where: string,
   { damage, isLeftAlone = false }: { damage: readonly string[]; isLeftAlone?: boolean },
 ): Problem[] {
   if (damage.length === 0) return [];
-  const advice = isLeftAlone ? LEFT_ALONE : REPAIRED;
+  const advice = isLeftAlone ? NET_ADMIN_ADVICE : RECONCILED_ADVICE;
   return [{ what: `On ${where}: ${damage.join('; ')}.`, advice }];
 }
 
-/** Some packets pass, and others of the same kind do not. */
+/** Reports partial packet loss. */
 export function lossCauses(facts: TraceFacts): Problem[] {
   const lossy = facts.legs.filter(({ outcome }) => outcome.lost);
   const losses = new Map(
@@ -196,11 +204,11 @@ export function lossCauses(facts: TraceFacts): Problem[] {
   return [...[...losses].map(([between, lost]) => lossProblem(between, lost)), ...allDrops(facts)];
 }
 
-/** Small packets pass, and large ones do not. Where any may get lost, the largest was found by chance. */
+/** Reports a low path MTU. Lossy paths are skipped, because their measurement is unreliable. */
 export function mtuCauses(facts: TraceFacts): Problem[] {
   const network = networkOf(facts);
-  // Whose device carries too little is known.
-  if (!network || facts.detours.some(({ device }) => device?.is.startsWith('mtu'))) return [];
+  // The interface with the low MTU is already reported as a misroute.
+  if (!network || facts.misroutes.some(({ device }) => device?.is.startsWith('mtu'))) return [];
   const small = facts.legs.filter(
     ({ outcome }) => !outcome.lost && (outcome.largest ?? network.mtu) < network.mtu,
   );
@@ -222,8 +230,8 @@ function sendFailure({ address, from }: TraceFacts, code = ''): Problem | undefi
 }
 
 function adviceOn(code: string): string {
-  if (code === 'EADDRNOTAVAIL') return PORTS;
-  return code === 'EHOSTUNREACH' ? NOBODY : ROUTES;
+  if (code === 'EADDRNOTAVAIL') return PORTS_ADVICE;
+  return code === 'EHOSTUNREACH' ? ADDRESS_ADVICE : ROUTES_ADVICE;
 }
 
 function lossesOf(facts: TraceFacts, leg: Leg): Problem[] {
@@ -231,12 +239,12 @@ function lossesOf(facts: TraceFacts, leg: Leg): Problem[] {
   const to = namespaceOf(leg);
   const [start, end] = [labelOf(facts, from), labelOf(facts, to)];
   if (outcome.kind === 'refused') {
-    const advice = 'See whether the program refuses strangers.';
-    return [{ what: `${end} refuses the connection, though it listens.`, advice }];
+    const advice = 'Check whether the server rejects unknown clients.';
+    return [{ what: `${end} listens on the port but refuses the connection.`, advice }];
   }
   const path = pathBetween(from, to, { overlay: overlayOf(facts), wire: candidate.wire });
-  const gap = gapIn(path, facts.sightings, outcome.mark);
-  // What was seen between the nodes were the pings.
+  const gap = gapIn(path, facts.events, outcome.mark);
+  // The packets seen on the underlay were the pings.
   if (
     gap?.last?.wire &&
     outcome.replyMs !== undefined &&
@@ -246,20 +254,23 @@ function lossesOf(facts: TraceFacts, leg: Leg): Problem[] {
     return [protocolProblem(betweenNodes(facts, leg), facts.target.protocol)];
   }
   if (gap?.last) return lossProblems(facts, gap, networkOf(facts));
-  const reason = FAILURES[outcome.code ?? ''] ?? outcome.code ?? 'no answer';
+  const reason = FAILURES[outcome.code ?? ''] ?? outcome.code ?? 'no response';
   return [
-    { what: `${start} cannot send to ${end} (${candidate.address}): ${reason}.`, advice: ROUTES },
+    {
+      what: `${start} cannot send to ${end} (${candidate.address}): ${reason}.`,
+      advice: ROUTES_ADVICE,
+    },
   ];
 }
 
-/** The namespace that has the bridges of the network, when it is an overlay. */
+/** The namespace of the network's bridge, if the network is an overlay. */
 function overlayOf(facts: TraceFacts): string | undefined {
   const network = networkOf(facts);
   return network?.isOverlay ? network.netns : undefined;
 }
 
-/** What a client's packets pass on their way to a balancer, or out of their node. */
-function spotsTo({ destination, entry, from }: TraceFacts): NodeNamespace[] {
+/** The namespaces that a client's packets cross to reach a load balancer or leave their node. */
+function namespacesTo({ destination, entry, from }: TraceFacts): NodeNamespace[] {
   const own = { nodeId: from.nodeId, netns: HOST };
   if (!entry) {
     const { balancer, network } = destination ?? {};

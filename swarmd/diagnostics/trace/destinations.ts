@@ -28,20 +28,21 @@ import type { TraceDestination, Tracing } from './tracing.ts';
 
 export const OUTSIDE = 'outside';
 
-const NAMES = 'Say a service, a container or task, a node, or an address; see swarmctl service ls.';
+const NAME_ADVICE =
+  'Specify a service, container, task, node or IP address; see swarmctl service ls.';
 
-const SERVERS =
-  'See the name servers in /etc/resolv.conf of the node, or of --dns, and whether 53/udp passes to them.';
+const DNS_ADVICE =
+  "Check the DNS servers in the node's /etc/resolv.conf or in --dns, and that 53/udp to them is allowed.";
 
-/** A goal, or why there is none. */
-export type Found<T> = T | { readonly trouble: Problem; readonly from?: Source };
+/** A resolved source or destination, or the reason why resolution failed. */
+export type Found<T> = T | { readonly problem: Problem; readonly from?: Source };
 
 interface Components extends ClusterRouteComponents {
   readonly call: ClusterCall;
   readonly tracing: Tracing;
 }
 
-/** Finds out what the two ends of a question are. */
+/** Resolves the source and destination of a trace. */
 export class DestinationResolver {
   readonly #components: Components;
 
@@ -49,7 +50,7 @@ export class DestinationResolver {
     this.#components = components;
   }
 
-  /** Throws SWM_NOT_FOUND for what is neither a node nor a container. */
+  /** Throws SWM_NOT_FOUND if `text` names neither a node nor a container. */
   async source(text: string): Promise<Found<Source>> {
     const { call, tracing } = this.#components;
     const node = call.nodes.find(({ id, name }) => id === text || name === text);
@@ -57,22 +58,23 @@ export class DestinationResolver {
     const found = await findContainer(this.#components, text);
     if (!found) {
       const isService = call.manager.readLocal((tx) => findService(tx, text)) !== undefined;
-      const hint = isService ? `: ${text} is a service, so say one of its tasks, as ${text}.1` : '';
+      const hint = isService
+        ? `: ${text} is a service; specify one of its tasks, such as ${text}.1`
+        : '';
       const down = call.nodes.filter(({ isUp }) => !isUp).map((one) => one.name);
-      const unknown =
-        down.length > 0 ? ` (not known: what ${down.join(', ')} has, which is down)` : '';
-      throw notFound(`there is no container, task or node ${text}${hint}${unknown}`);
+      const unknown = down.length > 0 ? ` (not searched, because down: ${down.join(', ')})` : '';
+      throw notFound(`no such container, task or node: ${text}${hint}${unknown}`);
     }
     const { id, name } = found;
-    const station = await tracing.ask(found.node, 'station', id);
+    const netState = await tracing.ask(found.node, 'station', id);
     const label = `${name} on ${found.node.name}`;
     const place = { nodeId: found.node.id, containerId: id, label };
-    const from = { ...place, netns: station?.netns ?? HOST, station };
-    const trouble = obstacleOf(found, station);
-    return trouble ? { trouble, from } : from;
+    const from = { ...place, netns: netState?.netns ?? HOST, netState };
+    const problem = obstacleOf(found, netState);
+    return problem ? { problem, from } : from;
   }
 
-  /** What a container means by a name, as its programs would find it. */
+  /** Resolves a name as a process in the container would. */
   async fromContainer(from: Source, target: Target): Promise<Found<TraceDestination>> {
     const { call, tracing } = this.#components;
     const { name } = target;
@@ -81,22 +83,23 @@ export class DestinationResolver {
     if (isIP(name)) return this.#address(target, name, from);
     const meaning = (family: TracedFamily) =>
       tracing.ask(own, 'lookUp', from.containerId, { name, family, isForeign: false });
-    const meant = await meaning(target.family);
-    if (meant.isSilent) return { trouble: silence(from, name) };
-    if (meant.stranger) return { trouble: misled(from, name, meant.stranger) };
-    if (meant.isFixed) return fixed(from, target, meant.addresses);
-    if (meant.addresses.length > 0) return named(target, meant.addresses);
-    // Of a network with one family, whichever that is.
+    const resolution = await meaning(target.family);
+    if (resolution.isSilent) return { problem: dnsTimeoutProblem(from, name) };
+    if (resolution.stranger)
+      return { problem: foreignNameserverProblem(from, name, resolution.stranger) };
+    if (resolution.isFixed) return fixed(from, target, resolution.addresses);
+    if (resolution.addresses.length > 0) return named(target, resolution.addresses);
+    // The network may have only the other address family.
     const { addresses } = await meaning(target.family === 6 ? 4 : 6);
     if (addresses.length > 0) {
-      return target.family === 6 ? { trouble: withoutIpv6(name) } : named(target, addresses);
+      return target.family === 6 ? { problem: withoutIpv6(name) } : named(target, addresses);
     }
-    const networks = (from.station?.endpoints ?? []).map(({ network }) => network);
+    const networks = (from.netState?.endpoints ?? []).map(({ network }) => network);
     const service = call.manager.readLocal((tx) => findService(tx, name));
     if (service) {
-      const trouble =
-        whyNotFound(service, { label: from.label, networks }) ?? unheard(own, service);
-      return { trouble };
+      const problem =
+        whyNotFound(service, { label: from.label, networks }) ?? missingEndpoints(own, service);
+      return { problem };
     }
     const container = await findContainer(this.#components, name);
     if (container) return this.#neighbour(from, target, container);
@@ -105,7 +108,7 @@ export class DestinationResolver {
     return this.#foreign(from, target);
   }
 
-  /** From a host, or outside, only published ports lead to tasks. `own` is the node that is asked, if any. */
+  /** Hosts and external clients reach tasks only through published ports. `from` is the host, if any. */
   async fromHost(from: Source | undefined, target: Target): Promise<Found<TraceDestination>> {
     const { call } = this.#components;
     const { name } = target;
@@ -118,8 +121,8 @@ export class DestinationResolver {
     if (service) return this.#throughPort(service, target, own);
     const container = await findContainer(this.#components, name);
     if (container) return this.#throughHost(from, target, container);
-    const asker = from ?? sourceOn(call.own);
-    return this.#foreign(asker, target);
+    const client = from ?? sourceOn(call.own);
+    return this.#foreign(client, target);
   }
 
   #nodeOf({ nodeId }: Source): ClusterNode {
@@ -131,22 +134,22 @@ export class DestinationResolver {
     const nodes = await Promise.all(call.nodes.map((one) => this.#addresses(one, target)));
     const node = call.nodes.find((_, index) => nodes[index]?.includes(address));
     if (node) return this.#onNode(target, { ...node, ip: address });
-    const own = (from.station?.endpoints ?? []).map(({ network }) => network);
+    const own = (from.netState?.endpoints ?? []).map(({ network }) => network);
     const network = call.manager.readLocal((tx) => findOverlay(tx, address));
     const suspicion =
       network && !own.includes(network) ? foreign(from, address, network) : undefined;
     return { target, addresses: [address], meaning: [], suspicion };
   }
 
-  /** Of a node. The managers know one, which counts where IPv6 was not asked for. */
+  /** A node's addresses. For IPv4 this is the one address that the managers know, whatever its family. */
   async #addresses(node: ClusterNode, { family }: Target): Promise<readonly string[]> {
     if (family === 4) return [node.ip];
-    const station = this.#components.tracing.ask(node, 'station', '');
-    const own = await station.catch(() => undefined);
+    const netState = this.#components.tracing.ask(node, 'station', '');
+    const own = await netState.catch(() => undefined);
     return (own?.addresses ?? []).filter((address) => isIP(address) === family);
   }
 
-  /** The node with its address of that family; undefined when it has none. */
+  /** The node with an address of the target's family; undefined if it has none. */
   async #reached(node: ClusterNode, target: Target): Promise<ClusterNode | undefined> {
     const [ip] = isIP(node.ip) === target.family ? [node.ip] : await this.#addresses(node, target);
     return ip ? { ...node, ip } : undefined;
@@ -155,39 +158,39 @@ export class DestinationResolver {
   async #onNode(target: Target, named: ClusterNode): Promise<Found<TraceDestination>> {
     const { call } = this.#components;
     const node = await this.#reached(named, target);
-    if (!node) return { trouble: withoutIpv6(`node ${named.name}`) };
+    if (!node) return { problem: withoutIpv6(`node ${named.name}`) };
     const service = call.manager.readLocal((tx) => findPublisher(tx, target, node.ip));
     const isOfHost = service?.ports.some((port) => port.isOfHost && port.published === target.port);
     const where = isOfHost ? this.#holders(service).map(({ name }) => name) : [];
     const meaning = [
       `${node.ip} is node ${node.name}`,
       ...(isOfHost
-        ? [`${service?.name} has this port on ${where.join(', ') || 'no node'} alone`]
+        ? [`${service?.name} publishes this port only on ${where.join(', ') || 'no node'}`]
         : []),
     ];
     return { target, node, addresses: [node.ip], meaning };
   }
 
-  /** The nodes where tasks of a service run. */
+  /** The nodes that run a task of the service. */
   #holders(service: TracedService | undefined): ClusterNode[] {
     return this.#components.call.nodes.filter(({ id }) =>
       service?.tasks.some(({ isRunning, nodeId }) => isRunning && nodeId === id),
     );
   }
 
-  /** `:8080`, on the node that asks or on any. */
+  /** Resolves `:8080`, on the source node if there is one, else on any. */
   async #published(target: Target, own: ClusterNode | undefined): Promise<Found<TraceDestination>> {
     const { call } = this.#components;
     const service = call.manager.readLocal((tx) => findPublisher(tx, target));
     if (service) return this.#throughPort(service, target, own);
-    // A container may have it, or a program of the host.
+    // A standalone container or a host process may own the port.
     const owner = own ?? (await this.#ownerOf(target)) ?? call.own;
     const node = await this.#reached(owner, target);
-    if (!node) return { trouble: withoutIpv6(`node ${owner.name}`) };
+    if (!node) return { problem: withoutIpv6(`node ${owner.name}`) };
     return { target, node, addresses: [node.ip], meaning: ['no service publishes this port'] };
   }
 
-  /** The first node on which somebody has a port. */
+  /** The first node on which a container or process owns the port. */
   async #ownerOf({ port, protocol }: Target): Promise<ClusterNode | undefined> {
     const { call, tracing } = this.#components;
     const owners = call.nodes.map(async (node) => {
@@ -211,9 +214,9 @@ export class DestinationResolver {
       tracing,
     } = this.#components;
     const port = publishedAs(service, target);
-    if ('what' in port) return { trouble: port };
-    const trouble = noBackendProblem(service);
-    if (trouble) return { trouble };
+    if ('what' in port) return { problem: port };
+    const problem = noBackendProblem(service);
+    if (problem) return { problem };
     const holders = this.#holders(service).filter(({ id }) => id === (port.nodeId ?? id));
     const serving = port.isOfHost ? holders : nodes.filter(({ isUp }) => isUp);
     const at = port.places;
@@ -223,12 +226,12 @@ export class DestinationResolver {
       serving.map((one) => (at ? having(one) : this.#reached(one, target))),
     );
     const up = reached.filter((one) => one !== undefined);
-    if (up.length === 0 && at) return { trouble: unassignedAddressProblem(service.name, at) };
-    if (up.length === 0 && serving.length > 0) return { trouble: withoutIpv6('no node') };
+    if (up.length === 0 && at) return { problem: unassignedAddressProblem(service.name, at) };
+    if (up.length === 0 && serving.length > 0) return { problem: withoutIpv6('no node') };
     const node = up.find(({ id }) => id === own?.id) ?? up[0];
     const published = portText({ port: port.published, protocol: port.protocol });
-    const where = port.isOfHost || at ? ` on ${up.map(({ name }) => name).join(', ')} alone` : '';
-    const meaning = `${service.name} publishes its port ${port.target} as ${published}${where}`;
+    const where = port.isOfHost || at ? ` only on ${up.map(({ name }) => name).join(', ')}` : '';
+    const meaning = `${service.name} publishes port ${port.target} as ${published}${where}`;
     return {
       target: { ...target, port: port.published },
       ...{ node, addresses: [node?.ip ?? ''], meaning: [meaning] },
@@ -236,27 +239,27 @@ export class DestinationResolver {
     };
   }
 
-  /** A container that has no name here, by its address on a network that both are on. */
+  /** Resolves a container that has no DNS name here to its address on a shared network. */
   async #neighbour(
     from: Source,
     target: Target,
     to: TracedContainer,
   ): Promise<Found<TraceDestination>> {
-    const station = await this.#components.tracing.ask(to.node, 'station', to.id);
-    const obstacle = obstacleOf(to, station);
-    if (obstacle) return { trouble: obstacle };
-    if (station?.netns === HOST) return this.#onNode(target, to.node);
-    const own = from.station?.endpoints ?? [];
-    const others = station?.endpoints ?? [];
+    const netState = await this.#components.tracing.ask(to.node, 'station', to.id);
+    const obstacle = obstacleOf(to, netState);
+    if (obstacle) return { problem: obstacle };
+    if (netState?.netns === HOST) return this.#onNode(target, to.node);
+    const own = from.netState?.endpoints ?? [];
+    const others = netState?.endpoints ?? [];
     const common = others.find(
       ({ driver, networkId }) =>
         own.some((one) => one.networkId === networkId) &&
         (driver === 'overlay' || to.node.id === from.nodeId),
     );
     if (common) {
-      const nameless = common.network === 'bridge' ? ', where containers have no names' : '';
+      const nameless = common.network === 'bridge' ? ', which has no service discovery' : '';
       const address = target.family === 6 ? common.ipv6 : common.address;
-      if (!address) return { trouble: withoutIpv6(to.name) };
+      if (!address) return { problem: withoutIpv6(to.name) };
       const meaning = [`${to.name} is ${address} on network ${common.network}${nameless}`];
       return { target, addresses: [address], meaning };
     }
@@ -268,7 +271,7 @@ export class DestinationResolver {
       { label: from.label, networks: namesOf(own) },
       { label, networks: namesOf(others) },
     ] as const;
-    return { trouble: noSharedNetworkProblem(...ends, joined) };
+    return { problem: noSharedNetworkProblem(...ends, joined) };
   }
 
   async #throughHost(
@@ -277,32 +280,32 @@ export class DestinationResolver {
     { id, isRunning, name, node }: TracedContainer,
   ): Promise<Found<TraceDestination>> {
     const { call, tracing } = this.#components;
-    const station = await tracing.ask(node, 'station', id);
-    const trouble = obstacleOf({ name, node, isRunning }, station);
-    if (trouble) return { trouble };
+    const netState = await tracing.ask(node, 'station', id);
+    const problem = obstacleOf({ name, node, isRunning }, netState);
+    if (problem) return { problem };
     const isLocal = from?.nodeId === node.id;
-    const bridge = station?.endpoints.find(({ driver }) => driver === 'bridge');
+    const bridge = netState?.endpoints.find(({ driver }) => driver === 'bridge');
     const address = target.family === 6 ? bridge?.ipv6 : bridge?.address;
     if (isLocal && bridge && address) {
       const meaning = [`${name} is ${address} on network ${bridge.network}`];
       return { target, addresses: [address], meaning };
     }
-    if (station?.netns === HOST) return this.#onNode(target, node);
-    const port = (station?.ports ?? [])
+    if (netState?.netns === HOST) return this.#onNode(target, node);
+    const port = (netState?.ports ?? [])
       .filter(({ protocol }) => protocol === target.protocol)
       .find(({ containerPort, hostPort }) => [0, containerPort, hostPort].includes(target.port));
     if (port) {
-      const meaning = [`${name} publishes its port ${port.containerPort} as ${port.hostPort}`];
+      const meaning = [`${name} publishes port ${port.containerPort} as ${port.hostPort}`];
       const published = { ...target, port: port.hostPort };
-      const goal = await this.#onNode(published, node);
-      return 'trouble' in goal ? goal : { ...goal, meaning };
+      const resolved = await this.#onNode(published, node);
+      return 'problem' in resolved ? resolved : { ...resolved, meaning };
     }
     const service = call.manager.readLocal((tx) => findService(tx, name.replace(/\.[^.]+$/, '')));
     if (service) return this.#throughPort(service, target, from && this.#nodeOf(from));
     return {
-      trouble: {
-        what: `${name} on ${node.name} publishes no such port, and has no address outside of its networks.`,
-        advice: 'Make it with --publish, or ask from a container on one of its networks.',
+      problem: {
+        what: `${name} on ${node.name} does not publish this port, and is reachable only from its own networks.`,
+        advice: 'Recreate it with --publish, or trace from a container on one of its networks.',
       },
     };
   }
@@ -310,15 +313,22 @@ export class DestinationResolver {
   async #foreign(from: Source, target: Target): Promise<Found<TraceDestination>> {
     const { name } = target;
     const { tracing } = this.#components;
-    const meant = await tracing.ask(this.#nodeOf(from), 'lookUp', from.containerId, {
+    const resolution = await tracing.ask(this.#nodeOf(from), 'lookUp', from.containerId, {
       name,
       family: target.family,
       isForeign: true,
     });
-    if (meant.addresses.length > 0) return named(target, meant.addresses);
-    const servers = meant.isSilent ? 'no name server outside answers' : 'no name server knows it';
-    const what = `${name} means nothing to ${from.label}: nothing in the swarm has the name, and ${servers}.`;
-    return { trouble: { what, advice: meant.isSilent && name.includes('.') ? SERVERS : NAMES } };
+    if (resolution.addresses.length > 0) return named(target, resolution.addresses);
+    const servers = resolution.isSilent
+      ? 'no upstream DNS server responds'
+      : 'upstream DNS has no record of it';
+    const what = `${from.label} cannot resolve ${name}: nothing in the swarm has this name, and ${servers}.`;
+    return {
+      problem: {
+        what,
+        advice: resolution.isSilent && name.includes('.') ? DNS_ADVICE : NAME_ADVICE,
+      },
+    };
   }
 }
 
@@ -328,65 +338,65 @@ export function sourceOn(node: ClusterNode, label = node.name): Source {
 
 function obstacleOf(
   { isRunning, name, node }: Pick<TracedContainer, 'isRunning' | 'name' | 'node'>,
-  station: InterfaceState | undefined,
+  netState: InterfaceState | undefined,
 ): Problem | undefined {
   const label = `${name} on ${node.name}`;
   if (!isRunning) {
-    return { what: `${label} does not run.`, advice: `Start it: swarmctl start ${name}` };
+    return { what: `${label} is not running.`, advice: `Start it: swarmctl start ${name}` };
   }
-  const wired = station?.endpoints.filter(({ driver }) => driver !== 'null') ?? [];
-  if (station?.netns === HOST || wired.length > 0) return undefined;
+  const wired = netState?.endpoints.filter(({ driver }) => driver !== 'null') ?? [];
+  if (netState?.netns === HOST || wired.length > 0) return undefined;
   return {
-    what: `${label} has no network: it was made with --network none, or taken off all of them.`,
+    what: `${label} has no network: it was created with --network none, or disconnected from all networks.`,
     advice:
-      'Make it anew with a network; one that was taken off can be put back: swarmctl network connect',
+      'Recreate it with a network or, if it was disconnected, reconnect it: swarmctl network connect',
   };
 }
 
 function withoutIpv6(name: string): Problem {
   return {
-    what:
-      name === 'no node' ? 'No node has an address of IPv6.' : `${name} has no address of IPv6.`,
-    advice: 'Ask by IPv4, or see --ipv6 of swarmctl network create.',
+    what: name === 'no node' ? 'No node has an IPv6 address.' : `${name} has no IPv6 address.`,
+    advice: 'Use IPv4, or create the network with swarmctl network create --ipv6.',
   };
 }
 
-/** An address may be used outside as well, so that this is only so if nobody answers. */
+/** The same address may exist outside the swarm, so this is the cause only if nothing responds. */
 function foreign({ label }: Source, address: string, network: string): Problem {
   return {
-    what: `${address} is of the overlay network ${network}, which ${label} is not on.`,
-    advice: 'Ask from a container on it, or a port that the service publishes.',
+    what: `${address} belongs to overlay network ${network}, to which ${label} is not attached.`,
+    advice: 'Trace from a container on that network, or to a published port of the service.',
   };
 }
 
 function named(target: Target, addresses: readonly string[]): TraceDestination {
-  return { target, addresses, meaning: [`${target.name} means ${addresses.join(', ')}`] };
+  return { target, addresses, meaning: [`${target.name} resolves to ${addresses.join(', ')}`] };
 }
 
 function fixed({ label }: Source, target: Target, addresses: readonly string[]): TraceDestination {
-  const what = `/etc/hosts of ${label} leads ${target.name} to ${addresses}, where nobody answers.`;
-  const advice = 'See whether the line is right: the swarm is not asked for a name that is there.';
-  const meaning = [`${target.name} means ${addresses}, by /etc/hosts`];
+  const what = `/etc/hosts of ${label} maps ${target.name} to ${addresses}, which does not respond.`;
+  const advice = "Check that entry: /etc/hosts takes precedence over the swarm's DNS.";
+  const meaning = [`${target.name} resolves to ${addresses} through /etc/hosts`];
   return { target, addresses, meaning, suspicion: { what, advice } };
 }
 
-function misled({ label }: Source, name: string, server: string): Problem {
+function foreignNameserverProblem({ label }: Source, name: string, server: string): Problem {
   return {
-    what: `${label} cannot ask the swarm for ${name}: its /etc/resolv.conf has the name server ${server}, not 127.0.0.11.`,
-    advice: 'Put the line "nameserver 127.0.0.11" back, or restart the container.',
+    what: `${label} cannot resolve ${name} through the swarm's DNS: its /etc/resolv.conf has nameserver ${server} instead of 127.0.0.11.`,
+    advice: 'Restore the line "nameserver 127.0.0.11", or restart the container.',
   };
 }
 
-function silence(from: Source, name: string): Problem {
+function dnsTimeoutProblem(from: Source, name: string): Problem {
   return {
-    what: `The name server in ${from.label} does not answer when it is asked for ${name}.`,
-    advice: 'swarmd repairs its rules within a second; see what changes nftables in the container.',
+    what: `The embedded DNS server in ${from.label} does not respond to queries for ${name}.`,
+    advice:
+      'swarmd restores its rules within a second. Check what modifies nftables in the container.',
   };
 }
 
-function unheard({ name }: ClusterNode, service: TracedService): Problem {
+function missingEndpoints({ name }: ClusterNode, service: TracedService): Problem {
   return {
-    what: `${name} has heard of no task of service ${service.name}, though some run.`,
-    advice: 'Let 7946/tcp pass between all nodes; see swarmctl network doctor',
+    what: `${name} has no endpoints for service ${service.name}, although tasks are running.`,
+    advice: 'Allow 7946/tcp between all nodes, and run swarmctl network doctor.',
   };
 }

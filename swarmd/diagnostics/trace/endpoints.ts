@@ -11,11 +11,11 @@ import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { type TracedService, tracedService } from './services.ts';
 import type { Target } from './target.ts';
 
-/** A container that was named, with the one whose network it uses. */
+/** A container named in a trace. */
 export interface TracedContainer {
   readonly node: ClusterNode;
   readonly name: string;
-  /** Of the container that has the place in the network. */
+  /** The ID of the container that owns the network namespace, which may be another one. */
   readonly id: string;
   readonly isRunning: boolean;
 }
@@ -23,7 +23,7 @@ export interface TracedContainer {
 const SHARED = /^container:(.+)$/;
 const LONGEST_CHAIN = 8;
 
-/** Undefined for a name that no container has. Throws SWM_CONFLICT for one that several nodes have. */
+/** Undefined if no container has the name. Throws SWM_CONFLICT if several nodes have one. */
 export async function findContainer(
   { call, locator }: { readonly call: ClusterCall; readonly locator: Locator },
   text: string,
@@ -62,8 +62,8 @@ export async function inspect(
 }
 
 /**
- * The service that has a published port. Several may have it, each on other addresses; which interface has
- * one, only the nodes know.
+ * The service that publishes a port. Several may, each on different addresses; only the nodes know
+ * which interface has an address.
  */
 export function findPublisher(
   tx: ReadTx,
@@ -79,13 +79,13 @@ export function findPublisher(
   return service && tracedService(tx, service);
 }
 
-/** By name, or by id. */
+/** Finds a service by name or ID. */
 export function findService(tx: ReadTx, text: string): TracedService | undefined {
   const service = tx.get('service', text) ?? tx.find('service', { name: text })[0];
   return service && tracedService(tx, service);
 }
 
-/** The name of the overlay whose containers have such addresses. */
+/** The name of the overlay whose subnet contains the address. */
 export function findOverlay(tx: ReadTx, address: string): string | undefined {
   const own = `${address}/${address.includes(':') ? 128 : 32}`;
   const isIn = ({ subnet }: { readonly subnet: string }) =>

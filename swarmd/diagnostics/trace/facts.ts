@@ -11,82 +11,82 @@ import type {
 import type { Problem } from '../problems.ts';
 import type { Target } from './target.ts';
 
-/** A namespace of a node. */
+/** A network namespace on a node. */
 export interface NodeNamespace {
   readonly nodeId: string;
   readonly netns: string;
 }
 
-/** Where packets begin. */
+/** The source of a trace. */
 export interface Source extends NodeNamespace {
   /** `web.1 on node-1`. */
   readonly label: string;
   /** '' for a node. */
   readonly containerId: string;
-  /** Of a container. */
-  readonly station?: InterfaceState | undefined;
+  /** Set for a container. */
+  readonly netState?: InterfaceState | undefined;
 }
 
-/** The way to one of those who may get the packets. */
+/** The path to one backend. */
 export interface Leg {
   readonly candidate: Candidate;
-  /** Where it was tried from: the client itself, or the balancer that chose for it. */
+  /** Where the probe started: the client, or the load balancer that serves it. */
   readonly from: NodeNamespace;
   readonly outcome: Outcome;
-  /** Undefined while its node does not answer; `failure` says why. */
-  readonly station?: InterfaceState | undefined;
+  /** Undefined if the backend's node does not respond; `failure` says why. */
+  readonly netState?: InterfaceState | undefined;
   readonly failure?: string;
-  /** What others see of that node. */
+  /** Why that node is unreachable. */
   readonly absence?: Problem;
-  /** The kernel takes connections for it all the same. */
+  /** The kernel still accepts connections for a paused container. */
   readonly isPaused?: boolean;
 }
 
-/** All that is known about one way, before anybody judges it. */
+/** Everything measured on one path: the input of the verdict. */
 export interface TraceFacts {
   readonly target: Target;
   readonly from: Source;
-  /** What the target means, in sentences. */
+  /** How the target was resolved, one sentence per step. */
   readonly meaning: readonly string[];
-  /** Why nothing can be sent at all. */
+  /** Why no probe could be sent. */
   readonly obstacle?: Problem | undefined;
-  /** The address that is asked, and where it leads as the source sees it. */
+  /** The probed address, and its route as seen from the source. */
   readonly address?: string;
   readonly destination?: Destination;
-  /** The nodes that a client outside could ask as well, by name. */
+  /** The names of the nodes that were probed as entry points for an external client. */
   readonly entries?: { readonly answering: readonly string[]; readonly silent: readonly string[] };
-  /** Where the port of a node leads, when that is what is asked. */
+  /** Where the port leads, if the target is a port of a node. */
   readonly entry?:
     | (Destination & {
         readonly nodeId: string;
-        /** Why it does not say. */
+        /** The error, if the node's daemon did not respond. */
         readonly silence?: string;
         readonly absence?: Problem;
       })
     | undefined;
-  /** What it is if nobody answers at the address. */
+  /** The likely cause if the address does not respond. */
   readonly suspicion?: Problem | undefined;
-  /** What a client meets. */
+  /** The outcome of the client's own probe. */
   readonly first?: Outcome;
   readonly legs: readonly Leg[];
-  /** Of those who may get packets, beyond `legs`. */
+  /** The number of backends beyond `legs`. */
   readonly untried: number;
-  /** Those that get no new connections. */
-  readonly resting: number;
-  readonly sightings: readonly (TraceEvent & { readonly nodeId: string })[];
+  /** The number of backends that get no new connections. */
+  readonly draining: number;
+  readonly events: readonly (TraceEvent & { readonly nodeId: string })[];
   readonly past: readonly (RepairedDrift & { readonly nodeId: string })[];
-  /** Of the ways that the packets and their answers take. */
-  readonly detours: readonly (Misroute & { readonly nodeId: string })[];
-  /** Where no more connections can be kept. */
-  readonly shortages: readonly (Exhaustion & { readonly nodeId: string })[];
+  /** Misroutes on the forward and return paths. */
+  readonly misroutes: readonly (Misroute & { readonly nodeId: string })[];
+  /** Namespaces whose conntrack table is full. */
+  readonly exhaustions: readonly (Exhaustion & { readonly nodeId: string })[];
   readonly nodes: readonly { readonly id: string; readonly name: string }[];
 }
 
-/** One line of the answer. */
+/** One line of the trace output. */
 export interface Hop {
   readonly at: string;
   readonly what: string;
-  /** Undefined where nothing was to be seen. */
+  /** Undefined if the hop was not observed. */
   readonly isOk: boolean | undefined;
 }
 
@@ -97,6 +97,6 @@ export interface TraceVerdict {
   readonly reached: 'yes' | 'partly' | 'no';
   readonly hops: readonly Hop[];
   readonly causes: readonly Problem[];
-  /** What was wrong a moment ago, and is not any more. */
+  /** Drift that was repaired recently. */
   readonly notes: readonly string[];
 }

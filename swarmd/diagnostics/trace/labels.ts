@@ -8,29 +8,29 @@ export function nodeName({ nodes }: Pick<TraceFacts, 'nodes'>, nodeId: string): 
   return nodes.find(({ id }) => id === nodeId)?.name ?? nodeId;
 }
 
-/** `web.1 on node-1`, `node-1`, or `the balancer on node-1`. */
-export function labelOf(facts: TraceFacts, spot: NodeNamespace): string {
-  const node = nodeName(facts, spot.nodeId);
-  if (spot.netns === HOST) return node;
-  if (isSame(facts.from, spot)) return facts.from.label;
+/** `web.1 on node-1`, `node-1`, or `the load balancer on node-1`. */
+export function labelOf(facts: TraceFacts, location: NodeNamespace): string {
+  const node = nodeName(facts, location.nodeId);
+  if (location.netns === HOST) return node;
+  if (isSame(facts.from, location)) return facts.from.label;
   const network = networkOf(facts);
-  if (network?.netns === spot.netns) return `network ${network.name} on ${node}`;
-  const leg = facts.legs.find((one) => isSame(namespaceOf(one), spot));
-  return leg ? `${leg.candidate.name} on ${node}` : `the balancer on ${node}`;
+  if (network?.netns === location.netns) return `network ${network.name} on ${node}`;
+  const leg = facts.legs.find((one) => isSame(namespaceOf(one), location));
+  return leg ? `${leg.candidate.name} on ${node}` : `the load balancer on ${node}`;
 }
 
-/** Where the container of a leg is; nowhere while its node is away. */
+/** The backend's namespace; a placeholder if its node is unreachable. */
 export function namespaceOf({
   candidate,
-  station,
-}: Pick<Leg, 'candidate' | 'station'>): NodeNamespace {
-  return { nodeId: candidate.nodeId, netns: station?.netns ?? '?' };
+  netState,
+}: Pick<Leg, 'candidate' | 'netState'>): NodeNamespace {
+  return { nodeId: candidate.nodeId, netns: netState?.netns ?? '?' };
 }
 
 export const isSame = (a: NodeNamespace, b: NodeNamespace): boolean =>
   a.nodeId === b.nodeId && a.netns === b.netns;
 
-/** The network that leads to the tasks. */
+/** The network that connects to the backends. */
 export function networkOf({
   destination,
   entry,

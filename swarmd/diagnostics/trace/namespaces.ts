@@ -4,12 +4,12 @@ import { HOST, isSame, namespaceOf, networkOf } from './labels.ts';
 
 type Ends = Pick<TraceFacts, 'destination' | 'entry' | 'from'>;
 
-/** The namespaces that packets pass; of hosts only those at the ends. */
+/** The namespaces that packets cross. Host namespaces are included only at the ends. */
 export function namespacesOf(
   facts: Ends & { readonly legs: readonly Omit<Leg, 'outcome'>[] },
 ): NodeNamespace[] {
   const legs = facts.legs.flatMap((leg) => [leg.from, namespaceOf(leg)]);
-  // Its firewall counts also where the port leads to no container.
+  // The entry node's firewall matters even if the port leads to no container.
   const asked =
     facts.entry && !facts.entry.silence ? [{ nodeId: facts.entry.nodeId, netns: HOST }] : [];
   const ends = [facts.from, ...asked, ...balancersOf(facts), ...legs];
@@ -18,13 +18,13 @@ export function namespacesOf(
   return [...ends, ...ends.map(({ nodeId }) => ({ nodeId, netns: network.netns }))];
 }
 
-/** Where packets and answers are sent from on their way, and to which address. */
+/** The routes to check: each namespace that sends packets or replies, with their destination. */
 export function pathsOf(
   facts: Ends & Pick<TraceFacts, 'address' | 'first' | 'legs'>,
 ): (Egress & NodeNamespace)[] {
   const { address = '', entry, first, from, legs } = facts;
-  const way = ({ netns, nodeId }: NodeNamespace, to: string) => ({ netns, nodeId, address: to });
-  const host = (nodeId: string, to: string) => way({ netns: HOST, nodeId }, to);
+  const egress = ({ netns, nodeId }: NodeNamespace, to: string) => ({ netns, nodeId, address: to });
+  const host = (nodeId: string, to: string) => egress({ netns: HOST, nodeId }, to);
   const { dataPathPort: port = 0, mtu = 0, overhead = 0 } = networkOf(facts) ?? {};
   const between = (nodeId: string, { source, destination }: NodePair) => {
     return { ...host(nodeId, destination), bytes: mtu + overhead, flow: { source, port } };
@@ -34,24 +34,27 @@ export function pathsOf(
     const { nodeId, wire } = candidate;
     return [
       ...(isSame(leg.from, from) || leg.from.netns === HOST
-        ? [way(leg.from, candidate.address)]
+        ? [egress(leg.from, candidate.address)]
         : []),
-      ...balancersOf(facts).map((spot) => ({ ...way(spot, candidate.address), forwards: true })),
+      ...balancersOf(facts).map((location) => ({
+        ...egress(location, candidate.address),
+        forwards: true,
+      })),
       ...(wire
         ? [
             between(leg.from.nodeId, wire),
             between(nodeId, { source: wire.destination, destination: wire.source }),
           ]
         : []),
-      way(namespaceOf(leg), outcome.source ?? ''),
+      egress(namespaceOf(leg), outcome.source ?? ''),
     ];
   });
-  // A port of host mode is forwarded too, unless the container has the host's network.
+  // A host-mode port is forwarded too, unless the container uses the host network.
   const forwards =
     entry?.balancer !== undefined || legs.some((leg) => namespaceOf(leg).netns !== HOST);
   const back = entry && first?.source;
   return [
-    way(from, address),
+    egress(from, address),
     ...(back ? [{ ...host(entry.nodeId, back), forwards }] : []),
     ...(entry?.gate ? [host(entry.nodeId, entry.gate)] : []),
     ...(entry?.hostSide ? [host(entry.nodeId, entry.hostSide)] : []),
@@ -59,11 +62,11 @@ export function pathsOf(
   ].filter((one) => one.address !== '');
 }
 
-/** Who chooses for a virtual address is on the source's node, for a published port on the one asked. */
+/** A VIP's load balancer is on the source node; a published port's is on the entry node. */
 function balancersOf({ destination, entry, from }: Ends): NodeNamespace[] {
-  const spots = [
+  const locations = [
     { nodeId: from.nodeId, netns: destination?.balancer },
     { nodeId: entry?.nodeId ?? '', netns: entry?.balancer },
   ];
-  return spots.flatMap(({ netns, nodeId }) => (netns ? [{ netns, nodeId }] : []));
+  return locations.flatMap(({ netns, nodeId }) => (netns ? [{ netns, nodeId }] : []));
 }

@@ -4,17 +4,17 @@ import { HOST, isSame, labelOf, networkOf } from './labels.ts';
 import { misrouteProblem } from './misroutes.ts';
 import { namespacesOf } from './namespaces.ts';
 
-/** Repairs that may have to do with what somebody noticed just now. */
+/** Repairs this recent may explain a failure that the user just saw. */
 const RECENT_MS = 60_000;
 const NOTES_MAX = 5;
-/** What was repaired since then was missing while packets were sent. */
+/** State repaired this recently was missing while the probes were sent. */
 const FRESH_MS = 5_000;
 
 type Repaired = TraceFacts['past'][number];
 
 const isFresh = ({ agoMs }: Repaired): boolean => agoMs < FRESH_MS;
 
-/** What was missing on the way of the packets, though swarmd repairs it. */
+/** Drift that affected the probes, although swarmd has repaired it. */
 export function repairCauses(facts: TraceFacts): Problem[] {
   const found = facts.past.filter(isFresh);
   const places = new Set(found.flatMap((one) => placeOf(facts, one) ?? []));
@@ -26,34 +26,37 @@ export function repairCauses(facts: TraceFacts): Problem[] {
   );
 }
 
-/** Whether it is among `repairCauses` what a place lacks. */
-export function isRepairedAt({ past }: TraceFacts, spot: NodeNamespace): boolean {
-  return past.some((one) => isFresh(one) && isSame(one, spot));
+/** Whether `repairCauses` already reports the drift of a namespace. */
+export function isRepairedAt({ past }: TraceFacts, location: NodeNamespace): boolean {
+  return past.some((one) => isFresh(one) && isSame(one, location));
 }
 
-/** New connections are thrown away where the kernel can remember no more of them. */
+/** The kernel drops new connections when the conntrack table is full. */
 export function exhaustionCauses(facts: TraceFacts): Problem[] {
-  return facts.shortages.map(({ used, ...spot }) => exhaustionProblem(labelOf(facts, spot), used));
+  return facts.exhaustions.map(({ used, ...location }) =>
+    exhaustionProblem(labelOf(facts, location), used),
+  );
 }
 
 export function exhaustionProblem(place: string, used?: string): Problem {
   return {
-    what: `The table of connections of ${place} is full${used ? ` (${used})` : ''}.`,
-    advice: 'See who has so many (conntrack -L), or raise net.netfilter.nf_conntrack_max.',
+    what: `The conntrack table of ${place} is full${used ? ` (${used})` : ''}.`,
+    advice:
+      'Find the source of the connections (conntrack -L), or raise net.netfilter.nf_conntrack_max.',
   };
 }
 
-/** Routes and rules of others that lead packets, or their answers, elsewhere. */
+/** Foreign routes and rules that misroute packets or replies. */
 export function misrouteCauses(facts: TraceFacts): Problem[] {
-  // Hosts of clouds have such devices: these explain nothing but that large packets get lost.
+  // Low-MTU interfaces are common on cloud hosts, and explain only the loss of large packets.
   const mtu = networkOf(facts)?.mtu ?? 0;
-  const isNarrow = facts.legs.some(({ outcome }) => (outcome.largest ?? mtu) < mtu);
-  return facts.detours
-    .filter(({ device }) => isNarrow || !device?.is.startsWith('mtu'))
+  const hasLowMtu = facts.legs.some(({ outcome }) => (outcome.largest ?? mtu) < mtu);
+  return facts.misroutes
+    .filter(({ device }) => hasLowMtu || !device?.is.startsWith('mtu'))
     .map((one) => misrouteProblem(labelOf(facts, one), one));
 }
 
-/** Repairs on the way, whose damage may be what somebody noticed. */
+/** Recent repairs on the path, which may explain an earlier failure. */
 export function notesOf(facts: TraceFacts): string[] {
   return facts.past
     .filter((one) => one.agoMs < RECENT_MS && placeOf(facts, one))
@@ -61,20 +64,20 @@ export function notesOf(facts: TraceFacts): string[] {
     .slice(0, NOTES_MAX)
     .map((one) => {
       const seconds = Math.max(1, Math.round(one.agoMs / 1_000));
-      const often = one.times > 1 ? `, and ${one.times} times within the last minute` : '';
+      const often = one.times > 1 ? ` (${one.times} times in the last minute)` : '';
       return `${seconds} s ago${often} swarmd repaired ${placeOf(facts, one)}: ${one.what}`;
     });
 }
 
-/** Undefined for what the packets do not pass. */
+/** Undefined for a namespace that is not on the path. */
 function placeOf(facts: TraceFacts, { netns, nodeId }: Repaired): string | undefined {
-  const spot = { netns, nodeId };
-  const isOnWay =
-    netns === HOST ? passesHosts(facts) : namespacesOf(facts).some((one) => isSame(one, spot));
-  return isOnWay ? labelOf(facts, spot) : undefined;
+  const location = { netns, nodeId };
+  const isOnPath =
+    netns === HOST ? passesHosts(facts) : namespacesOf(facts).some((one) => isSame(one, location));
+  return isOnPath ? labelOf(facts, location) : undefined;
 }
 
-/** Inside an overlay the rules and bridges of hosts do not matter. */
+/** Host rules and bridges do not affect traffic inside an overlay. */
 function passesHosts(facts: TraceFacts): boolean {
   const network = networkOf(facts);
   return facts.entry !== undefined || !network?.isOverlay || network.isEsp;

@@ -10,28 +10,28 @@ export interface PublishedPort {
   readonly protocol: TracedProtocol;
   readonly published: number;
   readonly target: number;
-  /** Only on the nodes that have a task. */
+  /** Host mode: published only on nodes that run a task. */
   readonly isOfHost: boolean;
-  /** The one node that has this number, where each chooses its own. */
+  /** The node that chose this port number, if each node chooses its own. */
   readonly nodeId?: string;
-  /** The only addresses and interfaces that it is published on. */
+  /** The addresses and interfaces that the port is restricted to. */
   readonly places?: readonly string[];
 }
 
-/** A service as far as it matters to who wants to reach it. */
+/** The parts of a service that affect its reachability. */
 export interface TracedService {
   readonly id: string;
   readonly name: string;
   readonly networks: readonly string[];
   readonly ports: readonly PublishedPort[];
-  /** Those that should run. */
+  /** The tasks that should be running. */
   readonly tasks: readonly {
     readonly nodeId: string;
     readonly isRunning: boolean;
-    /** As `preparing: pulling the image`. */
+    /** For example `preparing: pulling the image`. */
     readonly state: string;
   }[];
-  /** Why the last one ended that did not work. */
+  /** The error of the most recently failed task. */
   readonly lastFailure: string;
 }
 
@@ -74,7 +74,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
   };
 }
 
-/** The numbers that nodes gave a port without one. */
+/** The port numbers that nodes assigned dynamically. */
 function chosenFor({ protocol, targetPort }: PortConfig, tasks: readonly Task[]) {
   return tasks
     .filter(({ status }) => status?.state === TaskState.RUNNING)
@@ -102,7 +102,7 @@ function lastFailureOf(tasks: readonly Task[]): string {
   return failed.sort((a, b) => at(b) - at(a))[0]?.status?.err ?? '';
 }
 
-/** Why a service is not found by who should know its name; undefined when nothing explains it. */
+/** Why a service's name does not resolve for a client; undefined if there is no explanation. */
 export function whyNotFound(
   service: TracedService,
   from: { readonly label: string; readonly networks: readonly string[] },
@@ -113,40 +113,43 @@ export function whyNotFound(
   return noSharedNetworkProblem(from, { label: `service ${name}`, networks }, networks[0]);
 }
 
-/** Why nobody serves; undefined when somebody does. */
+/** Why a service has no backend; undefined if it has one. */
 export function noBackendProblem({ lastFailure, name, tasks }: TracedService): Problem | undefined {
   if (tasks.length === 0) {
-    const advice = `Give it some: swarmctl service scale ${name}=1`;
+    const advice = `Scale it up: swarmctl service scale ${name}=1`;
     return { what: `Service ${name} has no tasks.`, advice };
   }
   if (!tasks.some(({ isRunning }) => isRunning)) {
     const states = [...new Set(tasks.map(({ state }) => state))].join('; ');
-    const last = lastFailure && `, and the last one ended: ${lastFailure}`;
-    const what = `No task of service ${name} runs (${states})${last}.`;
-    return { what, advice: `See why: swarmctl service ps ${name}` };
+    const last = lastFailure && `; the last failure was: ${lastFailure}`;
+    const what = `Service ${name} has no running task (${states})${last}.`;
+    return { what, advice: `For details, run: swarmctl service ps ${name}` };
   }
   return undefined;
 }
 
-/** Two that have no network in common. */
+/** Reports two endpoints that share no network. */
 export function noSharedNetworkProblem(
   from: { readonly label: string; readonly networks: readonly string[] },
   to: { readonly label: string; readonly networks: readonly string[] },
   joined = '',
 ): Problem {
-  const listed = (names: readonly string[]) => (names.length > 0 ? names.join(', ') : 'none');
+  const listed = (names: readonly string[]) =>
+    names.length > 0
+      ? `${names.length > 1 ? 'networks' : 'network'} ${names.join(', ')}`
+      : 'no network';
   return {
     what:
-      `${from.label} and ${to.label} have no network in common: ` +
-      `the one has ${listed(from.networks)}, the other ${listed(to.networks)}.`,
+      `${from.label} is attached to ${listed(from.networks)}, and ` +
+      `${to.label} to ${listed(to.networks)}: they share no network.`,
     advice: joined
-      ? `Put both on one: swarmctl service update --network-add ${joined} SERVICE, or ` +
+      ? `Attach both to one network: swarmctl service update --network-add ${joined} SERVICE, or ` +
         `swarmctl network connect ${joined} CONTAINER`
-      : 'Put both on one: see swarmctl network create -d overlay --attachable',
+      : 'Attach both to one network. To create one: swarmctl network create -d overlay --attachable NAME',
   };
 }
 
-/** The published port that is meant, by its own number or by the one inside; or why there is none. */
+/** Finds a published port by its published or target number, or says why there is none. */
 export function publishedAs(
   { name, ports }: Pick<TracedService, 'name' | 'ports'>,
   target: Target,
@@ -158,21 +161,23 @@ export function publishedAs(
       : (same.find(({ published }) => published === target.port) ??
         same.find((port) => port.target === target.port));
   if (found) return found;
-  const wanted = target.port ? `port ${portText(target)}` : `any port of ${target.protocol}`;
+  const wanted = target.port
+    ? `port ${portText(target)}`
+    : `any ${target.protocol.toUpperCase()} port`;
   const others = ports.map(({ protocol, published }) => portText({ port: published, protocol }));
   return {
-    what: `Service ${name} does not publish ${wanted}${others.length > 0 ? `, but ${others.join(', ')}` : ''}.`,
+    what: `Service ${name} does not publish ${wanted}${others.length > 0 ? `; it publishes ${others.join(', ')}` : ''}.`,
     advice:
-      'From outside of its networks only published ports are reached: ' +
+      'Only published ports are reachable from outside its networks: ' +
       `swarmctl service update --publish-add ${publishing(target)} ${name}`,
   };
 }
 
 export function unassignedAddressProblem(name: string, addresses: readonly string[]): Problem {
   return {
-    what: `Service ${name} publishes the port at ${addresses.join(', ')} alone, where no node is reached.`,
+    what: `Service ${name} publishes the port only at ${addresses.join(', ')}, where no node is reachable.`,
     advice:
-      'See whether a node that is ready has that. Ask a loopback address from the node itself, and one of IPv4 without -6.',
+      'Check that a ready node has that address or interface. Trace a loopback address from the node itself, and an IPv4 address without -6.',
   };
 }
 

@@ -3,22 +3,22 @@ import { canonicalIpv6 } from '../../../common/net/dual-stack.ts';
 import type { TracedFamily, TracedProtocol } from '../../../netdriver/index.ts';
 import { badRequest } from '../../api/http/errors.ts';
 
-/** What packets are to reach, as a user names it. */
+/** The destination of a trace, as the user wrote it. */
 export interface Target {
-  /** '' for a port alone. */
+  /** '' for `:PORT`. */
   readonly name: string;
-  /** 0 when none was named. */
+  /** 0 if no port was given. */
   readonly port: number;
   readonly protocol: TracedProtocol;
-  /** Of IP. */
+  /** The IP version. */
   readonly family: TracedFamily;
 }
 
 const PORT_MAX = 65_535;
 
 /**
- * From `NAME`, `NAME:PORT` or `:PORT`, which may end in `/tcp` or `/udp`. An IPv6 address with a port is in
- * brackets.
+ * Parses `NAME`, `NAME:PORT` or `:PORT`, with an optional `/tcp` or `/udp`. An IPv6 address with a
+ * port needs brackets.
  */
 export function parseTarget(
   text: string,
@@ -32,13 +32,15 @@ export function parseTarget(
   const name = isIP(ipv6) === 6 ? canonicalIpv6(ipv6) : found;
   const family = isIP(name) === 6 ? 6 : wanted;
   if (name.includes(':') && isIP(name) === 0) {
-    throw badRequest(`"${text}" is no NAME:PORT; one with an IPv6 address is as [fd00::1]:80`);
+    throw badRequest(
+      `invalid destination "${text}": expected NAME:PORT, or [fd00::1]:80 for an IPv6 address`,
+    );
   }
-  if (wanted === 6 && isIP(name) === 4) throw badRequest(`${name} is no address of IPv6`);
+  if (wanted === 6 && isIP(name) === 4) throw badRequest(`${name} is not an IPv6 address`);
   if (digits !== undefined && (port === 0 || port > PORT_MAX)) {
-    throw badRequest(`there is no port ${digits}: they go from 1 to ${PORT_MAX}`);
+    throw badRequest(`invalid port ${digits}: must be between 1 and ${PORT_MAX}`);
   }
-  if (!name && !port) throw badRequest('say what is to be reached: a NAME, NAME:PORT or :PORT');
+  if (!name && !port) throw badRequest('a destination is required: NAME, NAME:PORT or :PORT');
   return { name, port, protocol: (named as TracedProtocol | undefined) ?? protocol, family };
 }
 

@@ -13,54 +13,54 @@ import { namespacesOf, pathsOf } from './namespaces.ts';
 import { callTracer } from './remote-tracer.ts';
 import type { Target } from './target.ts';
 
-/** What answers at all answers well within this; the second look is more patient. */
+/** Ample for a working path. The second probe waits longer. */
 export const FIRST_TIMEOUT_MS = 1_500;
-/** The kernel gives up the search for a neighbour after three seconds. */
-const SECOND_MS = 3_500;
-/** Until all nodes were asked to watch, and those have begun that are too old to say so. */
+/** The kernel gives up neighbour resolution after three seconds. */
+const SECOND_TIMEOUT_MS = 3_500;
+/** Time for all nodes to start watching, including releases too old to confirm it. */
 const PREPARATION_MS = 700;
-/** Tasks that are tried one by one; a service may have thousands. */
+/** How many backends are probed individually; a service may have thousands. */
 const LEGS_MAX = 16;
 const ENTRIES_MAX = 50;
 
-/** Where a source sends to, and what led there. */
+/** The resolved destination of a trace. */
 export interface TraceDestination {
   readonly target: Target;
-  /** A client takes any of them. */
+  /** A client may use any of them. */
   readonly addresses: readonly string[];
   readonly meaning: readonly string[];
   /** The node that has the address. */
   readonly node?: ClusterNode | undefined;
   readonly suspicion?: TraceFacts['suspicion'];
-  /** The nodes that should all answer alike. */
+  /** The entry nodes, which should all respond alike. */
   readonly entries?: readonly ClusterNode[];
-  /** What became of that. */
+  /** The result of probing `entries`. */
   readonly tried?: TraceFacts['entries'];
 }
 
 type Tried = Pick<TraceFacts, 'first' | 'legs'>;
 
-/** Where packets lead. */
+/** The route to a destination, with its backends. */
 export interface TraceRoute {
   readonly destination: Destination;
   readonly entry?: TraceFacts['entry'];
-  /** Where those who may get them are tried from. */
+  /** The namespace from which the backends are probed. */
   readonly start: NodeNamespace;
   readonly parts: readonly Omit<Leg, 'outcome'>[];
-  /** Packets got lost there just now: it is looked at closely, even if these get through. */
+  /** Packets were just lost on this route, so watch it even if the first probes succeed. */
   readonly isSuspect?: boolean;
 }
 
-/** What is to be sent, and from where. */
+/** The probes to send. */
 interface Plan extends Pick<TraceRoute, 'parts' | 'start'> {
   readonly from: NodeNamespace;
   readonly target: Target;
   readonly address: string;
-  /** Of the overlay that leads to them, if one does. */
+  /** The overlay's MTU, if the backends are on one. */
   readonly mtu: number | false | undefined;
 }
 
-/** Sends packets from a source to a goal, and gathers what the nodes on the way know of them. */
+/** Sends probes from a source to a destination, and collects what the nodes on the path observe. */
 export class Tracing {
   readonly #call: ClusterCall;
   readonly #clock: Clock;
@@ -74,14 +74,14 @@ export class Tracing {
     return callTracer({ call: this.#call, clock: this.#clock }, node, method, ...args);
   }
 
-  /** Of the nodes that a client may ask, the first that does not answer, if there is one. */
+  /** Selects the first entry node that does not respond, if there is one. */
   async worstEntry(
-    goal: TraceDestination,
+    resolved: TraceDestination,
     from: (entry: ClusterNode) => Source,
   ): Promise<TraceDestination> {
-    const { entries = [], target } = goal;
+    const { entries = [], target } = resolved;
     const { port, protocol } = target;
-    if (entries.length < 2) return goal;
+    if (entries.length < 2) return resolved;
     const outcomes = await Promise.all(
       entries.slice(0, ENTRIES_MAX).map(async (node) => {
         const attempt = { address: node.ip, port, protocol, timeoutMs: FIRST_TIMEOUT_MS };
@@ -92,19 +92,19 @@ export class Tracing {
     const [answering, silent] = [true, false].map((isOk) =>
       outcomes.filter((one) => one.isOk === isOk).map(({ node }) => node),
     ) as [ClusterNode[], ClusterNode[]];
-    // A server of UDP need not answer. If it does through one node, it would through all.
-    if (protocol === 'udp' && answering.length === 0) return goal;
-    const node = silent[0] ?? goal.node;
+    // A UDP server need not reply. If it replies through one node, it should through all.
+    if (protocol === 'udp' && answering.length === 0) return resolved;
+    const node = silent[0] ?? resolved.node;
     const names = (some: readonly ClusterNode[]) => some.map(({ name }) => name);
     return {
-      ...goal,
+      ...resolved,
       ...(node ? { node, addresses: [node.ip] } : {}),
       tried: { answering: names(answering), silent: names(silent) },
     };
   }
 
-  async run(from: Source, goal: TraceDestination): Promise<TraceFacts> {
-    const { destination, entry } = await this.#leadsTo(from, goal);
+  async run(from: Source, resolved: TraceDestination): Promise<TraceFacts> {
+    const { destination, entry } = await this.#leadsTo(from, resolved);
     const { candidates } = entry ?? destination;
     const open = candidates.filter(({ weight }) => weight > 0);
     const start = entry ? { nodeId: entry.nodeId, netns: entry.balancer ?? HOST } : from;
@@ -113,35 +113,35 @@ export class Tracing {
         return { candidate, from: start, ...(await this.#stateOf(candidate)) };
       }),
     );
-    const facts = await this.follow(from, goal, { destination, entry, start, parts });
+    const facts = await this.follow(from, resolved, { destination, entry, start, parts });
     const untried = open.length - parts.length;
-    return { ...facts, untried, resting: candidates.length - open.length };
+    return { ...facts, untried, draining: candidates.length - open.length };
   }
 
-  /** To those who are known to get what is sent to the goal. */
+  /** Traces a route whose backends are already known. */
   async follow(
     from: Source,
-    goal: TraceDestination,
+    resolved: TraceDestination,
     { destination, entry, isSuspect, parts, start }: TraceRoute,
   ): Promise<TraceFacts> {
-    const { meaning, suspicion, target, tried: entries } = goal;
+    const { meaning, suspicion, target, tried: entries } = resolved;
     const { network } = entry ?? destination;
-    const [address = ''] = goal.addresses;
+    const [address = ''] = resolved.addresses;
     const plan = { from, start, target, address, parts, mtu: network?.isOverlay && network.mtu };
     const tried = await this.#try(plan, FIRST_TIMEOUT_MS);
-    const way = { address, destination, entry, from };
-    const spots = namespacesOf({ ...way, legs: parts });
+    const route = { address, destination, entry, from };
+    const locations = namespacesOf({ ...route, legs: parts });
     const isDone = !isSuspect && isClear(target, tried);
-    const isNarrow = tried.legs.some(({ outcome }) => (outcome.largest ?? 0) < (plan.mtu || 0));
+    const hasLowMtu = tried.legs.some(({ outcome }) => (outcome.largest ?? 0) < (plan.mtu || 0));
     const seen = isDone
-      ? { ...tried, sightings: [] }
-      : await this.#watched(spots, () => this.#try(plan, SECOND_MS));
+      ? { ...tried, events: [] }
+      : await this.#watched(locations, () => this.#try(plan, SECOND_TIMEOUT_MS));
     return {
-      ...{ target, meaning, suspicion, ...way, ...seen },
-      shortages: isDone ? [] : await this.#shortages(spots),
-      detours: isDone && !isNarrow ? [] : await this.#detours(pathsOf({ ...way, ...seen })),
-      ...{ untried: 0, resting: 0 },
-      past: await this.#pastDamage(spots),
+      ...{ target, meaning, suspicion, ...route, ...seen },
+      exhaustions: isDone ? [] : await this.#exhaustions(locations),
+      misroutes: isDone && !hasLowMtu ? [] : await this.#misroutes(pathsOf({ ...route, ...seen })),
+      ...{ untried: 0, draining: 0 },
+      past: await this.#pastDamage(locations),
       ...(entries ? { entries } : {}),
       nodes: this.nodes,
     };
@@ -151,24 +151,24 @@ export class Tracing {
     return this.#call.nodes.map(({ id, name }) => ({ id, name }));
   }
 
-  /** What the source's node makes of the addresses, and the node that has them of the port. */
+  /** Looks up the addresses on the source node, and the port on the entry node. */
   async #leadsTo(
     { containerId, nodeId }: Source,
     { addresses, node, target: { port, protocol } }: TraceDestination,
   ): Promise<{ destination: Destination; entry: TraceFacts['entry'] }> {
     const own = this.node(nodeId);
-    const ways = await Promise.all(
+    const routes = await Promise.all(
       addresses
         .slice(0, LEGS_MAX)
         .map((address) => this.ask(own, 'destination', containerId, address, port)),
     );
-    const candidates = ways.flatMap((way) => way.candidates);
+    const candidates = routes.flatMap((route) => route.candidates);
     const at = { address: addresses[0] ?? '', port };
     const entry = node && port > 0 ? await this.#entryOf(node, protocol, at) : undefined;
-    return { destination: { ...ways[0], candidates }, entry };
+    return { destination: { ...routes[0], candidates }, entry };
   }
 
-  /** What is published goes on while the daemon is away, which alone knows where it leads. */
+  /** Published ports keep working while the daemon is down, but only the daemon knows their backends. */
   async #entryOf(
     node: ClusterNode,
     protocol: Target['protocol'],
@@ -177,12 +177,12 @@ export class Tracing {
     try {
       return { ...(await this.ask(node, 'entry', protocol, at)), nodeId: node.id };
     } catch (error) {
-      const absence = await this.#absenceOf(node);
+      const absence = await this.#unreachabilityOf(node);
       return { nodeId: node.id, candidates: [], silence: errorMessage(error), absence };
     }
   }
 
-  /** As a client does, and beside it each of those who may get it. */
+  /** Probes the address as a client would, and each backend in parallel. */
   async #try({ address, from, mtu, parts, start, target }: Plan, timeoutMs: number) {
     const { port, protocol } = target;
     const to = (one: string, its: number) => ({ address: one, port: its, protocol, timeoutMs });
@@ -202,57 +202,57 @@ export class Tracing {
     return { ...(first ? { first } : {}), legs };
   }
 
-  /** The same again, while the kernels of all nodes on the way tell what they do with it. */
+  /** Repeats the probes with kernel packet tracing enabled on all nodes of the path. */
   async #watched(
-    spots: readonly NodeNamespace[],
+    locations: readonly NodeNamespace[],
     attempt: () => Promise<Tried>,
-  ): Promise<Tried & Pick<TraceFacts, 'sightings'>> {
-    const watching = this.#eachNode(spots, async (node, namespaces) => {
-      const ms = PREPARATION_MS + SECOND_MS;
+  ): Promise<Tried & Pick<TraceFacts, 'events'>> {
+    const watching = this.#eachNode(locations, async (node, namespaces) => {
+      const ms = PREPARATION_MS + SECOND_TIMEOUT_MS;
       const seen = await this.ask(node, 'watch', [...new Set([HOST, ...namespaces])], ms);
       return seen.map((one) => ({ ...one, nodeId: node.id }));
     });
     await sleep(this.#clock, PREPARATION_MS);
-    // A busy node takes longer, and a datagram is sent only once.
-    await this.#eachNode(spots, (node) => this.ask(node, 'watching').then(() => []));
-    const [tried, sightings] = await Promise.all([attempt(), watching]);
-    return { ...tried, sightings };
+    // A busy node takes longer to start, and a datagram is sent only once.
+    await this.#eachNode(locations, (node) => this.ask(node, 'watching').then(() => []));
+    const [tried, events] = await Promise.all([attempt(), watching]);
+    return { ...tried, events };
   }
 
-  #shortages(spots: readonly NodeNamespace[]): Promise<TraceFacts['shortages']> {
-    return this.#eachNode(spots, async (node, namespaces) => {
+  #exhaustions(locations: readonly NodeNamespace[]): Promise<TraceFacts['exhaustions']> {
+    return this.#eachNode(locations, async (node, namespaces) => {
       const full = await this.ask(node, 'shortages', [...new Set([HOST, ...namespaces])]);
       return full.map((one) => ({ ...one, nodeId: node.id }));
     });
   }
 
-  #detours(ways: ReturnType<typeof pathsOf>): Promise<TraceFacts['detours']> {
-    return this.#eachNode(ways, async (node) => {
-      const own = ways.filter(({ nodeId }) => nodeId === node.id);
+  #misroutes(routes: ReturnType<typeof pathsOf>): Promise<TraceFacts['misroutes']> {
+    return this.#eachNode(routes, async (node) => {
+      const own = routes.filter(({ nodeId }) => nodeId === node.id);
       const found = await this.ask(
         node,
         'detours',
-        own.map(({ nodeId: _, ...way }) => way),
+        own.map(({ nodeId: _, ...route }) => route),
       );
       return found.map((one) => ({ ...one, nodeId: node.id }));
     });
   }
 
-  #pastDamage(spots: readonly NodeNamespace[]): Promise<TraceFacts['past']> {
-    return this.#eachNode(spots, async (node) => {
+  #pastDamage(locations: readonly NodeNamespace[]): Promise<TraceFacts['past']> {
+    return this.#eachNode(locations, async (node) => {
       const past = await this.ask(node, 'pastDamage');
       return past.map((one) => ({ ...one, nodeId: node.id }));
     });
   }
 
-  /** Without the answers of nodes that are away, which is told by their stations. */
+  /** Skips unreachable nodes, which `#stateOf` reports. */
   async #eachNode<T>(
-    spots: readonly NodeNamespace[],
+    locations: readonly NodeNamespace[],
     ask: (node: ClusterNode, namespaces: readonly string[]) => Promise<T[]>,
   ): Promise<T[]> {
-    const ids = [...new Set(spots.map(({ nodeId }) => nodeId))];
+    const ids = [...new Set(locations.map(({ nodeId }) => nodeId))];
     const answers = ids.map((id) => {
-      const own = spots.filter(({ nodeId }) => nodeId === id);
+      const own = locations.filter(({ nodeId }) => nodeId === id);
       return ask(
         this.node(id),
         own.map(({ netns }) => netns),
@@ -268,40 +268,40 @@ export class Tracing {
 
   async #stateOf(
     candidate: Candidate,
-  ): Promise<Pick<Leg, 'absence' | 'failure' | 'isPaused' | 'station'>> {
+  ): Promise<Pick<Leg, 'absence' | 'failure' | 'isPaused' | 'netState'>> {
     const { containerId, nodeId } = candidate;
     const node = this.node(nodeId);
     try {
-      const [station, { State }] = await Promise.all([
+      const [netState, { State }] = await Promise.all([
         this.ask(node, 'station', containerId),
         inspect(this.#call, node, containerId),
       ]);
-      return { station, isPaused: State.Paused };
+      return { netState, isPaused: State.Paused };
     } catch (error) {
-      return { failure: errorMessage(error), absence: await this.#absenceOf(node) };
+      return { failure: errorMessage(error), absence: await this.#unreachabilityOf(node) };
     }
   }
 
-  #absenceOf(node: ClusterNode) {
+  #unreachabilityOf(node: ClusterNode) {
     return unreachabilityOf({ call: this.#call, clock: this.#clock }, node);
   }
 
   /** Throws SWM_NOT_FOUND. */
   node(id: string): ClusterNode {
     const node = this.#call.nodes.find((one) => one.id === id);
-    if (!node) throw notFound(`there is no node ${id} in the swarm any more`);
+    if (!node) throw notFound(`node ${id} is no longer in the swarm`);
     return node;
   }
 }
 
-/** Nothing is to be found out by a closer look: all answer, or nobody listens. */
+/** Whether packet tracing would add nothing: every backend responds, or is not listening. */
 function isClear(target: Target, { first, legs }: Tried): boolean {
   const isKnown = (leg: Leg) =>
     (leg.outcome.kind === 'answered' && !leg.outcome.lost) ||
     (leg.outcome.kind === 'refused' &&
-      leg.station !== undefined &&
+      leg.netState !== undefined &&
       isNotListening({ target }, leg));
-  // Who is refused, though no task refuses, was led elsewhere.
+  // If the client is refused but no backend refuses, its packets were redirected.
   const isRefused = first?.kind === 'refused' && legs.some((leg) => leg.outcome.kind === 'refused');
   const isDone = first?.kind === 'answered' || isRefused;
   return isDone && legs.every(isKnown);

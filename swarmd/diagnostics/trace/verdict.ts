@@ -7,7 +7,7 @@ import { labelOf, namespaceOf, networkOf, nodeName } from './labels.ts';
 import { exhaustionCauses, misrouteCauses, notesOf, repairCauses } from './repairs.ts';
 import { portText } from './target.ts';
 
-/** Where packets go, whether they arrive, and why not. */
+/** Decides where packets go, whether they arrive, and why not. */
 export function verdictOf(facts: TraceFacts): TraceVerdict {
   const { from, target } = facts;
   const { causes, reached } = outcomeOf(facts);
@@ -34,12 +34,12 @@ function outcomeOf(facts: TraceFacts): Pick<TraceVerdict, 'causes' | 'reached'> 
     ...(isBad ? [...exhaustionCauses(facts), ...repairCauses(facts)] : []),
   ];
   const own = isNone ? sourceCauses(facts) : [];
-  // What is known to be missing explains why packets get lost, and not why a rule drops them.
+  // Known drift explains lost packets, but not a rule that drops them.
   const init = { isExplained: own.length + again.length > 0 };
   const causes = [
     ...again,
     ...own,
-    ...together(failed.map((leg) => [leg.candidate.name, causesOf(facts, leg, init)] as const)),
+    ...mergeByCause(failed.map((leg) => [leg.candidate.name, causesOf(facts, leg, init)] as const)),
     ...(isFirstOk || failed.length > 0 ? [] : firstCauses(facts, init)),
     ...mtuCauses(facts),
     ...(isBad ? [] : lossCauses(facts)),
@@ -49,8 +49,8 @@ function outcomeOf(facts: TraceFacts): Pick<TraceVerdict, 'causes' | 'reached'> 
   return { causes, reached: isNone && !isElsewhere ? 'no' : 'partly' };
 }
 
-/** What is the same for several tasks is said once. */
-function together(causes: readonly (readonly [string, readonly Problem[]])[]): Problem[] {
+/** Merges causes that are the same for several tasks. */
+function mergeByCause(causes: readonly (readonly [string, readonly Problem[]])[]): Problem[] {
   const groups = new Map<string, { cause: Problem; names: Set<string> }>();
   for (const [name, own] of causes) {
     for (const cause of own) {
@@ -62,12 +62,12 @@ function together(causes: readonly (readonly [string, readonly Problem[]])[]): P
   }
   return [...groups.values()].map(({ cause, names }) => {
     const [, ...others] = names;
-    const same = others.length > 0 ? ` The same holds for ${others.join(', ')}.` : '';
+    const same = others.length > 0 ? ` The same applies to ${others.join(', ')}.` : '';
     return { ...cause, what: `${cause.what}${same}` };
   });
 }
 
-/** A client of UDP that hears nothing may have been heard. */
+/** A UDP probe without a reply may still have been delivered. */
 function isFirstReached(facts: TraceFacts): boolean {
   const { first, legs, target } = facts;
   if (first?.kind !== 'silent') return first?.kind === 'answered';
@@ -78,7 +78,7 @@ function isFirstReached(facts: TraceFacts): boolean {
 
 function hopsOf(facts: TraceFacts): Hop[] {
   const { address, destination, entry, first, from, legs, meaning, untried } = facts;
-  const damage = from.station?.damage ?? [];
+  const damage = from.netState?.damage ?? [];
   const start = [
     ...damage.map((what): Hop => ({ at: from.label, what, isOk: false })),
     ...meaning.map((what): Hop => ({ at: 'name', what, isOk: true })),
@@ -88,68 +88,70 @@ function hopsOf(facts: TraceFacts): Hop[] {
   return [
     ...start,
     ...entriesHop(facts),
-    wayOut(facts, address),
+    egressHop(facts, address),
     ...balancerHop(facts, isAnswered),
     ...legs.map((leg) => legHop(facts, leg)),
-    ...(untried > 0 ? [{ at: 'more', what: `${untried} others, not tried`, isOk: undefined }] : []),
+    ...(untried > 0
+      ? [{ at: 'skipped', what: `${untried} more backends, not probed`, isOk: undefined }]
+      : []),
     ...(legs.length === 0 && first && !entry?.balancer
       ? [{ at: address, what: outcomeText(first, facts), isOk: isAnswered }]
       : []),
   ];
 }
 
-/** All nodes answer alike on a published port: one that does not is looked at. */
+/** Every node should respond on a published port; the trace continues at one that does not. */
 function entriesHop({ entries }: TraceFacts): Hop[] {
   if (!entries) return [];
   const { answering, silent } = entries;
-  const text = `${answering.join(', ') || 'none'}${silent.length > 0 ? `, and not ${silent.join(', ')}` : ''}`;
-  return [{ at: 'nodes that answer', what: text, isOk: silent.length === 0 }];
+  const text = `${answering.join(', ') || 'none'}${silent.length > 0 ? `; no response from ${silent.join(', ')}` : ''}`;
+  return [{ at: 'responding nodes', what: text, isOk: silent.length === 0 }];
 }
 
-function wayOut({ destination, from }: TraceFacts, address: string): Hop {
+function egressHop({ destination, from }: TraceFacts, address: string): Hop {
   const { failure, nextHop } = destination ?? {};
-  if (!nextHop) return { at: from.label, what: `no way to ${address} (${failure})`, isOk: false };
+  if (!nextHop) return { at: from.label, what: `no route to ${address} (${failure})`, isOk: false };
   const { dev, source, via } = nextHop;
-  const by = via ? `, by the router ${via}` : '';
+  const by = via ? ` via ${via}` : '';
   return { at: from.label, what: `${source} (${dev}) to ${address}${by}`, isOk: true };
 }
 
-/** Who chooses among tasks, for a virtual address or a published port. */
+/** The load balancer of a VIP or published port. */
 function balancerHop(facts: TraceFacts, isOk: boolean | undefined): Hop[] {
-  const { destination, entry, from, legs, resting, untried } = facts;
+  const { destination, entry, from, legs, draining, untried } = facts;
   const { balancer } = entry ?? destination ?? {};
   if (!balancer) return [];
   const nodeId = entry?.nodeId ?? from.nodeId;
   const open = legs.length + untried;
-  const get = resting === 1 ? 'gets' : 'get';
-  const rest = resting > 0 ? `; ${resting} more ${get} no new connections` : '';
+  const get = draining === 1 ? 'gets' : 'get';
+  const rest = draining > 0 ? `; ${draining} more ${get} no new connections` : '';
   const tasks = open === 1 ? '1 task' : `${open} tasks`;
-  const what = `chooses among ${tasks} on network ${networkOf(facts)?.name}${rest}`;
-  return [{ at: `balancer on ${nodeName(facts, nodeId)}`, what, isOk }];
+  const what = `${tasks} on network ${networkOf(facts)?.name}${rest}`;
+  return [{ at: `load balancer on ${nodeName(facts, nodeId)}`, what, isOk }];
 }
 
 function legHop(facts: TraceFacts, leg: Leg): Hop {
   const { candidate, from, outcome } = leg;
   const { address, nodeId, port, targetPort } = candidate;
-  const at = leg.station
+  const at = leg.netState
     ? labelOf(facts, namespaceOf(leg))
     : `${candidate.name} on ${nodeName(facts, nodeId)}`;
-  const inner = targetPort === port ? '' : `, port ${targetPort} inside`;
-  const wire = networkOf(facts)?.isOverlay && from.nodeId !== nodeId ? ', between nodes' : '';
+  const inner = targetPort === port ? '' : `, target port ${targetPort}`;
+  const wire = networkOf(facts)?.isOverlay && from.nodeId !== nodeId ? ', cross-node' : '';
   const place = `${address}${inner}${wire}`;
   const isOk = isReached(facts, leg);
   if (leg.isPaused) return { at, what: `${place}: paused`, isOk };
-  const text = isOk && outcome.kind === 'silent' ? 'gets it' : outcomeText(outcome, facts);
+  const text = isOk && outcome.kind === 'silent' ? 'delivered' : outcomeText(outcome, facts);
   return { at, what: `${place}: ${text}`, isOk };
 }
 
 function outcomeText({ code, kind, replyMs }: Outcome, { target }: TraceFacts): string {
-  const ping = replyMs === undefined ? 'no answer to a ping' : `ping ${replyMs.toFixed(1)} ms`;
+  const ping = replyMs === undefined ? 'no ping reply' : `ping ${replyMs.toFixed(1)} ms`;
   const words = {
-    answered: target.port > 0 && target.protocol === 'tcp' ? 'connected' : 'answers',
+    answered: target.port > 0 && target.protocol === 'tcp' ? 'connected' : 'responds',
     refused: 'refused',
-    silent: 'no answer',
-    failed: `cannot be sent (${code})`,
+    silent: 'no response',
+    failed: `send failed (${code})`,
   };
   return target.port === 0 && kind === 'silent' ? words.silent : `${words[kind]}, ${ping}`;
 }

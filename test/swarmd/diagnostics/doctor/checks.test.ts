@@ -9,47 +9,47 @@ const said = (what: string) => ({ what, advice: '' });
 
 async function told(...checks: Check[]): Promise<string[]> {
   const clock = new VirtualClock();
-  const troubles = problemsOf(clock, checks);
+  const problems = problemsOf(clock, checks);
   await clock.advance(3_600_000);
-  return (await troubles).map(({ what }) => what);
+  return (await problems).map(({ what }) => what);
 }
 
-test('what fails once, has gone, or turns out to be meant so is no trouble', async () => {
-  const once = [{ trouble: said('A task is new.') }];
+test('a check that fails once, rejects, or fails by design is not reported', async () => {
+  const once = [{ problem: said('A task is new.') }];
   const found = await told(
     async () => once.pop(),
     () => Promise.reject(new Error('no such container')),
-    async () => ({ trouble: said('It has a firewall.'), causes: async () => undefined }),
+    async () => ({ problem: said('It has a firewall.'), causes: async () => undefined }),
   );
   assert.deepEqual(found, []);
 });
 
-test('what fails twice is told, with its cause if one is found', async () => {
+test('a check that fails twice is reported, with its cause if one is found', async () => {
   const causes = async () => [said('A rule drops it.')];
   const found = await told(
-    async () => ({ trouble: said('A is silent.'), causes }),
-    async () => ({ trouble: said('B is silent.'), causes }),
+    async () => ({ problem: said('A is silent.'), causes }),
+    async () => ({ problem: said('B is silent.'), causes }),
     async () => ({
-      trouble: said('C is silent.'),
+      problem: said('C is silent.'),
       causes: () => Promise.reject(new Error('away')),
     }),
   );
   assert.deepEqual(found, ['A is silent. B is silent. A rule drops it.', 'C is silent.']);
 });
 
-test('where everything fails, not everything is waited for', async (t) => {
-  const check = t.mock.fn(async () => ({ trouble: said('It is silent.') }));
+test('checking stops early when everything fails', async (t) => {
+  const check = t.mock.fn(async () => ({ problem: said('It is silent.') }));
   assert.deepEqual(await told(...Array<Check>(1_000).fill(check)), ['It is silent.']);
   assert.ok(check.mock.callCount() < 50, `${check.mock.callCount()} tries`);
 });
 
-test('on nodes without IPv4 a port that fails is told of once', async () => {
+test('on IPv6-only nodes a failing port is reported once', async () => {
   const ports = [{ publishedPort: 80, targetPort: 80 }];
   const tx = { all: () => [Service.fromPartial({ endpoint: { ports } })], find: () => [] };
   const tried = { answering: ['a'], silent: ['b'] };
   const checks = portChecks({
     call: { manager: { readLocal: (read: (its: object) => unknown) => read(tx) } },
-    goals: { fromHost: async () => ({ node: { ip: 'fd00::1' } }) },
+    resolver: { fromHost: async () => ({ node: { ip: 'fd00::1' } }) },
     tracing: { worstEntry: async () => ({ tried }) },
   } as never);
   const failures = await Promise.all(checks.map((check) => check()));

@@ -6,13 +6,13 @@ import type {
 } from '../../../../netdriver/index.ts';
 import type { Leg, TraceFacts } from '../../../../swarmd/diagnostics/trace/facts.ts';
 
-type Seen = TraceFacts['sightings'][number];
+type NodeEvent = TraceFacts['events'][number];
 
 export const [A, B] = ['node-a', 'node-b'];
 const WIRE = { source: '192.0.2.1', destination: '192.0.2.2' };
 const HEALTHY = { ports: [], damage: [], isLeftAlone: false };
 
-export function station(
+export function netState(
   netns: string,
   ports: readonly number[],
   more: Partial<InterfaceState> = {},
@@ -37,7 +37,7 @@ export function leg(slot: number, result: Outcome, more: Partial<Leg> = {}): Leg
     ...{ port: 80, targetPort: 80, weight: 1, lacks: [], wire: WIRE },
   };
   const from = { nodeId: A, netns: 'client' };
-  return { candidate, from, outcome: result, station: station(`web${slot}`, [80]), ...more };
+  return { candidate, from, outcome: result, netState: netState(`web${slot}`, [80]), ...more };
 }
 
 export function facts(more: Partial<TraceFacts> = {}): TraceFacts {
@@ -50,11 +50,11 @@ export function facts(more: Partial<TraceFacts> = {}): TraceFacts {
       netns: 'client',
       containerId: 'c',
       label: 'client on a',
-      station: station('client', []),
+      netState: netState('client', []),
     },
-    ...{ meaning: ['web means 10.0.1.100'], address: '10.0.1.100', destination },
+    ...{ meaning: ['web resolves to 10.0.1.100'], address: '10.0.1.100', destination },
     ...{ first: outcome('answered', 1), legs: [leg(1, outcome('answered', 2))] },
-    ...{ untried: 0, resting: 0, sightings: [], past: [], detours: [], shortages: [] },
+    ...{ untried: 0, draining: 0, events: [], past: [], misroutes: [], exhaustions: [] },
     nodes: [
       { id: A, name: 'a' },
       { id: B, name: 'b' },
@@ -63,14 +63,14 @@ export function facts(more: Partial<TraceFacts> = {}): TraceFacts {
   };
 }
 
-/** A packet of `mark` at a place; without one, a packet between the nodes. */
+/** A trace event for `mark`; without a mark, for an underlay packet. */
 export function seen(
   nodeId: string,
   netns: string,
-  at: Seen['at'],
+  at: NodeEvent['at'],
   mark?: number,
-  more: Partial<Seen> = {},
-): Seen {
+  more: Partial<NodeEvent> = {},
+): NodeEvent {
   const ends = mark === undefined ? WIRE : { source: '10.0.1.9', destination: '10.0.1.1' };
   return { nodeId, netns, at, mark, isReply: false, ...ends, ...more };
 }

@@ -37,30 +37,33 @@ test('a target is a name, a port, or both', () => {
   assert.deepEqual(parsed('web'), ['web', 0, 'tcp']);
   assert.deepEqual(parsed('node-1/web:80'), ['node-1/web', 80, 'tcp']);
   assert.deepEqual(parsed(':53/udp'), ['', 53, 'udp']);
-  assert.throws(() => parsed('web:70000'), /there is no port 70000/);
-  assert.throws(() => parsed('a:b'), /is no NAME:PORT/);
-  assert.throws(() => parsed(''), /say what is to be reached/);
+  assert.throws(() => parsed('web:70000'), /invalid port 70000/);
+  assert.throws(() => parsed('a:b'), /expected NAME:PORT/);
+  assert.throws(() => parsed(''), /a destination is required/);
 });
 
-test('an address of IPv6 says the family, and a name can be asked for it', () => {
+test('an IPv6 address implies the family, and a name can be traced over IPv6', () => {
   const address = { name: 'fd00::1', family: 6, protocol: 'tcp' };
   assert.deepEqual(parseTarget('[fd00:0::1]:80', 'tcp'), { ...address, port: 80 });
   assert.deepEqual(parseTarget('fd00::1', 'tcp'), { ...address, port: 0 });
   assert.equal(parseTarget('web:80', 'tcp', 6).family, 6);
-  assert.throws(() => parseTarget('10.0.0.1', 'tcp', 6), /no address of IPv6/);
+  assert.throws(() => parseTarget('10.0.0.1', 'tcp', 6), /not an IPv6 address/);
 });
 
-test('a port is meant by its published number, or by the one inside', () => {
+test('a port is found by its published or target number', () => {
   const found = (port: number, protocol: 'tcp' | 'udp' = 'tcp') => {
     const answer = publishedAs(web, { name: 'web', port, protocol, family: 4 });
     return 'what' in answer ? `${answer.what} ${answer.advice}` : answer.published;
   };
   assert.deepEqual([found(8080), found(80), found(0), found(53, 'udp')], [8080, 8080, 8080, 5300]);
-  assert.match(String(found(81)), /does not publish port 81\/tcp, but 8080\/tcp, 5300\/udp/);
+  assert.match(
+    String(found(81)),
+    /does not publish port 81\/tcp; it publishes 8080\/tcp, 5300\/udp/,
+  );
   assert.match(String(found(81, 'udp')), /--publish-add 81:81\/udp web$/);
 });
 
-test('a port of the tasks’ own nodes is known, also when it is on some addresses alone', () => {
+test('host-mode ports are recognised, also when bound to specific addresses', () => {
   const { HOST, HOST_ON, INGRESS, INGRESS_ON } = PortConfig_PublishMode;
   const ports = [HOST, HOST_ON, INGRESS, INGRESS_ON].map((publishMode) =>
     PortConfig.fromPartial({ publishedPort: 80, targetPort: 80, publishMode }),
@@ -79,10 +82,10 @@ test('a service is not found without tasks, without running ones, or from anothe
   assert.equal(why({}), undefined);
   assert.equal(why({ tasks: [] }), 'Service web has no tasks.');
   const tasks = [{ ...running, isRunning: false, state: 'pending: no suitable node' }];
-  assert.equal(why({ tasks }), 'No task of service web runs (pending: no suitable node).');
+  assert.equal(why({ tasks }), 'Service web has no running task (pending: no suitable node).');
   assert.match(
     why({ networks: ['back'] }) ?? '',
-    /no network in common: the one has app, the other back/,
+    /attached to network app, and .* to network back: they share no network/,
   );
   const lonely = noSharedNetworkProblem(
     { ...client, networks: [] },
@@ -92,7 +95,7 @@ test('a service is not found without tasks, without running ones, or from anothe
   assert.match(lonely.advice, /network connect back/);
 });
 
-test('a port whose number the node chose is known by what its task reports', () => {
+test('a dynamically assigned port is taken from the task status', () => {
   const port = { targetPort: 80, publishMode: PortConfig_PublishMode.HOST };
   const portStatus = { ports: [{ ...port, publishedPort: 32768 }] };
   const tasks = [TaskState.FAILED, TaskState.RUNNING].map((state) =>
@@ -104,7 +107,7 @@ test('a port whose number the node chose is known by what its task reports', () 
   ]);
 });
 
-test('a port on chosen addresses or interfaces is asked there, and not on every node', async () => {
+test('a port bound to addresses or interfaces is probed only there', async () => {
   const nodes = ['1', '2'].map((id) => ({ id, name: id, ip: `192.0.2.${id}`, isUp: true }));
   // Each has 10.9.0.N on its loopback device, and the second one 10.8.0.2 on eth1.
   const ask = async ({ id }: { id: string }, method: string, _: string, at: never) => {
@@ -116,15 +119,15 @@ test('a port on chosen addresses or interfaces is asked there, and not on every 
   const asked = async (place: string, from?: Source) => {
     const service = { ...web, ports: [{ ...web.ports[0], places: [place] }] };
     const call = { nodes, manager: { readLocal: () => service } };
-    const goals = new DestinationResolver({ call, tracing: { ask } } as never);
-    const goal = await goals.fromHost(from, parseTarget('web', 'tcp'));
-    if ('trouble' in goal) return goal.trouble.what;
-    return String(goal.entries?.map(({ ip }) => ip) ?? goal.addresses);
+    const resolver = new DestinationResolver({ call, tracing: { ask } } as never);
+    const resolved = await resolver.fromHost(from, parseTarget('web', 'tcp'));
+    if ('problem' in resolved) return resolved.problem.what;
+    return String(resolved.entries?.map(({ ip }) => ip) ?? resolved.addresses);
   };
   assert.equal(await asked('10.9.0.2'), '10.9.0.2');
-  assert.match(await asked('10.9.0.3'), /at 10\.9\.0\.3 alone, where no node is reached/);
+  assert.match(await asked('10.9.0.3'), /only at 10\.9\.0\.3, where no node is reachable/);
   assert.equal(await asked('fd00::2'), 'fd00::2');
   assert.equal(await asked('eth1'), '10.8.0.2');
   assert.equal(await asked('127.0.0.1', sourceOn(nodes[0] as never)), '127.0.0.1');
-  assert.match(await asked('127.0.0.1'), /where no node is reached/);
+  assert.match(await asked('127.0.0.1'), /where no node is reachable/);
 });

@@ -6,10 +6,10 @@ import { Tracing } from '../../../../swarmd/diagnostics/trace/tracing.ts';
 import type { ClusterNode } from '../../../../swarmd/node-rpc/nodes.ts';
 import { outcome } from './builders.ts';
 
-test('a port of UDP is looked at on the node that is silent, if others answer', async (t) => {
+test('a UDP port is traced on the silent node if other nodes respond', async (t) => {
   const nodes = ['a', 'b'].map((id) => ({ id, name: id, ip: id }) as ClusterNode);
   const target = { name: 'dns', port: 53, protocol: 'udp', family: 4 } as const;
-  const goal = { target, addresses: ['a'], meaning: [], entries: nodes };
+  const resolved = { target, addresses: ['a'], meaning: [], entries: nodes };
   const worst = (answering: string) => {
     const tracing = new Tracing({ call: { nodes } } as never);
     t.mock.method(
@@ -18,8 +18,8 @@ test('a port of UDP is looked at on the node that is silent, if others answer', 
       async (...[, , , attempts]: [unknown, string, string, Attempt[]]) =>
         attempts.map(({ address }) => outcome(address === answering ? 'answered' : 'silent', 1)),
     );
-    return tracing.worstEntry(goal, sourceOn);
+    return tracing.worstEntry(resolved, sourceOn);
   };
   assert.deepEqual((await worst('a')).addresses, ['b']);
-  assert.equal(await worst('nobody'), goal);
+  assert.equal(await worst('nobody'), resolved);
 });
