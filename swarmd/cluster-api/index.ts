@@ -44,20 +44,17 @@ export interface ClusterApiComponents {
   readonly links: MemberLinks;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The API of this node, which also answers all that concerns the swarm itself. */
+  /** This node's API, which also handles all swarm routes. */
   readonly route: RequestListener;
   readonly keepImage: KeepImage;
 }
 
 export interface ClusterApi extends Startable {
-  /** Has another node keep a copy of an image. Rejects when it does not. */
+  /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
 }
 
-/**
- * Lets the managers of the swarm use the engine of this node, and, while it is a manager, serves the
- * engines of all nodes as one.
- */
+/** Exposes this node's engine to the managers and, on a manager, serves all engines as one. */
 export function createClusterApi(
   components: ClusterApiComponents,
   { listen }: { readonly listen: readonly ListenAddress[] },

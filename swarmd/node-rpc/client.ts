@@ -4,17 +4,17 @@ import type { MemberLinks } from '../../netdriver/index.ts';
 import { KEEP_ALIVE_MS, LINK_PROTOCOL } from './protocol.ts';
 import type { NodeApiServer } from './server.ts';
 
-/** Kept for the next request; it may have been lost unnoticed when it is older. */
+/** How long an idle connection is reused; an older one may have died unnoticed. */
 const IDLE_MS = 30_000;
 
 export interface NodeApiClientComponents {
   readonly links: MemberLinks;
   readonly server: NodeApiServer;
-  /** This node's; '' outside a swarm. */
+  /** This node's ID; '' outside a swarm. */
   readonly ownId: () => string;
 }
 
-/** The engines of all nodes, by HTTP over the connections between members. */
+/** An HTTP client for the engines of all nodes, over member links. */
 export class NodeApiClient {
   readonly #components: NodeApiClientComponents;
   readonly #agent: Agent;
@@ -24,7 +24,7 @@ export class NodeApiClient {
     this.#agent = new LinkAgent(components.links);
   }
 
-  /** Fails with SWM_UNAVAILABLE when the node is not reached. */
+  /** The request fails with SWM_UNAVAILABLE if the node is unreachable. */
   request(nodeId: string, options: Pick<ClientRequestArgs, 'method' | 'path' | 'headers'>) {
     const { server, ownId } = this.#components;
     const transport =
@@ -39,7 +39,7 @@ export class NodeApiClient {
   }
 }
 
-/** The host of a request is the id of a node. */
+/** Treats a request's host as a node ID. */
 class LinkAgent extends Agent {
   readonly #links: MemberLinks;
 
@@ -52,7 +52,7 @@ class LinkAgent extends Agent {
     { host }: ClientRequestArgs,
     callback: (error: Error | null, connection: Duplex) => void,
   ): undefined {
-    // The transport has a time limit of its own.
+    // The transport has its own timeout.
     const { signal } = new AbortController();
     this.#links.dial(host ?? '', LINK_PROTOCOL, signal).then(
       (connection) => callback(null, connection.setKeepAlive(true, KEEP_ALIVE_MS)),

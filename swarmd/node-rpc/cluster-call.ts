@@ -12,10 +12,10 @@ import { nodesNamed } from './names.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from './nodes.ts';
 import { CALLER_HEADER } from './protocol.ts';
 
-/** Whoever has not answered by then is left out, and named. */
-const ANSWER_MS = 2_000;
-/** For a node that gossip does not hear: the managers take longer to give it up, but it may be back. */
-const UNHEARD_MS = 200;
+/** A node that has not responded by then is reported as unreachable. */
+const RESPONSE_TIMEOUT_MS = 2_000;
+/** For a node that gossip considers dead. The managers mark it down later, and it may be back already. */
+const SUSPECT_TIMEOUT_MS = 200;
 
 export interface ClusterComponents {
   readonly node: SwarmNodeApi;
@@ -28,9 +28,9 @@ export interface NodeRequest {
   readonly path: string;
   /** JSON */
   readonly body?: unknown;
-  /** For what takes its time; without it, the node is away when it does. */
+  /** Disables the timeout, for long operations. */
   readonly isSlow?: boolean;
-  /** Also for a node that the managers have given up: it may hear them all the same. */
+  /** Also tries a node that is marked down, which may still be reachable. */
   readonly isForDown?: boolean;
 }
 
@@ -42,7 +42,7 @@ export interface NodeResponse {
 
 export interface NodeResponses {
   readonly answers: readonly NodeResponse[];
-  readonly away: readonly UnreachableNode[];
+  readonly unreachable: readonly UnreachableNode[];
 }
 
 export interface UnreachableNode {
@@ -50,28 +50,28 @@ export interface UnreachableNode {
   readonly reason: string;
 }
 
-/** One request to the API of the cluster: who asks, and the nodes as they are now. */
+/** One cluster API request: its caller, and a snapshot of the nodes. */
 export class ClusterCall {
   readonly manager: ManagerApi;
   readonly nodes: readonly ClusterNode[];
-  /** The manager that is asked. */
+  /** The manager that received the request. */
   readonly own: ClusterNode;
   readonly #components: ClusterComponents;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #version: string;
 
-  /** Throws SWM_NOT_MANAGER on a node that is none. */
+  /** Throws SWM_NOT_MANAGER unless this node is a manager. */
   constructor(components: ClusterComponents, request: FastifyRequest) {
     this.#components = components;
     this.manager = requireManager(components.node);
     this.nodes = this.manager.readLocal(clusterNodes);
     const [own] = nodesNamed(components.node.state().nodeId, this.nodes);
     this.own = own;
-    this.#headers = { [CALLER_HEADER]: askerOf(request.raw) };
+    this.#headers = { [CALLER_HEADER]: callerOf(request.raw) };
     this.#version = /^\/v\d+\.\d+(?=\/)/.exec(request.originalUrl)?.[0] ?? '';
   }
 
-  /** A request to a node's engine, in the version of the API that the client speaks. */
+  /** Starts a request to a node's engine, with the client's API version. */
   request(
     { id }: ClusterNode,
     method: string,
@@ -86,61 +86,62 @@ export class ClusterCall {
     });
   }
 
-  /** Throws `NodeUnreachableError` when the node is not reached, or does not answer in time. */
+  /** Throws `NodeUnreachableError` if the node is unreachable or times out. */
   async ask(
     node: ClusterNode,
-    question: NodeRequest,
-    patienceMs = ANSWER_MS,
+    nodeRequest: NodeRequest,
+    timeoutMs = RESPONSE_TIMEOUT_MS,
   ): Promise<NodeResponse> {
-    if (!question.isForDown) requireUp(node);
+    if (!nodeRequest.isForDown) requireUp(node);
     const late = () => new NodeUnreachableError(node);
-    const ms = question.isSlow ? Number.POSITIVE_INFINITY : patienceMs;
+    const ms = nodeRequest.isSlow ? Number.POSITIVE_INFINITY : timeoutMs;
     return within(this.#components.clock, { ms, late }, (signal) =>
-      this.#ask(node, question, signal),
+      this.#ask(node, nodeRequest, signal),
     );
   }
 
-  /** All at once; those that are away delay nobody for long. */
-  async askAll(question: NodeRequest, nodes = this.nodes): Promise<NodeResponses> {
-    const away: UnreachableNode[] = [];
+  /** Queries nodes in parallel. Unreachable ones cause only a short delay. */
+  async askAll(nodeRequest: NodeRequest, nodes = this.nodes): Promise<NodeResponses> {
+    const unreachable: UnreachableNode[] = [];
     const members = this.#components.node.netdriver.members();
-    const unheard = new Set(members.flatMap(({ alive, nodeId }) => (alive ? [] : [nodeId])));
-    const patience = ({ id }: ClusterNode) => (unheard.has(id) ? UNHEARD_MS : ANSWER_MS);
+    const suspects = new Set(members.flatMap(({ alive, nodeId }) => (alive ? [] : [nodeId])));
+    const timeoutFor = ({ id }: ClusterNode) =>
+      suspects.has(id) ? SUSPECT_TIMEOUT_MS : RESPONSE_TIMEOUT_MS;
     const answers = await Promise.all(
       nodes.map((node) =>
-        this.#askSound(node, question, patience(node)).catch((error: unknown) => {
-          away.push({ node, reason: errorMessage(error) });
+        this.#askOrThrow(node, nodeRequest, timeoutFor(node)).catch((error: unknown) => {
+          unreachable.push({ node, reason: errorMessage(error) });
           return undefined;
         }),
       ),
     );
-    return { answers: answers.filter((answer) => answer !== undefined), away };
+    return { answers: answers.filter((answer) => answer !== undefined), unreachable };
   }
 
-  /** For what one node has at most: once that one has answered, nobody waits for the others. */
+  /** Finds an object that at most one node has, without waiting for the other nodes. */
   async find(path: string): Promise<NodeResponse | undefined> {
     const asked = this.nodes.map(async (node) => {
       const answer = await this.ask(node, { path });
-      if (answer.status !== 200) throw new Error('it is not there');
+      if (answer.status !== 200) throw new Error('not found');
       return answer;
     });
     return Promise.any(asked).catch(() => undefined);
   }
 
-  /** Rejects also for a node that failed: it must not spoil the answers of the others. */
-  async #askSound(
+  /** Also rejects on a 5xx status, so that one failing node does not fail the whole request. */
+  async #askOrThrow(
     node: ClusterNode,
-    question: NodeRequest,
-    patienceMs: number,
+    nodeRequest: NodeRequest,
+    timeoutMs: number,
   ): Promise<NodeResponse> {
-    const answer = await this.ask(node, question, patienceMs);
+    const answer = await this.ask(node, nodeRequest, timeoutMs);
     if (answer.status < 500) return answer;
-    const { message = 'it failed' } = (answer.json ?? {}) as { message?: string };
+    const { message = 'request failed' } = (answer.json ?? {}) as { message?: string };
     throw new Error(`node ${node.name}: ${message}`);
   }
 
-  #ask(node: ClusterNode, question: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
-    const { method = 'GET', path, body } = question;
+  #ask(node: ClusterNode, nodeRequest: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
+    const { method = 'GET', path, body } = nodeRequest;
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers = text === undefined ? {} : { 'content-type': 'application/json' };
     return new Promise((resolve, reject) => {
@@ -159,7 +160,7 @@ export class ClusterCall {
   }
 }
 
-/** Throws `NodeUnreachableError` for a node that the managers have given up. */
+/** Throws `NodeUnreachableError` for a node that is marked down. */
 export function requireUp(node: ClusterNode): void {
   if (!node.isUp) throw new NodeUnreachableError(node, `node ${node.name} is down`);
 }
@@ -174,8 +175,8 @@ function parse(text: string): unknown {
   return text === '' ? undefined : JSON.parse(text);
 }
 
-/** The name in a client's certificate; who opens the socket needs none. */
-function askerOf({ socket }: IncomingMessage): string {
+/** Identifies the caller by its certificate's common name, or by the Unix socket. */
+function callerOf({ socket }: IncomingMessage): string {
   if (!(socket instanceof TLSSocket)) return 'cluster.sock';
   return `certificate ${socket.getPeerCertificate().subject?.CN ?? 'without a name'}`;
 }

@@ -1,33 +1,33 @@
 import type { Container, HostConfig } from '../../worker/index.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 
-/** What a node tells of itself to a manager that chooses a place for a container. */
+/** What a node reports to a manager for container placement. */
 export interface NodeFacts {
   readonly containers: readonly ContainerFacts[];
   readonly images: readonly ImageFacts[];
   readonly volumes: readonly VolumeFacts[];
-  /** Of this node alone, by name. */
+  /** The names of the node-local networks. */
   readonly networks: readonly string[];
-  /** What constraints can name beside labels. */
+  /** Attributes that constraints can match besides labels. */
   readonly system: Readonly<Record<string, string>>;
 }
 
 export interface VolumeFacts {
   readonly name: string;
   readonly project: string;
-  /** Nobody has used it yet. */
+  /** The volume has never been used. */
   readonly isBlank: boolean;
-  /** It is mounted from a file server: nodes that have it have the same data. */
+  /** The volume is mounted from a file server, so all nodes that have it see the same data. */
   readonly isShared?: boolean;
 }
 
 export interface ImageFacts {
   readonly id: string;
-  /** Tags, and names with a digest. */
+  /** Tags and digest references. */
   readonly names: readonly string[];
-  /** By tag: since when it stands for this image on the node, in ms since 1970. */
+  /** When each tag was applied on this node, in Unix milliseconds. */
   readonly taggedAt: Readonly<Record<string, number>>;
-  /** The digest by which other nodes get it. */
+  /** The manifest digest, by which other nodes fetch the image. */
   readonly manifest: string;
 }
 
@@ -37,28 +37,28 @@ export interface ContainerFacts {
   readonly imageId: string;
   readonly status: Container['state']['status'];
   readonly labels: Readonly<Record<string, string>>;
-  /** Limits: what it may take is kept for it. 0 is none. */
+  /** Limits, which placement treats as reservations; 0 means unlimited. */
   readonly cpus: number;
   readonly memory: number;
-  /** Of the host: `80/tcp`. */
+  /** Host ports, such as `80/tcp`. */
   readonly ports: readonly string[];
 }
 
-/** Those of `NodeFacts.system`. */
+/** The keys of `NodeFacts.system`. */
 export const SYSTEM_KEYS = ['kernelversion', 'operatingsystem', 'ostype', 'storagedriver'];
 
 const NETWORK_FILE_SYSTEMS = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph'];
 
 export const PROJECT = 'com.docker.compose.project';
 const REPLACED = 'com.docker.compose.replace';
-/** What a container of Compose has in common with the one that takes its place. */
+/** The labels that a Compose container shares with its replacement. */
 const PLACE_IN_PROJECT = ['project', 'service', 'container-number', 'oneoff'].map(
   (name) => `com.docker.compose.${name}`,
 );
 
 /**
- * The id of the container whose place a new one takes, or ''; Compose stops it between create and start.
- * Older versions say its id, newer ones a name that no engine knows: `db-1`.
+ * The ID of the container that a new one replaces, or ''. Compose stops it between create and start.
+ * Older Compose versions label its ID; newer ones a name that no engine knows, such as `db-1`.
  */
 export function replacedBy(
   labels: Readonly<Record<string, string>>,
@@ -68,7 +68,7 @@ export function replacedBy(
   const same = containers.filter((one) =>
     PLACE_IN_PROJECT.every((name) => labels[PROJECT] && one.labels[name] === labels[name]),
   );
-  // One that an earlier attempt has left behind holds no port.
+  // Prefer the running one: a leftover from an earlier attempt holds no port.
   return (same.find(({ status }) => status === 'running') ?? same[0])?.id ?? labels[REPLACED];
 }
 
@@ -87,7 +87,7 @@ export async function nodeFacts(node: SwarmNodeApi): Promise<NodeFacts> {
       engine.volumes.list().map(async ({ name, labels, options }) => ({
         name,
         project: labels[PROJECT] ?? '',
-        // It may be removed meanwhile.
+        // The volume may have been removed meanwhile.
         isBlank: await engine.volumes.isBlank(name).catch(() => false),
         isShared: NETWORK_FILE_SYSTEMS.includes(options['type'] ?? ''),
       })),
@@ -121,7 +121,7 @@ export function cpusOf({ CpuPeriod, CpuQuota, NanoCpus }: HostConfig): number {
   return CpuQuota && CpuQuota > 0 ? CpuQuota / (CpuPeriod || 100_000) : 0;
 }
 
-/** Those that were asked for by number. */
+/** The host ports that were requested by number. */
 export function hostPorts({ PortBindings }: HostConfig): string[] {
   return Object.entries(PortBindings ?? {}).flatMap(([port, bindings]) => {
     const protocol = port.split('/')[1] ?? 'tcp';

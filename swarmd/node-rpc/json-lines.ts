@@ -1,10 +1,10 @@
-/** Bytes. The labels of a container are in its events. */
+/** In bytes. Events include their container's labels, so lines can be long. */
 const LINE_MAX = 4 * 1024 * 1024;
 const LINE_FEED = 0x0a;
 
 /**
- * The values in a node's answer that has one on each line. Throws for what is no JSON, or has no end. Not
- * by readline: once that is left, it still passes on the errors of its input, and they end the process.
+ * Parses newline-delimited JSON. Throws on invalid JSON or an overlong line. readline is unsuitable:
+ * after its iterator ends it still re-emits input errors, which crash the process.
  */
 export async function* jsonLines<T>(answer: AsyncIterable<Buffer>): AsyncGenerator<T> {
   let rest = Buffer.alloc(0);
@@ -13,7 +13,7 @@ export async function* jsonLines<T>(answer: AsyncIterable<Buffer>): AsyncGenerat
     const end = rest.lastIndexOf(LINE_FEED) + 1;
     yield* valuesIn<T>(rest.subarray(0, end));
     rest = rest.subarray(end);
-    if (rest.length > LINE_MAX) throw new Error('a line of the answer has no end');
+    if (rest.length > LINE_MAX) throw new Error('a line of the response is too long');
   }
   yield* valuesIn<T>(rest);
 }

@@ -5,11 +5,11 @@ import { notFound } from '../api/http/errors.ts';
 import type { ClusterCall, NodeResponses } from './cluster-call.ts';
 import { choose, type Found, FULL_ID, readReference } from './names.ts';
 
-const MAX_PLACES = 20_000;
+const CACHE_MAX = 20_000;
 
-/** Finds the node of a container, or of a command in one. */
+/** Finds the node of a container or exec instance. */
 export class Locator {
-  /** From full ids to nodes: neither moves. */
+  /** Caches the node ID for each full ID; neither kind of object moves. */
   readonly #places = new Map<string, string>();
 
   /** Throws SWM_NOT_FOUND, and SWM_CONFLICT for a name that several nodes have. */
@@ -22,11 +22,11 @@ export class Locator {
     }
     const { name, nodes } = readReference(text, call.nodes);
     const path = `/containers/${encodeURIComponent(name)}/json`;
-    const { answers, away } = await call.askAll({ path }, nodes);
+    const { answers, unreachable } = await call.askAll({ path }, nodes);
     const found = answers.filter(({ status }) => status === 200).map(foundIn);
     const one = choose('container', name, found);
     if (one) return this.#remember(one);
-    throw notFoundOnNodes(`No such container: ${text}`, { answers, away });
+    throw notFoundOnNodes(`No such container: ${text}`, { answers, unreachable });
   }
 
   async exec(call: ClusterCall, id: string): Promise<Found> {
@@ -44,21 +44,24 @@ export class Locator {
 
   #remember(found: Found): Found {
     const [oldest] = this.#places.keys();
-    if (this.#places.size >= MAX_PLACES && oldest !== undefined) this.#places.delete(oldest);
+    if (this.#places.size >= CACHE_MAX && oldest !== undefined) this.#places.delete(oldest);
     this.#places.set(found.id, found.node.id);
     return found;
   }
 }
 
 /**
- * The error for what no node has shown, with those that may have it. When none has answered it is not
- * "not found": `rm --force` takes that for done.
+ * The error for an object that no node returned, naming the unreachable nodes that may have it. If no
+ * node responded it is not "not found", which `rm --force` would treat as success.
  */
-export function notFoundOnNodes(message: string, { answers, away }: NodeResponses): SwarmError {
-  const reasons = away.map(({ reason }) => reason).join('; ');
+export function notFoundOnNodes(
+  message: string,
+  { answers, unreachable }: NodeResponses,
+): SwarmError {
+  const reasons = unreachable.map(({ reason }) => reason).join('; ');
   if (answers.length === 0) return new SwarmError('SWM_UNAVAILABLE', reasons);
-  const unknown = away.map(({ node, reason }) => `${node.name}, ${reason}`).join('; ');
-  return notFound(away.length > 0 ? `${message} (not known: ${unknown})` : message);
+  const unknown = unreachable.map(({ node, reason }) => `${node.name}, ${reason}`).join('; ');
+  return notFound(unreachable.length > 0 ? `${message} (not searched: ${unknown})` : message);
 }
 
 function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found {
@@ -66,7 +69,7 @@ function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found 
   return { node, id, name: Name.replace(/^\//, '') };
 }
 
-/** `web.2`, or `web.NODE` of a global service: the container of the task that runs there. */
+/** Resolves `web.2`, or `web.NODE` for a global service, to the container of the running task. */
 function taskOf(tx: ReadTx, { nodes }: ClusterCall, text: string): Found | undefined {
   const [, name, place] = /^(.+)\.([^.]+)$/.exec(text) ?? [];
   if (!name || !place) return undefined;

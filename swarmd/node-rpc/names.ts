@@ -1,18 +1,18 @@
 import { conflict, notFound } from '../api/http/errors.ts';
 import type { ClusterNode } from './nodes.ts';
 
-/** Of containers. */
+/** A full container ID. */
 export const FULL_ID = /^[0-9a-f]{64}$/;
 
-/** What users name: `NODE/NAME`, or what may be on any node. */
+/** A parsed `NODE/NAME` or `NAME`. */
 export interface Reference {
-  /** Those that it can be on. */
+  /** The nodes that may have the object. */
   readonly nodes: readonly ClusterNode[];
-  /** How the node itself is asked for it. */
+  /** The name without the node. */
   readonly name: string;
 }
 
-/** Something that a node has, by the reference it was asked for. */
+/** An object found on a node. */
 export interface Found {
   readonly node: ClusterNode;
   readonly id: string;
@@ -20,7 +20,7 @@ export interface Found {
   readonly name: string;
 }
 
-/** Throws SWM_NOT_FOUND for a node that there is none of. */
+/** Throws SWM_NOT_FOUND for an unknown node. */
 export function readReference(text: string, nodes: readonly ClusterNode[]): Reference {
   const slash = text.indexOf('/');
   if (slash < 0) return { nodes, name: text };
@@ -28,12 +28,12 @@ export function readReference(text: string, nodes: readonly ClusterNode[]): Refe
   return { nodes: nodesNamed(wanted, nodes), name: text.slice(slash + 1) };
 }
 
-/** What a filter may say for `NODE/NAME` in a list, as for one engine: `NAME` alone means it too. */
+/** The spellings of `NODE/NAME` that a filter may match: `NAME` alone too, as on a single engine. */
 export function namesToFilter(name: string): string[] {
   return [name, name.slice(name.indexOf('/') + 1)];
 }
 
-/** By name, or by id. */
+/** Finds nodes by name or ID. */
 export function nodesNamed(
   wanted: string,
   nodes: readonly ClusterNode[],
@@ -41,12 +41,12 @@ export function nodesNamed(
   const [first, ...others] = nodes.filter(({ id, name }) => id === wanted || name === wanted);
   if (first) return [first, ...others];
   const names = nodes.map(({ name }) => name).join(', ');
-  throw notFound(`there is no node ${wanted} in the swarm: there are ${names}`);
+  throw notFound(`node ${wanted} not found: the swarm's nodes are ${names}`);
 }
 
 /**
- * The one that `name` means, as for one engine: by its id, else by its name, else by the first characters
- * of its id. Undefined when nothing was found. Throws SWM_CONFLICT when it is not one.
+ * Picks the match as a single engine does: by ID, else by name, else by ID prefix. Undefined if there
+ * is none. Throws SWM_CONFLICT if the name is ambiguous.
  */
 export function choose(kind: string, name: string, found: readonly Found[]): Found | undefined {
   const ranks = [
@@ -57,5 +57,5 @@ export function choose(kind: string, name: string, found: readonly Found[]): Fou
   const matches = ranks.find(({ length }) => length > 0) ?? [];
   if (matches.length < 2) return matches[0];
   const all = matches.map(({ node, name: its }) => `${node.name}/${its}`);
-  throw conflict(`${kind} ${name} is on ${matches.length} nodes: say ${all.join(' or ')}`);
+  throw conflict(`${kind} ${name} is on ${matches.length} nodes: specify ${all.join(' or ')}`);
 }

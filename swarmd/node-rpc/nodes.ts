@@ -5,33 +5,33 @@ import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 
-/** A member of the swarm as the API of the cluster names and describes it. */
+/** A swarm node as the cluster API sees it. */
 export interface ClusterNode {
   readonly id: string;
-  /** Its hostname. Two nodes may have the same. */
+  /** The hostname, which need not be unique. */
   readonly name: string;
   readonly ip: string;
-  /** Where it lets the other nodes in, 0 when it has not said so yet. */
+  /** 0 until the node has reported it. */
   readonly gossipPort: number;
-  /** Of a manager: where the nodes report to. */
+  /** The port of a manager's gRPC server. */
   readonly managerPort?: number;
   readonly cpus: number;
   readonly memory: number;
-  /** Those of its engine, and those that the managers gave it. */
+  /** Engine labels and node labels. */
   readonly labels: Readonly<Record<string, string>>;
-  /** What the managers think of it. */
+  /** Whether the managers consider the node ready. */
   readonly isUp: boolean;
-  /** It takes no new connections, and makes none. */
+  /** The node can neither accept nor open connections. */
   readonly isConntrackFull?: true;
   readonly availability: 'active' | 'pause' | 'drain';
   readonly system: { readonly os: string; readonly engineVersion: string };
 }
 
-/** A node gave no answer. The message calls it by its name. */
+/** A node did not respond. The message uses its name instead of its ID. */
 export class NodeUnreachableError extends SwarmError {
   readonly node: ClusterNode;
 
-  constructor(node: ClusterNode, message = `node ${node.name} does not answer`) {
+  constructor(node: ClusterNode, message = `node ${node.name} is not responding`) {
     super('SWM_UNAVAILABLE', message.replaceAll(node.id, node.name));
     this.node = node;
   }
@@ -44,7 +44,7 @@ const AVAILABILITIES = {
   [Availability.UNRECOGNIZED]: 'active',
 } as const;
 
-/** All nodes, by name. */
+/** All nodes, sorted by name. */
 export function clusterNodes(tx: ReadTx): ClusterNode[] {
   return [...tx.all('node')].map(clusterNode).sort((a, b) => compare(a.name, b.name));
 }

@@ -13,13 +13,13 @@ export function withQuery(request: FastifyRequest, path: string): string {
   return query === '' ? path : `${path}?${query}`;
 }
 
-/** Of `NODE/NAME/json`, what is named and what is asked of it. */
+/** Splits `NODE/NAME/json` into the reference and the action. */
 export function splitPath(path: string): { readonly ref: string; readonly action: string } {
   const slash = path.lastIndexOf('/');
   return { ref: path.slice(0, Math.max(slash, 0)), action: path.slice(slash + 1) };
 }
 
-/** `path` with the query of a request, and of its filters only `keys`. */
+/** `path` with the request's query, keeping only the filters in `keys`. */
 export function withFilters(
   request: FastifyRequest,
   path: string,

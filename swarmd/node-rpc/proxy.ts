@@ -12,20 +12,20 @@ import type { ClusterNode } from './nodes.ts';
 
 export interface Destination {
   readonly node: ClusterNode;
-  /** What the node is asked, with its query. */
+  /** The path to request on the node, with its query. */
   readonly path: string;
-  /** JSON that takes the place of the request's body. */
+  /** JSON that replaces the request's body. */
   readonly body?: unknown;
-  /** Changes each object of an answer that has one on every line. */
+  /** Transforms each object of a newline-delimited JSON response. */
   readonly rewrite?: (object: object) => object;
 }
 
-/** Of one connection, and not of what travels over it. */
+/** Headers that apply to one connection and are not forwarded. */
 const HOP_BY_HOP = ['connection', 'expect', 'host', 'keep-alive', 'transfer-encoding', 'upgrade'];
 
 /**
- * Passes a request on to the engine of a node and its answer back, both as they come and at the pace of
- * the slower side. A connection that becomes a stream does so all the way.
+ * Proxies a request to a node's engine, streaming both directions with backpressure. Upgraded
+ * connections are spliced.
  */
 export async function proxyRequest(
   call: ClusterCall,
@@ -36,7 +36,7 @@ export async function proxyRequest(
   requireUp(destination.node);
   const upstream = send(call, request, destination);
   reply.raw.once('close', () => upstream.destroy());
-  const answer = await answerOf(upstream);
+  const answer = await responseOf(upstream);
   if (answer.stream) {
     const type = answer.head.headers['content-type'] ?? RAW_STREAM;
     return splice(hijack(request, reply, type), answer.stream);
@@ -48,7 +48,7 @@ export async function proxyRequest(
   reply.raw.writeHead(statusCode, statusMessage, without(headers));
   reply.raw.flushHeaders();
   const content = rewrite ? rewritten(answer.head, rewrite) : answer.head;
-  // One of the two went away: the other one sees its connection end.
+  // If one side disconnects, close the other.
   await pipeline(content, reply.raw).catch(() => reply.raw.destroy());
 }
 
@@ -84,13 +84,13 @@ function send(
   return upstream;
 }
 
-interface UpstreamAnswer {
+interface UpstreamResponse {
   readonly head: IncomingMessage;
-  /** What the connection has become. */
+  /** The upgraded connection. */
   readonly stream?: Duplex;
 }
 
-async function answerOf(upstream: ClientRequest): Promise<UpstreamAnswer> {
+async function responseOf(upstream: ClientRequest): Promise<UpstreamResponse> {
   const ended = new AbortController();
   const { signal } = ended;
   try {
@@ -102,7 +102,7 @@ async function answerOf(upstream: ClientRequest): Promise<UpstreamAnswer> {
       }),
     ]);
   } finally {
-    // A later failure is seen by whoever reads the answer.
+    // Later errors reach the reader of the response.
     upstream.on('error', () => undefined);
     ended.abort();
   }

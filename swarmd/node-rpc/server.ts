@@ -52,7 +52,7 @@ export interface NodeApiServerComponents {
   readonly keepImage: KeepImage;
 }
 
-/** Lets managers use the engine of this node, and writes down what they ask. */
+/** Serves this node's engine to managers, and logs their requests. */
 export class NodeApiServer {
   readonly #components: NodeApiServerComponents;
   readonly #server: Server;
@@ -63,20 +63,23 @@ export class NodeApiServer {
     this.#server = unboundApiServer((request, response) => this.#handle(request, response));
   }
 
-  /** For the connections of members. */
+  /** Accepts a member link. */
   readonly accept: AcceptLink = (peer, connection) => {
     if (!peer.isManager) {
-      this.#components.logger.warn({ node: peer.nodeId }, 'only managers may use this engine');
+      this.#components.logger.warn(
+        { node: peer.nodeId },
+        'rejected an engine connection from a node that is not a manager',
+      );
       connection.destroy();
       return;
     }
-    // Who has ended the input of a container still gets its output.
+    // A client that has closed a container's stdin still reads its output.
     connection.allowHalfOpen = true;
     connection.setKeepAlive(true, KEEP_ALIVE_MS);
     this.#serve(connection, peer.nodeId);
   };
 
-  /** A connection of the manager that this node itself is. */
+  /** An in-process connection, for a manager that calls its own engine. */
   connect(nodeId: string): Duplex {
     const [ours, theirs] = duplexPair();
     this.#serve(theirs, nodeId);
@@ -93,11 +96,11 @@ export class NodeApiServer {
     const { logger, node, route } = this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
-    // Whoever looks at the usage asks every other second, and sees no more than numbers.
+    // Usage is polled every two seconds, and reveals only numbers.
     const level = path === USAGE_PATH ? 'debug' : 'info';
     logger[level](
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
-      'a manager asks this engine',
+      'engine request from a manager',
     );
     const handler = HANDLERS[path];
     if (handler) {

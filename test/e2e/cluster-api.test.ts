@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
 
-/** The engines of all nodes behind the socket of a manager, as the tutorials of first Swarm use it. */
+/** The cluster API, used as in the tutorials of classic Swarm. */
 const skip = noLab;
 const ALPINE = image('alpine');
 let lab: Lab;
@@ -98,7 +98,7 @@ test('files and input go to a container on another node, and come back', { skip 
 
 test('a container takes an image along that only another node has', { skip }, async () => {
   const pack = 'tar -C $(dirname $(command -v busybox)) -c busybox -C /run kept';
-  // Made anew on another node, the tag means what was made last.
+  // After a rebuild on another node, the tag resolves to the newest image.
   for (const maker of ['worker-1', 'manager']) {
     const make = `hostname >/run/kept; ${pack} | swarmctl import - kept:v1`;
     await lab.exec(maker, 'sh', '-c', make);

@@ -43,7 +43,7 @@ const readings: Readings = {
   now: [
     node('one', 102, 13, [container('web.1', 6), container('box', 0.5), container('new.1', 3)]),
     node('two', 11, 52, [container('web.2', 11, 2 * GIB)]),
-    { id: 'id-three', name: 'three', error: 'node three does not answer' },
+    { id: 'id-three', name: 'three', error: 'node three is not responding' },
   ],
 };
 
@@ -120,7 +120,7 @@ test('a picture fills the terminal, says what it leaves out and who is away, and
   assert.equal(lines.length, 6);
   assert.ok(lines.every(({ length }) => length === 80));
   assert.match(lines[0] ?? '', /^tasks by cpu, the first 2 of 4 /);
-  assert.match(lines[4] ?? '', /^node three does not answer /);
+  assert.match(lines[4] ?? '', /^node three is not responding /);
   assert.match(lines[5] ?? '', /^\[n\]odes .*\[q\]uit *$/);
 });
 

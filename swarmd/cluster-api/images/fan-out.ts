@@ -9,7 +9,7 @@ import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
 import { reasonsByNode } from '../placement/reasons.ts';
 
-/** A line of what a long operation answers. */
+/** A line of a progress stream. */
 interface ProgressLine {
   readonly id?: string;
   readonly status?: string;
@@ -20,31 +20,31 @@ interface ProgressLine {
 interface Targets {
   readonly path: string;
   readonly nodes: readonly ClusterNode[];
-  /** Those that are meant too. */
-  readonly away: readonly UnreachableNode[];
+  /** Target nodes that are unreachable. */
+  readonly unreachable: readonly UnreachableNode[];
 }
 
 /**
- * Has several nodes do the same with the same body, at the pace of the slowest, and answers with how far
- * each is. A node that fails is named; all is well as long as one succeeds.
+ * Streams one request to several nodes, at the pace of the slowest, and merges their progress. Failed
+ * nodes are named; the operation succeeds if any node does.
  */
 export function fanOut(
   call: ClusterCall,
   request: FastifyRequest,
   reply: FastifyReply,
-  { path, nodes, away }: Targets,
+  { path, nodes, unreachable }: Targets,
 ): Promise<void> {
   const signal = clientSignal(reply);
   const auth = request.headers['x-registry-auth'];
   const type = request.headers['content-type'];
   return progressReply(reply, async (emit) => {
-    const said = new Set<string>();
-    const tell = (node: ClusterNode, line: ProgressLine) => {
+    const emitted = new Set<string>();
+    const relay = (node: ClusterNode, line: ProgressLine) => {
       if (line.id) return emit({ ...line, id: `${node.name} ${line.id}` });
-      // What all of them say is said once.
+      // Emit a line only once if several nodes send it.
       const text = JSON.stringify(line);
-      if (!said.has(text)) emit(line);
-      said.add(text);
+      if (!emitted.has(text)) emit(line);
+      emitted.add(text);
     };
     const requests = nodes.map((node) =>
       call.request(node, 'POST', withQuery(request, path), {
@@ -56,7 +56,7 @@ export function fanOut(
     };
     signal.addEventListener('abort', end, { once: true });
     const done = nodes.map(async (node, i) => {
-      await follow(requests[i] as ClientRequest, (line) => tell(node, line));
+      await follow(requests[i] as ClientRequest, (line) => relay(node, line));
     });
     const outcomes = Promise.allSettled(done);
     await sendToAll(request.raw, requests);
@@ -68,21 +68,24 @@ export function fanOut(
     if (failures.length === nodes.length) {
       const isOne = new Set(failures.map(({ reason }) => reason)).size === 1;
       const reason = isOne ? failures[0]?.reason : reasonsByNode(failures);
-      throw new SwarmError('SWM_NOT_FOUND', reason || 'there is no node to do it');
+      throw new SwarmError('SWM_NOT_FOUND', reason || 'no node is available');
     }
-    const without = [...failures, ...away.map(({ node, reason }) => ({ node: node.name, reason }))];
+    const without = [
+      ...failures,
+      ...unreachable.map(({ node, reason }) => ({ node: node.name, reason })),
+    ];
     if (without.length > 0) emit({ status: `Failed on ${reasonsByNode(without)}` });
   });
 }
 
-/** Resolves when the node has done it, rejects when it has not. */
-async function follow(request: ClientRequest, tell: (line: ProgressLine) => void): Promise<void> {
+/** Relays a node's progress; rejects if the node reports an error. */
+async function follow(request: ClientRequest, relay: (line: ProgressLine) => void): Promise<void> {
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   request.on('error', () => undefined);
   for await (const line of jsonLines<ProgressLine & { readonly message?: string }>(response)) {
     if (line.error) throw new Error(line.error);
     if ((response.statusCode ?? 500) >= 400) throw new Error(line.message ?? JSON.stringify(line));
-    tell(line);
+    relay(line);
   }
 }
 
@@ -96,7 +99,7 @@ async function sendToAll(
   for (const target of targets) target.end();
 }
 
-/** Resolves when there is room for more, or never will be. */
+/** Resolves when the target has drained or closed. */
 function sent(target: ClientRequest, chunk: Buffer): Promise<void> {
   if (target.destroyed || target.write(chunk)) return Promise.resolve();
   return new Promise((resolve) => {

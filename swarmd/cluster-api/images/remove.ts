@@ -7,24 +7,28 @@ import { candidatesOf } from '../placement/candidates.ts';
 import { spellings } from './resolve.ts';
 import { serviceImages } from './service-images.ts';
 
-/** A line of what DELETE /images/{name} answers. */
+/** An entry in the response to DELETE /images/{name}. */
 interface Removed {
   readonly Deleted?: string;
 }
 
-/** What a node is to remove. */
+/** An image reference to remove on one node. */
 interface Removal {
   readonly node: ClusterNode;
   readonly name: string;
   readonly imageId: string;
 }
 
-/** Removes a name from the nodes that have answered to it, and the image with its last tag. */
+/** Removes a reference from the nodes that have it, and the image with its last tag. */
 export async function removeImage(
   call: ClusterCall,
-  wish: { readonly name: string; readonly query: string; readonly having: readonly NodeResponse[] },
+  request: {
+    readonly name: string;
+    readonly query: string;
+    readonly having: readonly NodeResponse[];
+  },
 ): Promise<Removed[]> {
-  const { having, name, query } = wish;
+  const { having, name, query } = request;
   const candidates = await candidatesOf(call);
   const needed = call.manager.readLocal(serviceImages).flatMap(({ names }) => names);
   const removals = [
@@ -36,10 +40,10 @@ export async function removeImage(
       .find((one) => one.node === node)
       ?.facts?.containers.some((container) => container.imageId === imageId) === true;
   const remove = async ({ name: its, node }: Removal) => {
-    const question = { method: 'DELETE', path: `/images/${its}${query}`, isSlow: true };
-    return contentOf<Removed[]>(await call.ask(node, question));
+    const nodeRequest = { method: 'DELETE', path: `/images/${its}${query}`, isSlow: true };
+    return contentOf<Removed[]>(await call.ask(node, nodeRequest));
   };
-  // Those with containers of the image come first: what they refuse must not have happened elsewhere.
+  // Nodes with containers of the image go first, so that a refusal leaves the other nodes unchanged.
   const removed = [
     ...(await Promise.all(removals.filter(isUsed).map(remove))),
     ...(await Promise.all(removals.filter((one) => !isUsed(one)).map(remove))),
@@ -50,8 +54,8 @@ export async function removeImage(
 }
 
 /**
- * A node that got an image for a task knows it by its digest alone. Such copies go with the last tag, as
- * the digest does on one engine, unless a service names it.
+ * A node that pulled an image for a task has it by digest only. Such copies are removed with the last
+ * tag, as on a single engine, unless a service references the digest.
  */
 export function copiesWithoutTag(
   tag: string,

@@ -8,7 +8,7 @@ import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { COPY_PATH } from '../../node-rpc/protocol.ts';
 import type { Candidate } from '../placement/candidates.ts';
 
-/** What registries answer to who has no login. */
+/** Registry statuses that may mean missing credentials. */
 const REFUSED = [401, 403, 404];
 
 /** An image, and one of the nodes that have it. */
@@ -18,8 +18,8 @@ export interface HeldImage {
 }
 
 /**
- * What a name or an id means in the whole cluster. Nodes may have different images under one tag: it
- * stands for the one that was given it last, as with one engine.
+ * Resolves a name or ID across the cluster. If nodes have different images under one tag, the most
+ * recently tagged wins, as on a single engine.
  */
 export function resolveImage(
   reference: string,
@@ -29,12 +29,12 @@ export function resolveImage(
     .flatMap(({ facts, node: holder }) =>
       (facts?.images ?? [])
         .filter((image) => matchesReference(image, reference))
-        .map((image) => ({ image, holder, since: calledSince(image, reference) })),
+        .map((image) => ({ image, holder, since: taggedTime(image, reference) })),
     )
     .sort((a, b) => b.since - a.since)[0];
 }
 
-/** Whether a node finds the image under this reference. */
+/** Whether the reference resolves to this image on its node. */
 export function matchesReference({ id, names }: ImageFacts, reference: string): boolean {
   const hex = reference.replace(/^sha256:/, '');
   return (
@@ -43,34 +43,34 @@ export function matchesReference({ id, names }: ImageFacts, reference: string): 
   );
 }
 
-function calledSince({ taggedAt }: ImageFacts, reference: string): number {
+function taggedTime({ taggedAt }: ImageFacts, reference: string): number {
   const [tag] = Object.keys(taggedAt).filter((name) => spellings(name).includes(reference));
   return tag === undefined ? 0 : (taggedAt[tag] ?? 0);
 }
 
-/** Users leave out the tag `latest`, and where Docker's own images come from. */
+/** The name with and without the default registry and the tag `latest`. */
 export function spellings(name: string): string[] {
   const short = name.replace(/^docker\.io\/(library\/)?/, '');
   return [name, short, short.replace(/:latest$/, '')];
 }
 
 /**
- * Sees to it that a node has what the reference means, when another one has it. Where a login is
- * lacking, it throws SWM_NOT_FOUND as for an image that is nowhere: clients ask the registry then, with
- * theirs. Not for other failures: clients would hide the reason, and might get another image of the name.
+ * Copies an image to a node if another node has it. Missing credentials throw SWM_NOT_FOUND, so that
+ * the client pulls with its own. Other failures do not: the client would hide the reason, and might
+ * pull a different image of that name.
  */
 export async function ensureImage(
   call: ClusterCall,
-  wish: {
+  request: {
     readonly reference: string;
     readonly node: ClusterNode;
     readonly candidates: readonly Candidate[];
   },
 ): Promise<void> {
-  const { candidates, node, reference } = wish;
-  const called = resolveImage(reference, candidates);
-  if (!called) return;
-  const { holder, image } = called;
+  const { candidates, node, reference } = request;
+  const resolved = resolveImage(reference, candidates);
+  if (!resolved) return;
+  const { holder, image } = resolved;
   const own = candidates.find((one) => one.node === node)?.facts?.images ?? [];
   if (own.some((one) => one.id === image.id && matchesReference(one, reference))) return;
   try {
@@ -85,23 +85,23 @@ export async function ensureImage(
     const { message, status } = httpErrorOf(error);
     const how = `from ${holder.name}: ${message}`;
     if (REFUSED.includes(status)) {
-      throw notFound(`No such image: ${reference} on ${node.name}, which did not get it ${how}`);
+      throw notFound(`No such image: ${reference} on ${node.name}: failed to copy it ${how}`);
     }
     throw new SwarmError(
       'SWM_UNAVAILABLE',
-      `${node.name} did not get the image ${reference} ${how}`,
+      `${node.name} failed to copy image ${reference} ${how}`,
     );
   }
 }
 
-/** The image by its digest, as nodes give it to each other, and the tag that it lacks then. */
+/** The digest reference by which nodes exchange the image, and the tag to apply afterwards. */
 export function nameToFetch(
   { id, manifest, names }: ImageFacts,
   reference: string,
 ): { readonly name: string; readonly tag?: { readonly repo: string; readonly tag: string } } {
   const isId = id.startsWith(`sha256:${reference.replace(/^sha256:/, '')}`);
   const [full = ''] = isId ? names : familiarNames(reference);
-  // Its id has no digest of a manifest, by which nodes get images.
+  // Nodes fetch by manifest digest, which the image ID is not.
   if (full === '') return { name: `sha256@${manifest}` };
   if (full.includes('@')) return { name: full };
   const colon = full.lastIndexOf(':');

@@ -5,7 +5,7 @@ import { imagesOf } from '../../api/service-images.ts';
 /** An image that a service needs, now or after a rollback. */
 export interface ServiceImage {
   readonly service: string;
-  /** As nodes list it: by its digest, if the spec has one, and by its tag. */
+  /** The names under which nodes list it: the digest, if the spec has one, and the tag. */
   readonly names: readonly string[];
 }
 
@@ -18,7 +18,7 @@ export function serviceImages(tx: ReadTx): ServiceImage[] {
   );
 }
 
-/** Nothing for what a spec may name and no node can have: digests of other kinds. */
+/** Empty for a reference that no node can have, such as one with an unsupported digest algorithm. */
 function listedAs(image: string): string[] {
   try {
     return familiarNames(image);

@@ -1,7 +1,7 @@
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 
-/** As GET /containers/json of a node has it; the rest stays as it is. */
+/** The fields of GET /containers/json that the cluster API reads; others pass through. */
 export interface ContainerSummary {
   readonly Id: string;
   readonly Names: readonly string[];
@@ -9,7 +9,7 @@ export interface ContainerSummary {
   readonly Ports: readonly { readonly IP?: string }[];
 }
 
-/** The containers of a node as the cluster shows them: `/NODE/NAME`, ports with the node's address. */
+/** A container as the cluster lists it: named `/NODE/NAME`, with its ports on the node's address. */
 export function summaryInCluster(container: ContainerSummary, { name, ip }: ClusterNode) {
   return {
     ...container,
@@ -29,7 +29,7 @@ export function newest<T extends ContainerSummary>(containers: readonly T[], lim
   return limit > 0 ? sorted.slice(0, limit) : sorted;
 }
 
-/** A task's container on a node that is away, as the managers last heard of it. */
+/** The last known state of a task's container on an unreachable node. */
 export function lostContainer(task: Task, name: string, node: ClusterNode) {
   const { runtime: kind } = task.spec ?? {};
   const runtime = kind?.$case === 'container' ? kind.container : undefined;
@@ -56,7 +56,7 @@ interface InspectedPorts {
   };
 }
 
-/** GET /containers/{id}/json with the node's own object, as first Swarm had it. */
+/** GET /containers/{id}/json with the `Node` object of classic Swarm. */
 export function inspectedInCluster(container: InspectedPorts, node: ClusterNode) {
   const ports = Object.entries(container.NetworkSettings?.Ports ?? {}).map(([port, bindings]) => [
     port,

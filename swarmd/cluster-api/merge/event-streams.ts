@@ -11,23 +11,23 @@ import { jsonLines } from '../../node-rpc/json-lines.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { type EventLine, EventOrder, eventFilters, eventInCluster } from './events.ts';
 
-/** Nodes that came, or came back, are heard within this time. */
-const LOOK_MS = 2_000;
+/** How often to subscribe to new or recovered nodes. */
+const RESUBSCRIBE_MS = 2_000;
 
 export interface EventStreamsInit {
-  /** The nodes as they are when it is called. */
+  /** Returns a call with the current list of nodes. */
   readonly call: () => ClusterCall;
   readonly query: URLSearchParams;
   readonly filters: Filters;
   readonly output: EventStream;
 }
 
-/** The events of all nodes, in their order. */
+/** Merges the event streams of all nodes in time order. */
 export class EventStreams {
   readonly #components: ClusterComponents & { readonly logger: Logger };
   readonly #init: EventStreamsInit;
   readonly #order: EventOrder<EventLine>;
-  readonly #heard = new Set<string>();
+  readonly #subscribed = new Set<string>();
   /** By node id: the time of its last event, in nanoseconds. */
   readonly #last = new Map<string, number>();
 
@@ -37,33 +37,33 @@ export class EventStreams {
     this.#order = new EventOrder(components.clock, (event) => init.output.send(event));
   }
 
-  /** Resolves when the time that was asked for is over; rejects once this node is no manager. */
+  /** Resolves at `until`; rejects once this node is no longer a manager. */
   async run(): Promise<void> {
     const { call, output, query } = this.#init;
     const { signal } = output;
     if (query.get('until')) {
       const current = call();
-      await Promise.all(current.nodes.map((node) => this.#hear(current, node)));
+      await Promise.all(current.nodes.map((node) => this.#subscribe(current, node)));
       return this.#order.flush();
     }
     while (!signal.aborted) {
       const current = call();
       for (const node of current.nodes) {
-        if (node.isUp && !this.#heard.has(node.id)) void this.#hear(current, node);
+        if (node.isUp && !this.#subscribed.has(node.id)) void this.#subscribe(current, node);
       }
-      await sleep(this.#components.clock, LOOK_MS, signal);
+      await sleep(this.#components.clock, RESUBSCRIBE_MS, signal);
     }
   }
 
-  async #hear(call: ClusterCall, node: ClusterNode): Promise<void> {
+  async #subscribe(call: ClusterCall, node: ClusterNode): Promise<void> {
     const { logger } = this.#components;
-    this.#heard.add(node.id);
+    this.#subscribed.add(node.id);
     try {
       await this.#read(call, node);
     } catch (error) {
-      logger.debug({ node: node.name, err: errorMessage(error) }, 'its events are missing');
+      logger.debug({ node: node.name, err: errorMessage(error) }, 'node event stream failed');
     } finally {
-      this.#heard.delete(node.id);
+      this.#subscribed.delete(node.id);
     }
   }
 
@@ -81,7 +81,7 @@ export class EventStreams {
     request.on('error', () => undefined);
     for await (const event of jsonLines<EventLine>(response)) {
       this.#last.set(node.id, event.timeNano);
-      // Every manager tells what happens in the swarm.
+      // Every manager emits the swarm events; keep only this one's.
       if (isOwn || event.scope !== 'swarm') this.#order.add(eventInCluster(event, node));
     }
     // The node has dropped events that a reconnect would skip unnoticed.

@@ -11,7 +11,7 @@ export interface EventLine {
   readonly timeNano: number;
 }
 
-/** The event with its node: first Swarm had these attributes. */
+/** Adds the node attributes of classic Swarm to an event. */
 export function eventInCluster<T extends EventLine>(event: T, { id, ip, name }: ClusterNode): T {
   if (event.scope === 'swarm') return event;
   const node = { 'node.id': id, 'node.ip': ip, 'node.name': name };
@@ -21,10 +21,10 @@ export function eventInCluster<T extends EventLine>(event: T, { id, ip, name }: 
   };
 }
 
-/** What is on single nodes, and called `NODE/NAME`. */
+/** Node-local object types, which are named `NODE/NAME`. */
 const OF_NODES = ['container', 'network', 'volume'];
 
-/** Filters as a node understands them, which calls what it has by its name alone. */
+/** Translates filters for a node, which knows its objects without the `NODE/` prefix. */
 export function eventFilters(
   filters: Filters,
   { name }: Pick<ClusterNode, 'name'>,
@@ -38,10 +38,10 @@ export function eventFilters(
   return Object.fromEntries(given);
 }
 
-/** How long an event waits for earlier ones of other nodes. */
-const PATIENCE_MS = 100;
+/** How long an event waits for earlier events from other nodes. */
+const REORDER_WINDOW_MS = 100;
 
-/** Passes on what came from several sources by its time, as far as the patience goes. */
+/** Sorts events from several sources by time, within the reorder window. */
 export class EventOrder<T extends EventLine> {
   readonly #clock: Clock;
   readonly #emit: (event: T) => void;
@@ -55,10 +55,10 @@ export class EventOrder<T extends EventLine> {
 
   add(event: T): void {
     this.#waiting.push(event);
-    this.#timer ??= this.#clock.setTimer(PATIENCE_MS, () => this.flush());
+    this.#timer ??= this.#clock.setTimer(REORDER_WINDOW_MS, () => this.flush());
   }
 
-  /** Nothing earlier will come. */
+  /** Emits all buffered events. */
   flush(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

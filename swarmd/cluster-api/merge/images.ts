@@ -1,21 +1,21 @@
 import type { ServiceImage } from '../images/service-images.ts';
 
-/** As GET /images/json of a node has it; the rest stays as it is. */
+/** The fields of GET /images/json that the cluster API reads; others pass through. */
 export interface ImageSummary {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
   readonly RepoDigests: readonly string[] | null;
   readonly Created: number;
-  /** With `manifests=1`: one, with the containers of its node. */
+  /** With `manifests=1`: a single entry, with the containers of its node. */
   readonly Manifests?: readonly {
     readonly ImageData: { readonly Containers: readonly string[] };
   }[];
 }
 
 export interface ImageInCluster {
-  /** The names of those that have it. */
+  /** The names of the nodes that have the image. */
   readonly Nodes: readonly string[];
-  /** The names of those that need it. */
+  /** The names of the services that need it. */
   readonly Services: readonly string[];
 }
 
@@ -24,7 +24,7 @@ export interface NodeImages<T extends ImageSummary> {
   readonly images: readonly T[];
 }
 
-/** An image that several nodes have is one, with all its names. */
+/** Merges the copies of an image on several nodes into one entry with all its names. */
 export function mergeImages<T extends ImageSummary>(
   lists: readonly NodeImages<T>[],
   needed: readonly ServiceImage[],
@@ -46,7 +46,7 @@ export function mergeImages<T extends ImageSummary>(
   const known = new Set(all.flatMap(namesOf));
   return all.map((image) => {
     const names = namesOf(image);
-    // The tag may stand for another image by now: it counts while nobody has the digest.
+    // The tag may have moved to another image, so it counts only if no node has the digest.
     const users = needed.filter((one) => {
       const name = one.names.find((its) => known.has(its));
       return name !== undefined && names.includes(name);

@@ -1,7 +1,7 @@
 import type { Candidate } from '../placement/candidates.ts';
 import { active, reserved } from '../placement/placement.ts';
 
-/** What GET /info says of one engine, where it is another thing for all of them. */
+/** The fields of GET /info that are aggregated over all nodes. */
 export function clusterInfo(reports: readonly Candidate[]) {
   const containers = reports.flatMap(({ facts }) => facts?.containers ?? []);
   const count = (...wanted: string[]) =>
@@ -19,7 +19,7 @@ export function clusterInfo(reports: readonly Candidate[]) {
   };
 }
 
-/** The lines of a node, as first Swarm had them. */
+/** A node's `SystemStatus` lines, in the format of classic Swarm. */
 function nodeBlock({ node, facts, error }: Candidate): [string, string][] {
   const labels = Object.entries({ ...facts?.system, ...node.labels });
   const line = (name: string, value: string): [string, string] => [` └ ${name}`, value];

@@ -14,13 +14,13 @@ export interface Candidate {
 
 /** All nodes, with the facts of those that respond. */
 export async function candidatesOf(call: ClusterCall): Promise<Candidate[]> {
-  const { answers, away } = await call.askAll({ path: FACTS_PATH });
+  const { answers, unreachable } = await call.askAll({ path: FACTS_PATH });
   return call.nodes.map((node) => {
     const answer = answers.find((one) => one.node === node);
     return {
       node,
       facts: answer && contentOf<NodeFacts>(answer),
-      error: away.find((one) => one.node === node)?.reason,
+      error: unreachable.find((one) => one.node === node)?.reason,
     };
   });
 }

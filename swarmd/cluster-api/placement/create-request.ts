@@ -14,28 +14,28 @@ import {
   splitRules,
 } from './rules.ts';
 
-/** What the cluster knows of names in a request. */
+/** The cluster state needed to resolve the names in a request. */
 export interface NameContext {
   readonly locate: (container: string) => Promise<Found>;
-  /** How every node knows a network; undefined for those of single nodes. */
+  /** The reference that resolves to a network on every node; undefined for node-local networks. */
   readonly everywhere: (network: string) => string | undefined;
-  /** The id of the manager that is asked. */
+  /** The ID of the manager that received the request. */
   readonly ownId: string;
-  /** Of all nodes. */
+  /** The containers of all nodes. */
   readonly containers: readonly ContainerFacts[];
 }
 
 export interface CreateRequest {
-  readonly wish: PlacementRequest;
-  /** What the node is asked: without rules, and with names as it knows them. */
+  readonly placement: PlacementRequest;
+  /** The body to forward: without placement rules, and with node-local names. */
   readonly body: Record<string, unknown>;
 }
 
-/** Reads the body of POST /containers/create. `node` is the one that the new name begins with, or ''. */
+/** Reads the body of POST /containers/create. `node` is the `NODE/` prefix of the new name, or ''. */
 export async function readCreateRequest(
   json: JsonReader,
   node: string,
-  surroundings: NameContext,
+  context: NameContext,
 ): Promise<CreateRequest> {
   const request = containerCreateFromApi(json);
   // The node checks again, but each link and volume costs this manager a lookup first.
@@ -48,13 +48,14 @@ export async function readCreateRequest(
     constraints: [...labelled.constraints, ...rules.constraints],
     affinities: [...labelled.affinities, ...rules.affinities],
   };
-  const names = new NodeNames(surroundings, node);
-  if (staysHere(host, Labels ?? {})) names.stay('the manager that is asked', surroundings.ownId);
+  const names = new NodeNames(context, node);
+  if (needsThisManager(host, Labels ?? {}))
+    names.stay('the manager that received the request', context.ownId);
   const hostChanges = await names.hostConfig(host);
   const endpoints = json.object('NetworkingConfig')?.map('EndpointsConfig');
   const networks = (endpoints?.names ?? []).map((name) => [names.network(name), name] as const);
   return {
-    wish: {
+    placement: {
       image: Image,
       constraints: [...parseRules('constraints', all.constraints), ...names.rules],
       affinities: parseRules('affinities', all.affinities),
@@ -63,7 +64,7 @@ export async function readCreateRequest(
       ports: hostPorts(host),
       volumes: names.volumes,
       networks: names.networks,
-      replaced: replacedBy(Labels ?? {}, surroundings.containers),
+      replaced: replacedBy(Labels ?? {}, context.containers),
     },
     body: withFields(json, {
       Env: env,
@@ -79,10 +80,10 @@ export async function readCreateRequest(
 }
 
 /**
- * Some clients look for what they started on the machine that they ask: Testcontainers for its ports, and
- * whoever mounts the socket of the cluster for a manager behind it.
+ * Some containers must run on the manager that received the request: Testcontainers looks for its
+ * ports there, and a mount of the cluster socket needs a manager.
  */
-function staysHere({ Binds, Mounts }: HostConfig, labels: Readonly<Record<string, string>>) {
+function needsThisManager({ Binds, Mounts }: HostConfig, labels: Readonly<Record<string, string>>) {
   const sources = [
     ...(Binds ?? []).map((bind) => bind.split(':')[0]),
     ...(Mounts ?? []).map(({ Source }) => Source),
@@ -93,15 +94,15 @@ function staysHere({ Binds, Mounts }: HostConfig, labels: Readonly<Record<string
   );
 }
 
-/** Turns names of the cluster into those of one node, and gathers what they ask of it. */
+/** Translates cluster names to node-local ones, and collects the placement rules that they imply. */
 class NodeNames {
-  readonly #surroundings: NameContext;
+  readonly #context: NameContext;
   readonly rules: Rule[] = [];
   readonly volumes: string[] = [];
   readonly networks: string[] = [];
 
-  constructor(surroundings: NameContext, node: string) {
-    this.#surroundings = surroundings;
+  constructor(context: NameContext, node: string) {
+    this.#context = context;
     if (node) this.rules.push(parseRule(`node==${node}`));
   }
 
@@ -130,13 +131,13 @@ class NodeNames {
 
   network(text: string): string {
     const name = this.#own(text);
-    const known = this.#surroundings.everywhere(name);
+    const known = this.#context.everywhere(name);
     if (known !== undefined && name === text) return known;
     this.networks.push(name);
     return name;
   }
 
-  /** `CONTAINER:…` */
+  /** Resolves the container in `CONTAINER:…`. */
   async #first(text: string): Promise<string> {
     const [container = '', ...rest] = text.split(':');
     return [await this.#container(container), ...rest].join(':');
@@ -153,9 +154,9 @@ class NodeNames {
     });
   }
 
-  /** Containers share something on one node only. */
+  /** Containers can share namespaces, volumes and links only on one node. */
   async #container(text: string): Promise<string> {
-    const { id, node } = await this.#surroundings.locate(text);
+    const { id, node } = await this.#context.locate(text);
     this.stay(`${node.name}, where container ${text} is`, node.id);
     return id;
   }
@@ -172,7 +173,7 @@ class NodeNames {
     return name;
   }
 
-  /** Of `NODE/NAME`, the name. */
+  /** Strips `NODE/` from a name, and constrains placement to that node. */
   #own(text: string): string {
     const slash = text.indexOf('/');
     if (slash < 0) return text;
@@ -181,7 +182,7 @@ class NodeNames {
   }
 }
 
-/** An object of a request with other values for some of its fields, however they were spelled. */
+/** Overrides fields of a request object, matching their names case-insensitively. */
 export function withFields(
   json: JsonReader = new JsonReader({}),
   changes: Readonly<Record<string, unknown>>,

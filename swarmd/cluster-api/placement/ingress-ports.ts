@@ -2,7 +2,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import { PortConfig_Protocol, PortConfig_PublishMode } from '../../../proto/gen/swarm/types.ts';
 
-/** Throws SWM_FAILED_PRECONDITION for a port, such as `80/tcp`, that a service has on every node. */
+/** Throws SWM_FAILED_PRECONDITION if a service publishes one of the ports (`80/tcp`) in ingress mode. */
 export function refuseIngressPorts(tx: ReadTx, wanted: readonly string[]): void {
   if (wanted.length === 0) return;
   for (const { endpoint, id, spec } of tx.all('service')) {
@@ -13,7 +13,7 @@ export function refuseIngressPorts(tx: ReadTx, wanted: readonly string[]): void 
       .find((port) => wanted.includes(port));
     if (taken === undefined) continue;
     const service = spec?.annotations?.name || id;
-    const message = `no node fits: the service ${service} has port ${taken} on all of them. Publish another one`;
+    const message = `no node fits: service ${service} publishes port ${taken} on all nodes. Choose another port`;
     throw new SwarmError('SWM_FAILED_PRECONDITION', message);
   }
 }

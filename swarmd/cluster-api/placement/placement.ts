@@ -7,7 +7,7 @@ import type { Candidate } from './candidates.ts';
 import { reasonsByNode } from './reasons.ts';
 import type { Rule } from './rules.ts';
 
-/** What a container needs of the node that it is to be created on. */
+/** A container's requirements for its node. */
 export interface PlacementRequest {
   readonly image: string;
   readonly constraints: readonly Rule[];
@@ -17,70 +17,70 @@ export interface PlacementRequest {
   /** `80/tcp` */
   readonly ports: readonly string[];
   readonly volumes: readonly string[];
-  /** Those that belong to single nodes. */
+  /** Node-local networks. */
   readonly networks: readonly string[];
-  /** The id of the container that ends before this one starts, or ''. */
+  /** The ID of the container that this one replaces, or ''. */
   readonly replaced: string;
 }
 
 const ENDED = ['exited', 'dead'];
-/** So much of an id do lists show. */
+/** The length of an ID in lists. */
 const SHORT_ID = 12;
 
 /**
- * The node that a container goes to: of those where it can run, one that fulfils the most wishes, has the
- * container that it replaces, has the image, and has the fewest containers. Throws SWM_FAILED_PRECONDITION
- * with the reason of each node.
+ * Chooses a container's node. Among the eligible nodes it prefers, in order: the most soft rules met,
+ * the replaced container, the image, the fewest containers. Throws SWM_FAILED_PRECONDITION with each
+ * node's reason.
  */
-export function place(wish: PlacementRequest, candidates: readonly Candidate[]): ClusterNode {
-  const taken = volumePlaces(wish, candidates);
+export function place(request: PlacementRequest, candidates: readonly Candidate[]): ClusterNode {
+  const taken = volumeNodes(request, candidates);
   const reasons: { node: string; reason: string }[] = [];
   const fitting: { node: ClusterNode; facts: NodeFacts }[] = [];
   for (const { node, facts, error } of candidates) {
-    const reason = facts ? misfit(wish, node, facts, taken) : (error ?? 'it is away');
+    const reason = facts ? rejectionReason(request, node, facts, taken) : (error ?? 'unreachable');
     if (facts && reason === undefined) fitting.push({ node, facts });
     else if (reason) reasons.push({ node: node.name, reason });
   }
-  const imageId = resolveImage(wish.image, candidates)?.image.id;
+  const imageId = resolveImage(request.image, candidates)?.image.id;
   const [best] = fitting
-    .map(({ node, facts }) => ({ node, score: scoreOf(wish, node, facts, imageId) }))
+    .map(({ node, facts }) => ({ node, score: scoreOf(request, node, facts, imageId) }))
     .sort((a, b) => compare(a.score, b.score));
   if (best) return best.node;
   throw new SwarmError('SWM_FAILED_PRECONDITION', `no node fits. ${reasonsByNode(reasons)}`);
 }
 
 /**
- * The same, but a volume that nobody has used yet keeps the container from no node: it is to come along.
- * Compose makes volumes before it says where their containers go.
+ * Like `place`, but an unused volume excludes no node: it moves with the container. Compose creates
+ * volumes before it reveals where their containers go.
  */
 export function placeWithVolumes(
-  wish: PlacementRequest,
+  request: PlacementRequest,
   candidates: readonly Candidate[],
 ): ClusterNode {
   try {
-    return place(wish, candidates);
+    return place(request, candidates);
   } catch (error) {
     const all = candidates.flatMap(({ facts }) => facts?.volumes ?? []);
     const isUsed = (volume: string) => all.some(({ isBlank, name }) => name === volume && !isBlank);
-    const volumes = wish.volumes.filter(isUsed);
-    if (volumes.length === wish.volumes.length) throw error;
-    return place({ ...wish, volumes }, candidates);
+    const volumes = request.volumes.filter(isUsed);
+    if (volumes.length === request.volumes.length) throw error;
+    return place({ ...request, volumes }, candidates);
   }
 }
 
-/** Lower is better, the first difference decides. */
+/** Scores compare lexicographically; lower is better. */
 function scoreOf(
-  wish: PlacementRequest,
+  request: PlacementRequest,
   node: ClusterNode,
   facts: NodeFacts,
   imageId: string | undefined,
 ): number[] {
   const soft = [
-    ...wish.constraints.filter((rule) => rule.isSoft && !meetsConstraint(rule, node, facts)),
-    ...wish.affinities.filter((rule) => rule.isSoft && !meetsAffinity(rule, node, facts)),
+    ...request.constraints.filter((rule) => rule.isSoft && !meetsConstraint(rule, node, facts)),
+    ...request.affinities.filter((rule) => rule.isSoft && !meetsAffinity(rule, node, facts)),
   ];
   const hasImage = facts.images.some(({ id }) => id === imageId);
-  const isSuccessor = facts.containers.some(({ id }) => id === wish.replaced);
+  const isSuccessor = facts.containers.some(({ id }) => id === request.replaced);
   return [soft.length, isSuccessor ? 0 : 1, hasImage ? 0 : 1, active(facts).length];
 }
 
@@ -89,74 +89,76 @@ function compare(a: readonly number[], b: readonly number[]): number {
   return at < 0 ? 0 : (a[at] ?? 0) - (b[at] ?? 0);
 }
 
-/** Why the container cannot be on this node. */
-function misfit(
-  wish: PlacementRequest,
+/** Why a node is not eligible, if it is not. */
+function rejectionReason(
+  request: PlacementRequest,
   node: ClusterNode,
   facts: NodeFacts,
   volumes: ReadonlyMap<string, readonly string[]>,
 ): string | undefined {
-  if (node.availability !== 'active') return `its availability is ${node.availability}`;
-  const staying = active(facts).filter(({ id }) => id !== wish.replaced);
-  return unwanted(wish, node, facts, volumes) ?? lack(wish, node, staying);
+  if (node.availability !== 'active') return `availability is ${node.availability}`;
+  const staying = active(facts).filter(({ id }) => id !== request.replaced);
+  return ruleViolation(request, node, facts, volumes) ?? resourceShortage(request, node, staying);
 }
 
-/** Why the request does not mean this node, however much room it has. */
-function unwanted(
-  wish: PlacementRequest,
+/** Why rules, volumes or networks exclude a node, regardless of its resources. */
+function ruleViolation(
+  request: PlacementRequest,
   node: ClusterNode,
   facts: NodeFacts,
   volumes: ReadonlyMap<string, readonly string[]>,
 ): string | undefined {
   const hard = ({ isSoft }: Rule) => !isSoft;
-  const constraint = wish.constraints
+  const constraint = request.constraints
     .filter(hard)
     .find((rule) => !meetsConstraint(rule, node, facts));
   if (constraint) return `constraint ${constraint.text}`;
-  const affinity = wish.affinities.filter(hard).find((rule) => !meetsAffinity(rule, node, facts));
+  const affinity = request.affinities
+    .filter(hard)
+    .find((rule) => !meetsAffinity(rule, node, facts));
   if (affinity) return `affinity ${affinity.text}`;
-  const volume = wish.volumes.find((name) => volumes.get(name)?.includes(node.id) === false);
+  const volume = request.volumes.find((name) => volumes.get(name)?.includes(node.id) === false);
   if (volume !== undefined) return `volume ${volume} is on another node`;
-  const network = wish.networks.find((name) => !facts.networks.includes(name));
-  return network === undefined ? undefined : `it has no network ${network}`;
+  const network = request.networks.find((name) => !facts.networks.includes(name));
+  return network === undefined ? undefined : `network ${network} is not on this node`;
 }
 
 /**
- * Throws SWM_CONFLICT when several nodes have a volume or a network of the name, and nothing in the request
- * tells which is meant: they have other data, and other neighbours.
+ * Throws SWM_CONFLICT if several nodes have a volume or network of the name and the request does not
+ * select one: they hold different data, or different containers.
  */
-export function refuseAmbiguous(wish: PlacementRequest, candidates: readonly Candidate[]): void {
-  const volumes = volumePlaces(wish, candidates);
+export function refuseAmbiguous(request: PlacementRequest, candidates: readonly Candidate[]): void {
+  const volumes = volumeNodes(request, candidates);
   const all = candidates.flatMap(({ facts }) => facts?.volumes ?? []);
   const volume = [...volumes.keys()].find((name) =>
     all.some((one) => one.name === name && !one.isShared),
   );
-  const name = volume ?? wish.networks[0];
+  const name = volume ?? request.networks[0];
   const meant = candidates.filter(
-    ({ facts, node }) => facts && unwanted(wish, node, facts, volumes) === undefined,
+    ({ facts, node }) => facts && ruleViolation(request, node, facts, volumes) === undefined,
   );
   const isSuccessor = ({ facts }: Candidate) =>
-    facts?.containers.some(({ id }) => id === wish.replaced);
+    facts?.containers.some(({ id }) => id === request.replaced);
   if (name === undefined || meant.some(isSuccessor)) return;
   const found = meant.map(({ node }) => ({ node, name, id: name }));
   choose(volume === undefined ? 'network' : 'volume', name, found);
 }
 
-function lack(
-  wish: PlacementRequest,
+function resourceShortage(
+  request: PlacementRequest,
   node: ClusterNode,
   containers: readonly ContainerFacts[],
 ): string | undefined {
-  for (const port of wish.ports) {
-    if (containers.some(({ ports }) => ports.includes(port))) return `port ${port} is taken`;
+  for (const port of request.ports) {
+    if (containers.some(({ ports }) => ports.includes(port))) return `port ${port} is in use`;
   }
   const { cpus, memory } = reserved(containers);
-  if (wish.cpus > 0 && cpus + wish.cpus > node.cpus) return 'not enough processors';
-  if (wish.memory > 0 && memory + wish.memory > node.memory) return 'not enough memory';
+  if (request.cpus > 0 && cpus + request.cpus > node.cpus) return 'not enough CPU';
+  if (request.memory > 0 && memory + request.memory > node.memory) return 'not enough memory';
   return undefined;
 }
 
-/** What the containers of a node may take of it. */
+/** The sum of the containers' limits. */
 export function reserved(containers: readonly ContainerFacts[]): { cpus: number; memory: number } {
   return {
     cpus: containers.reduce((sum, { cpus }) => sum + cpus, 0),
@@ -164,17 +166,17 @@ export function reserved(containers: readonly ContainerFacts[]): { cpus: number;
   };
 }
 
-/** Those that count: they run, or are about to. */
+/** The containers that are running or about to. */
 export function active({ containers }: NodeFacts): ContainerFacts[] {
   return containers.filter(({ status }) => !ENDED.includes(status));
 }
 
-/** The ids of the nodes that have each volume; one that nobody has can be made anywhere. */
-function volumePlaces(
-  wish: PlacementRequest,
+/** The IDs of the nodes that have each volume. A volume that does not exist can be created anywhere. */
+function volumeNodes(
+  request: PlacementRequest,
   candidates: readonly Candidate[],
 ): Map<string, string[]> {
-  const places = wish.volumes.map((name): [string, string[]] => {
+  const places = request.volumes.map((name): [string, string[]] => {
     const having = candidates.filter(({ facts }) =>
       facts?.volumes.some((one) => one.name === name),
     );
@@ -192,12 +194,12 @@ export function meetsConstraint(
   return rule.holdsFor([node.labels[rule.key] ?? system[rule.key] ?? '']);
 }
 
-/** Patterns are for names: `db*` must not fit an id that happens to begin so. */
+/** Patterns match names only: `db*` must not match an ID that happens to start with `db`. */
 function meetsAffinity(rule: Rule, node: ClusterNode, facts: NodeFacts): boolean {
   const { value } = rule;
   if (rule.key === 'image') {
     const isHere = facts.images.some((image) => matchesReference(image, value));
-    // Without a tag, any image of the repository is meant.
+    // Without a tag, any image of the repository matches.
     const names = facts.images
       .flatMap((image) => image.names)
       .flatMap((name) => [name, name.replace(/[:@][^/]*$/, '')]);
@@ -214,20 +216,24 @@ function meetsAffinity(rule: Rule, node: ClusterNode, facts: NodeFacts): boolean
 }
 
 /**
- * The node of a new volume: the one that has it already, else where its project has others, so that one
- * container can use them all, else the one with the fewest containers.
+ * Chooses a new volume's node: one that already has it, else one with other volumes of its project (so
+ * that a container can use them all), else the one with the fewest containers.
  */
 export function placeVolume(
-  wish: { readonly name: string; readonly project: string; readonly constraints: readonly Rule[] },
+  request: {
+    readonly name: string;
+    readonly project: string;
+    readonly constraints: readonly Rule[];
+  },
   candidates: readonly Candidate[],
 ): ClusterNode {
   const having = (is: (volume: NodeFacts['volumes'][number]) => boolean) =>
     candidates.filter(({ facts }) => facts?.volumes.some(is));
   const preferred = [
-    having(({ name }) => name === wish.name),
-    having(({ project }) => wish.project !== '' && project === wish.project),
+    having(({ name }) => name === request.name),
+    having(({ project }) => request.project !== '' && project === request.project),
   ].find(({ length }) => length > 0);
-  const { constraints } = wish;
+  const { constraints } = request;
   const nothing = { affinities: [], cpus: 0, memory: 0, networks: [], ports: [], volumes: [] };
   const wanted = { ...nothing, image: '', replaced: '', constraints };
   return place(wanted, preferred ?? candidates);

@@ -1,4 +1,4 @@
-/** Each reason once, behind the names of the nodes that have it: `a, b: the disk is too full; c: …`. */
+/** Groups nodes by reason: `a, b: not enough memory; c: …`. */
 export function reasonsByNode(
   reasons: readonly { readonly node: string; readonly reason: string }[],
 ): string {

@@ -3,22 +3,22 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import { splitConstraint } from '../../../manager/index.ts';
 import { badRequest } from '../../api/http/errors.ts';
 
-/** What a container wants of its node, as first Swarm spelled it: `storage!=disk`, `node==~worker-*`. */
+/** A constraint or affinity in classic Swarm's syntax: `storage!=disk`, `node==~worker-*`. */
 export interface Rule {
   readonly key: string;
   readonly text: string;
-  /** What it compares with, as it was written. */
+  /** The right-hand side, as written. */
   readonly value: string;
-  /** Counts when there is a choice, and excludes no node. */
+  /** A soft rule ranks nodes but excludes none. */
   readonly isSoft: boolean;
-  /** Whether something with these names, or this value, is as the rule wants it. */
+  /** Whether an object with these names or values satisfies the rule. */
   holdsFor(values: readonly string[]): boolean;
 }
 
 export interface Rules {
-  /** On the node. */
+  /** Rules on the node. */
   readonly constraints: readonly string[];
-  /** On the containers and images that it has. */
+  /** Rules on the node's containers and images. */
   readonly affinities: readonly string[];
 }
 
@@ -41,7 +41,7 @@ export function parseRule(text: string): Rule {
   const [, soft, value] = /^(~?)\s*(.+)$/.exec(parts?.value ?? '') ?? [];
   if (!parts || !value) {
     throw badRequest(
-      `"${text}" is no rule: write KEY==VALUE or KEY!=VALUE, with ~ after it a wish`,
+      `invalid placement rule "${text}": expected KEY==VALUE or KEY!=VALUE (==~ or !=~ for a soft rule)`,
     );
   }
   const pattern = patternOf(value, text);
@@ -56,17 +56,19 @@ export function parseRule(text: string): Rule {
 }
 
 function patternOf(value: string, text: string): RegExp {
-  // `(?i)` is how Go, and so first Swarm, says that case does not count.
+  // `(?i)` is Go's, and so classic Swarm's, flag for ignoring case.
   const [, anyCase, expression] = /^\/(\(\?i\))?(.*)\/$/.exec(value) ?? [];
   const escaped = value.replace(/[.+?^${}()|[\]\\]/g, '\\$&').replaceAll('*', '.*');
   try {
     return new RegExp(expression ?? `^${escaped}$`, anyCase ? 'i' : '');
   } catch {
-    throw badRequest(`"${text}" is no rule: ${value} is no regular expression`);
+    throw badRequest(
+      `invalid placement rule "${text}": ${value} is not a valid regular expression`,
+    );
   }
 }
 
-/** The variables of a container that are rules, and those that are its own. */
+/** Separates placement rules from a container's real environment variables. */
 export function splitRules(env: readonly string[]): { rules: Rules; env: string[] } {
   const found: { constraints: string[]; affinities: string[] } = {
     constraints: [],
@@ -80,7 +82,7 @@ export function splitRules(env: readonly string[]): { rules: Rules; env: string[
   return { rules: found, env: own };
 }
 
-/** Rules that are labels: lists in JSON. */
+/** Reads rules from labels, whose values are JSON arrays. */
 export function rulesOfLabels(labels: Readonly<Record<string, string>>): Rules {
   return {
     constraints: listOf(labels, `${LABEL}constraints`),
@@ -88,7 +90,7 @@ export function rulesOfLabels(labels: Readonly<Record<string, string>>): Rules {
   };
 }
 
-/** The labels by which a container keeps its rules. */
+/** The labels that record a container's rules. */
 export function labelsOfRules(rules: Rules): Record<string, string> {
   return Object.fromEntries(
     Object.values(KINDS).flatMap((name) =>
@@ -104,12 +106,15 @@ function listOf(labels: Readonly<Record<string, string>>, name: string): string[
     const list: unknown = JSON.parse(text);
     if (Array.isArray(list) && list.every((one) => typeof one === 'string')) return list;
   } catch {
-    // As any other value that is no list.
+    // Reported below, like any other value that is not an array.
   }
-  throw badRequest(`the label ${name} is a list in JSON, such as ["node==worker-1"], not ${text}`);
+  throw badRequest(`label ${name} must be a JSON array, such as ["node==worker-1"], not ${text}`);
 }
 
-/** First Swarm could start the containers of a lost node elsewhere. Who asks for it must not rely on it. */
+/**
+ * Classic Swarm could reschedule the containers of a failed node. Refuse it, so that no client relies
+ * on it.
+ */
 export function refuseRescheduling(
   env: readonly string[],
   labels: Readonly<Record<string, string>>,
@@ -122,6 +127,6 @@ export function refuseRescheduling(
   if (policy === undefined) return;
   throw badRequest(
     `reschedule:${policy} is not supported: a container stays on its node. ` +
-      'Use "service create" for what is to go on elsewhere when a node is lost',
+      'Use "service create" for workloads that must move when a node fails',
   );
 }

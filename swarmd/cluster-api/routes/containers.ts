@@ -35,17 +35,17 @@ import { placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';
 import { swarmNetwork } from './networks.ts';
 import { ensureVolumes } from './volumes.ts';
 
-/** How long a new container keeps the next one waiting, should its node not answer. */
-const TURN_MS = 5_000;
+/** How long a creation may block the next one if its node does not respond. */
+const CREATE_LOCK_TIMEOUT_MS = 5_000;
 
 interface ByWildcard {
   Params: { '*': string };
 }
 
-/** The containers of all nodes. What is asked of one goes to its node. */
+/** Lists the containers of all nodes, and proxies requests for one container to its node. */
 export function containerRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   const { locator } = components;
-  // One after the other, each sees where the one before it went.
+  // Serialise creations, so that each placement sees the previous one.
   const creation = new Semaphore(1);
 
   app.get('/containers/json', (request, reply) => list(components, request, reply));
@@ -54,7 +54,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
     let created: Promise<void> | undefined;
     await creation.run(async () => {
       created = create(components, request, reply);
-      await endsWithin(components.clock, TURN_MS, created);
+      await endsWithin(components.clock, CREATE_LOCK_TIMEOUT_MS, created);
     });
     return created;
   });
@@ -87,7 +87,9 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
 
   app.delete<ByWildcard>('/containers/*', async (request, reply) => {
     if (new Query(request).flag('link')) {
-      throw badRequest('links are removed on the node that has them, not through the cluster');
+      throw badRequest(
+        'links cannot be removed through the cluster API: use the API of their node',
+      );
     }
     const call = new ClusterCall(components, request);
     const { id, node } = await locator.container(call, request.params['*']);
@@ -123,19 +125,24 @@ async function list(
   const keys = CONTAINER_FILTERS.filter((key) => !COMPARED_HERE.includes(key));
   const path = new URL(withFilters(request, 'http://d/containers/json', { filters, keys }));
   if (limit > 0 && COMPARED_HERE.some((key) => filters.has(key))) {
-    // It counts what is left at the end. With a limit, containers of every state are meant.
+    // The limit applies after filtering, and implies containers of every state.
     path.searchParams.delete('limit');
     path.searchParams.set('all', '1');
   }
   const named = filters.values('node').flatMap((name) => nodesNamed(name, call.nodes));
   const nodes = named.length > 0 ? named : call.nodes;
-  const { answers, away } = await call.askAll({ path: `${path.pathname}${path.search}` }, nodes);
-  markUnreachable(reply, away);
+  const { answers, unreachable } = await call.askAll(
+    { path: `${path.pathname}${path.search}` },
+    nodes,
+  );
+  markUnreachable(reply, unreachable);
   const found = answers.flatMap((answer) =>
     contentOf<ContainerSummary[]>(answer).map((one) => summaryInCluster(one, answer.node)),
   );
-  // Nobody can say whether they match.
-  const lost = CONTAINER_FILTERS.some((key) => filters.has(key)) ? [] : lostContainers(call, away);
+  // Filters cannot be evaluated for containers on unreachable nodes.
+  const lost = CONTAINER_FILTERS.some((key) => filters.has(key))
+    ? []
+    : lostContainers(call, unreachable);
   const chosen = filters.select(
     [...found, ...lost],
     ({ Created, Id, Names }) =>
@@ -146,10 +153,10 @@ async function list(
   return newest(chosen, limit);
 }
 
-/** Filters that nodes cannot apply: they have no names with a node, and not the containers of others. */
+/** Filters that the manager applies: a node knows neither `NODE/` names nor other nodes' containers. */
 const COMPARED_HERE = ['before', 'name', 'since'];
 
-/** Of `/NODE/NAME`, all that a filter may say. */
+/** The spellings of `/NODE/NAME` that a filter may match. */
 function namesInList(name: string): string[] {
   return namesToFilter(name.slice(1)).flatMap((one) => [one, `/${one}`]);
 }
@@ -170,9 +177,9 @@ function creations(
   );
 }
 
-function lostContainers({ manager }: ClusterCall, away: readonly UnreachableNode[]) {
+function lostContainers({ manager }: ClusterCall, unreachable: readonly UnreachableNode[]) {
   return manager.readLocal((tx) =>
-    away.flatMap(({ node }) =>
+    unreachable.flatMap(({ node }) =>
       tx
         .find('task', { nodeId: node.id })
         .filter(({ status }) => status?.state === TaskState.RUNNING && status.container)
@@ -197,25 +204,25 @@ async function create(
     candidatesOf(call),
     knownNetworks(components.node),
   ]);
-  const { wish, body } = await readCreateRequest(await readJson(request), nodeName, {
+  const { placement, body } = await readCreateRequest(await readJson(request), nodeName, {
     ownId: call.own.id,
     containers: candidates.flatMap(({ facts }) => facts?.containers ?? []),
     locate: (ref) => components.locator.container(call, ref),
     everywhere: (ref) => nameEverywhere(ref, networks, candidates),
   });
   refuseTaken(name, candidates);
-  call.manager.readLocal((tx) => refuseIngressPorts(tx, wish.ports));
-  refuseAmbiguous(wish, candidates);
-  const node = withinPatternLimit('placement rules', () => placeWithVolumes(wish, candidates));
-  await ensureImage(call, { reference: wish.image, node, candidates });
-  await ensureVolumes(call, { names: wish.volumes, node, candidates });
+  call.manager.readLocal((tx) => refuseIngressPorts(tx, placement.ports));
+  refuseAmbiguous(placement, candidates);
+  const node = withinPatternLimit('placement rules', () => placeWithVolumes(placement, candidates));
+  await ensureImage(call, { reference: placement.image, node, candidates });
+  await ensureVolumes(call, { names: placement.volumes, node, candidates });
   const asked = new URLSearchParams({ name, platform: query.string('platform') });
   await proxyRequest(call, request, reply, { node, path: `/containers/create?${asked}`, body });
 }
 
 /**
- * What any node can be asked for to get the network of the swarm, or one that each of them has. Undefined
- * when that is not what `ref` means.
+ * The reference that resolves on every node to the swarm network or predefined network `ref`.
+ * Undefined if `ref` is neither.
  */
 function nameEverywhere(
   ref: string,
@@ -226,12 +233,12 @@ function nameEverywhere(
   if (isOnEach || ['', 'default'].includes(ref)) return ref;
   const network = swarmNetwork(networks, ref);
   if (!network) return undefined;
-  // A node takes the name for its own network if it has one of that name.
+  // A node would resolve the name to a local network of the same name.
   const isTaken = candidates.some(({ facts }) => facts?.networks.includes(network.name));
   return isTaken ? network.id : ref;
 }
 
-/** A name means one container in the whole cluster, as it does on one engine. */
+/** Container names are unique across the cluster, as on a single engine. */
 function refuseTaken(name: string, candidates: readonly Candidate[]): void {
   if (name === '') return;
   for (const { node, facts } of candidates) {
@@ -246,6 +253,7 @@ function refuseTaken(name: string, candidates: readonly Candidate[]): void {
 
 async function checkNewName(call: ClusterCall, request: FastifyRequest): Promise<void> {
   const name = new Query(request).string('name').replace(/^\//, '');
-  if (name.includes('/')) throw badRequest(`a container stays on its node: "${name}" is no name`);
+  if (name.includes('/'))
+    throw badRequest(`invalid name "${name}": a rename cannot move a container to another node`);
   refuseTaken(name, await candidatesOf(call));
 }

@@ -14,7 +14,7 @@ export function eventRoutes(app: FastifyInstance, components: ClusterRouteCompon
   app.get('/events', async (request, reply) => {
     const call = () => new ClusterCall(components, request);
     const { nodes } = call();
-    // What is wrong is said here; the nodes would say it one by one.
+    // Validate here, or each node would report the same error.
     const filters = new Filters(request, EVENT_FILTERS);
     const query = new Query(request);
     for (const key of ['since', 'until']) parseTime(query.string(key), components.clock.now());

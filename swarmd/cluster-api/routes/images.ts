@@ -28,14 +28,16 @@ interface ByWildcard {
   Params: { '*': string };
 }
 
-/** Images: each node has its own, and one is there when any node has it. */
+/** Image routes. Each node has its own store; an image exists if any node has it. */
 export function imageRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   const { locator } = components;
 
   app.get('/images/json', async (request, reply) => {
     const call = new ClusterCall(components, request);
-    const { answers, away } = await call.askAll({ path: withQuery(request, '/images/json') });
-    markUnreachable(reply, away);
+    const { answers, unreachable } = await call.askAll({
+      path: withQuery(request, '/images/json'),
+    });
+    markUnreachable(reply, unreachable);
     const lists = answers.map((answer) => {
       return { node: answer.node.name, images: contentOf<ImageSummary[]>(answer) };
     });
@@ -46,19 +48,19 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     return pruneImages(new ClusterCall(components, request), withQuery(request, '/images/prune'));
   });
 
-  // A node that has the image can tell its digest where no registry does.
+  // A node that has the image can report its digest even if no registry can.
   app.get<ByWildcard>('/distribution/*', async (request, reply) => {
     const call = new ClusterCall(components, request);
     const path = withQuery(request, `/distribution/${request.params['*']}`);
     const { ref } = splitPath(request.params['*']);
-    // One that nobody has may be at a registry.
+    // An image that no node has may be in a registry.
     const found = current(call, ref).catch(() => current(call, idIn(ref) ?? ref));
     const having = (await found.catch(() => [])).map(({ node }) => node);
     const node = having.includes(call.own) ? call.own : (having[0] ?? call.own);
     return proxyRequest(call, request, reply, { node, path });
   });
 
-  // On all nodes, or on those of the constraints in the query.
+  // These run on all nodes, or on those that match the constraints in the query.
   for (const path of ['/images/create', '/images/load']) {
     app.post(path, async (request, reply) => {
       const call = new ClusterCall(components, request);
@@ -114,19 +116,19 @@ function nodesMeeting(rules: readonly Rule[], candidates: readonly Candidate[]) 
   const nodes = candidates
     .filter(({ node, facts }) => facts && rules.every((rule) => meetsConstraint(rule, node, facts)))
     .map(({ node }) => node);
-  // Of what a node tells itself nothing is known while it is away.
+  // The system attributes of an unreachable node are unknown.
   const mayMeet = (node: ClusterNode) =>
     rules.every(
       (rule) => SYSTEM_KEYS.includes(rule.key) || meetsConstraint(rule, node, { system: {} }),
     );
-  const away = candidates
+  const unreachable = candidates
     .filter(({ node, facts }) => !facts && mayMeet(node))
-    .map(({ node, error = 'it is away' }) => ({ node, reason: error }));
-  if (nodes.length > 0) return { nodes, away };
-  throw badRequest(`no node that answers meets ${rules.map(({ text }) => text).join(', ')}`);
+    .map(({ node, error = 'unreachable' }) => ({ node, reason: error }));
+  if (nodes.length > 0) return { nodes, unreachable };
+  throw badRequest(`no reachable node matches ${rules.map(({ text }) => text).join(', ')}`);
 }
 
-/** A node with all of these images. Throws SWM_NOT_FOUND, and SWM_CONFLICT when they are on several. */
+/** A node that has all of the images. Throws SWM_NOT_FOUND, or SWM_CONFLICT if no single node does. */
 async function holderOfAll(call: ClusterCall, names: readonly string[]): Promise<ClusterNode> {
   if (names.length === 0) return call.own;
   const having = await Promise.all(names.map((name) => current(call, name)));
@@ -136,10 +138,12 @@ async function holderOfAll(call: ClusterCall, names: readonly string[]): Promise
   const where = names.map(
     (name, i) => `${name} on ${places[i]?.map((one) => one.name).join(', ')}`,
   );
-  throw conflict(`no node has all of these images: ${where.join('; ')}. Ask for one at a time`);
+  throw conflict(
+    `no node has all of these images: ${where.join('; ')}. Request them one at a time`,
+  );
 }
 
-/** The nodes that have what a name stands for now, and not one that had it before. */
+/** The nodes that have the image to which the name currently resolves, not an older one. */
 async function current(
   call: ClusterCall,
   name: string,
@@ -157,8 +161,8 @@ async function holders(
   call: ClusterCall,
   name: string,
 ): Promise<[NodeResponse, ...NodeResponse[]]> {
-  const { answers, away } = await call.askAll({ path: `/images/${name}/json` });
+  const { answers, unreachable } = await call.askAll({ path: `/images/${name}/json` });
   const [first, ...others] = answers.filter(({ status }) => status === 200);
   if (first) return [first, ...others];
-  throw notFoundOnNodes(`No such image: ${name}`, { answers, away });
+  throw notFoundOnNodes(`No such image: ${name}`, { answers, unreachable });
 }

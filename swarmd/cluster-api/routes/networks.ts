@@ -23,7 +23,7 @@ interface ByWildcard {
   Params: { '*': string };
 }
 
-/** Every node has these: the ones of the asked manager stand for all. */
+/** Every node has these; the manager's own represent them all. */
 const PREDEFINED = ['bridge', 'host', 'none'];
 
 interface Network {
@@ -33,7 +33,7 @@ interface Network {
   readonly Containers?: Readonly<Record<string, object>>;
 }
 
-/** The one of the swarm that a name without a node, an id or the beginning of one means. */
+/** Finds a swarm network by name, ID or ID prefix. */
 export function swarmNetwork(
   known: readonly ListedNetwork[],
   ref: string,
@@ -45,22 +45,22 @@ export function swarmNetwork(
   );
 }
 
-/** A network of the swarm goes by its id: nodes may have one of their own under the name. */
+/** Refers to a swarm network by ID, because a node may have a local network of the same name. */
 async function readNetwork(own: SwarmNodeApi, { nodes }: ClusterCall, ref: string) {
   const read = readReference(ref, nodes);
   const known = read.nodes === nodes && swarmNetwork(await knownNetworks(own), ref);
   return known ? { nodes, name: known.id } : read;
 }
 
-/** The networks of the swarm as they are, and beside them those of single nodes as `NODE/NAME`. */
+/** Serves swarm networks unchanged, and node-local networks as `NODE/NAME`. */
 export function networkRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   app.get('/networks', async (request, reply) => {
     const call = new ClusterCall(components, request);
     const filters = new Filters(request, NETWORK_FILTERS);
     const keys = NETWORK_FILTERS.filter((key) => key !== 'name');
     const path = withFilters(request, '/networks', { filters, keys });
-    const { answers, away } = await call.askAll({ path });
-    markUnreachable(reply, away);
+    const { answers, unreachable } = await call.askAll({ path });
+    markUnreachable(reply, unreachable);
     return filters.select(inCluster(answers, call.own), ({ Name }) =>
       filters.pattern('name', namesToFilter(Name)),
     );
@@ -78,7 +78,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     // Clients send `bridge` when their user named no driver.
     const driver = json.string('Driver') || 'overlay';
     if (!['bridge', 'overlay'].includes(driver)) {
-      throw badRequest(`a network with the driver ${driver} is of one node: call it NODE/${name}`);
+      throw badRequest(`a ${driver} network is node-local: name it NODE/${name}`);
     }
     const body = withFields(json, { Driver: 'overlay', Scope: 'swarm', Attachable: true });
     return proxyRequest(call, request, reply, { node: call.own, path, body });
@@ -93,7 +93,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     const container = json.string('Container');
     const { id, node } = await components.locator.container(call, container);
     if (!nodes.includes(node)) {
-      throw badRequest(`container ${container} is on ${node.name}, where ${ref} is not`);
+      throw badRequest(`container ${container} is on ${node.name}, but network ${ref} is not`);
     }
     const path = `/networks/${encodeURIComponent(name)}/${action}`;
     return proxyRequest(call, request, reply, {
@@ -109,7 +109,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     const [first] = holders;
     const network = contentOf<Network>(first);
     if (network.Scope !== 'swarm') return inCluster([{ ...first, json: [network] }], undefined)[0];
-    // Each node knows its own containers. Its balancer is none that clients could ask for.
+    // Each node knows only its own containers. Omit load balancer endpoints, which clients cannot inspect.
     const containers = holders
       .flatMap((answer) => Object.entries(contentOf<Network>(answer).Containers ?? {}))
       .filter(([id]) => FULL_ID.test(id));
@@ -123,7 +123,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
   });
 }
 
-/** The network that the request names, from each node that has it; this one's first. */
+/** The requested network from each node that has it, this node's first. */
 async function holdersOf(
   { node: own }: ClusterRouteComponents,
   call: ClusterCall,
@@ -132,22 +132,22 @@ async function holdersOf(
   const text = request.params['*'];
   const { name, nodes } = await readNetwork(own, call, text);
   const path = withQuery(request, `/networks/${encodeURIComponent(name)}`);
-  const { answers, away } = await call.askAll({ path }, nodes);
+  const { answers, unreachable } = await call.askAll({ path }, nodes);
   const found = answers
     .filter(({ status }) => status === 200)
     .sort((a, b) => Number(b.node === call.own) - Number(a.node === call.own));
   const [first, ...others] = found;
-  if (!first) throw notFoundOnNodes(`network ${text} not found`, { answers, away });
+  if (!first) throw notFoundOnNodes(`network ${text} not found`, { answers, unreachable });
   const { Id } = first.json as Network;
   const ids = new Set(found.map(({ json }) => (json as Network).Id));
   if (ids.size > 1 && !PREDEFINED.includes(name)) {
     const all = found.map(({ node }) => `${node.name}/${name}`);
-    throw conflict(`network ${name} is on ${ids.size} nodes: say ${all.join(' or ')}`);
+    throw conflict(`network ${name} is on ${ids.size} nodes: specify ${all.join(' or ')}`);
   }
   return [first, ...others.filter(({ json }) => (json as Network).Id === Id)];
 }
 
-/** A manager knows the networks of the swarm: those of `own` are listed, the other nodes' are the same. */
+/** Merges network lists. Swarm networks are taken from the manager `own`; other nodes only repeat them. */
 export function inCluster(
   answers: readonly NodeResponse[],
   own: ClusterNode | undefined,

@@ -11,7 +11,7 @@ import { type ContainerSummary, summaryInCluster } from '../merge/containers.ts'
 import { clusterInfo } from '../merge/info.ts';
 import { candidatesOf } from '../placement/candidates.ts';
 
-/** What is counted or removed on all nodes at once: the lists of their answers are joined, and the sums. */
+/** Routes that run on all nodes, and whose responses are merged by `joined`. */
 const JOINED = [
   ['GET', '/system/df'],
   ['POST', '/containers/prune'],
@@ -36,10 +36,10 @@ export function systemRoutes(app: FastifyInstance, components: ClusterRouteCompo
       url: path,
       async handler(request, reply) {
         const call = new ClusterCall(components, request);
-        const question = { method, path: withQuery(request, path), isSlow: true };
+        const nodeRequest = { method, path: withQuery(request, path), isSlow: true };
         const ofSwarm = swarmNetworkNames(call);
-        const { answers, away } = await call.askAll(question);
-        markUnreachable(reply, away);
+        const { answers, unreachable } = await call.askAll(nodeRequest);
+        markUnreachable(reply, unreachable);
         return joined(
           answers.map((answer) => named(contentOf<Usage>(answer), answer.node, ofSwarm)),
         );
@@ -53,7 +53,7 @@ function swarmNetworkNames({ manager }: ClusterCall): ReadonlySet<string> {
   return new Set(networks.map(({ spec }) => spec?.annotations?.name ?? ''));
 }
 
-/** Of the answers to these, what has names. */
+/** The fields of those responses that contain names. */
 interface Usage {
   readonly Containers?: readonly ContainerSummary[] | null;
   readonly Volumes?: readonly { readonly Name: string }[] | null;
@@ -61,7 +61,7 @@ interface Usage {
   readonly VolumesDeleted?: readonly string[] | null;
 }
 
-/** With names as the lists of the cluster have them. */
+/** Qualifies the names as the cluster's lists do. */
 function named(
   usage: Usage,
   node: ClusterNode,
@@ -80,7 +80,7 @@ function named(
   };
 }
 
-/** One object of many with the same fields: lists end to end, numbers added. */
+/** Merges objects of the same shape: concatenates arrays and adds numbers. */
 export function joined(objects: readonly Readonly<Record<string, unknown>>[]) {
   const all: Record<string, unknown> = {};
   for (const [key, value] of objects.flatMap(Object.entries)) {

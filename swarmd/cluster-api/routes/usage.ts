@@ -5,7 +5,7 @@ import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-rout
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { USAGE_PATH } from '../../node-rpc/protocol.ts';
 
-/** One node in the answer: `usage`, or why there is none. */
+/** A node's `usage`, or the `error` that prevented reading it. */
 interface NodeReading {
   readonly id: string;
   readonly name: string;
@@ -13,7 +13,7 @@ interface NodeReading {
   readonly error?: string;
 }
 
-/** What all nodes and their containers use. */
+/** Serves the resource usage of all nodes and their containers. */
 export function usageRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   app.get(USAGE_PATH, async (request): Promise<{ nodes: NodeReading[] }> => {
     const call = new ClusterCall(components, request);

@@ -28,15 +28,15 @@ interface Volume {
   readonly Name: string;
 }
 
-/** The volumes of all nodes. Each is on one, and containers that use it go there. */
+/** Volume routes. Each volume is on one node, and its containers are placed there. */
 export function volumeRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   app.get('/volumes', async (request, reply) => {
     const call = new ClusterCall(components, request);
     const filters = new Filters(request, VOLUME_FILTERS);
     const keys = VOLUME_FILTERS.filter((key) => key !== 'name');
     const path = withFilters(request, '/volumes', { filters, keys });
-    const { answers, away } = await call.askAll({ path });
-    markUnreachable(reply, away);
+    const { answers, unreachable } = await call.askAll({ path });
+    markUnreachable(reply, unreachable);
     const all = answers.flatMap((answer) =>
       contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
         ...volume,
@@ -44,7 +44,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
       })),
     );
     const volumes = filters.select(all, ({ Name }) => filters.pattern('name', namesToFilter(Name)));
-    const warnings = away.map(({ reason }) => reason);
+    const warnings = unreachable.map(({ reason }) => reason);
     return { Volumes: volumes, Warnings: warnings.length > 0 ? warnings : null };
   });
 
@@ -55,8 +55,8 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const labels = json?.stringMap('Labels') ?? {};
     const candidates = (await candidatesOf(call)).filter(({ node }) => nodes.includes(node));
     const constraints = parseRules('constraints', rulesOfLabels(labels).constraints);
-    const wish = { name, project: labels[PROJECT] ?? '', constraints };
-    const node = withinPatternLimit('placement rules', () => placeVolume(wish, candidates));
+    const placement = { name, project: labels[PROJECT] ?? '', constraints };
+    const node = withinPatternLimit('placement rules', () => placeVolume(placement, candidates));
     const body = withFields(json, { Name: name });
     return proxyRequest(call, request, reply, { node, path: '/volumes/create', body });
   });
@@ -78,16 +78,16 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
   });
 }
 
-/** Has the volumes of a new container on its node. Those that are on another one are blank. */
+/** Moves a new container's volumes to its node. Placement ensures that those elsewhere are unused. */
 export async function ensureVolumes(
   call: ClusterCall,
-  wish: {
+  placement: {
     readonly names: readonly string[];
     readonly node: ClusterNode;
     readonly candidates: readonly Candidate[];
   },
 ): Promise<void> {
-  const { candidates, names, node } = wish;
+  const { candidates, names, node } = placement;
   for (const name of names) {
     const having = candidates
       .filter(({ facts }) => facts?.volumes.some((volume) => volume.name === name))
@@ -104,7 +104,7 @@ export async function ensureVolumes(
 
 async function find(call: ClusterCall, text: string): Promise<Found> {
   const { name, nodes } = readReference(text, call.nodes);
-  const { answers, away } = await call.askAll(
+  const { answers, unreachable } = await call.askAll(
     { path: `/volumes/${encodeURIComponent(name)}` },
     nodes,
   );
@@ -113,5 +113,5 @@ async function find(call: ClusterCall, text: string): Promise<Found> {
     .map(({ node }) => ({ node, name, id: name }));
   const one = choose('volume', name, found);
   if (one) return one;
-  throw notFoundOnNodes(`get ${text}: no such volume`, { answers, away });
+  throw notFoundOnNodes(`get ${text}: no such volume`, { answers, unreachable });
 }

@@ -2,7 +2,7 @@ import http from 'node:http';
 import { answered, textOf } from '../api/served.ts';
 import type { TestCluster } from './cluster.ts';
 
-/** A request to the API of the cluster. `json` is undefined for an answer of another kind. */
+/** Sends a cluster API request. `json` is undefined if the response is not JSON. */
 export async function call(cluster: TestCluster, method: string, path: string, body?: object) {
   const headers = body ? { 'content-type': 'application/json' } : {};
   const request = http.request({ socketPath: cluster.socketPath, method, path, headers });
@@ -13,6 +13,6 @@ export async function call(cluster: TestCluster, method: string, path: string, b
   return { status: response.statusCode, headers: response.headers, json, text };
 }
 
-/** Env may have rules. */
+/** `Env` may contain placement rules. */
 export const create = (cluster: TestCluster, name: string, ...Env: string[]) =>
   call(cluster, 'POST', `/containers/create?name=${name}`, { Image: 'alpine', Cmd: ['cat'], Env });

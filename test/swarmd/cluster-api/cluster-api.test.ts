@@ -30,7 +30,7 @@ test('containers of two nodes are one list, each is reached by any of its names'
   assert.deepEqual(cluster.worker.node.engine.list(), []);
 });
 
-test('a command on another node has its streams, also after the end of its input', async (t) => {
+test('an exec on another node keeps its output after stdin is closed', async (t) => {
   const cluster = await testCluster(t);
   await create(cluster, 'two', 'constraint:node==host2');
   await call(cluster, 'POST', '/containers/two/start');
@@ -60,7 +60,7 @@ test('a command on another node has its streams, also after the end of its input
   assert.match(output, /typed/);
 });
 
-test('a node that is away is named, and spoils no answer', async (t) => {
+test('an unreachable node is named, and does not fail the request', async (t) => {
   const cluster = await testCluster(t);
   await create(cluster, 'one', 'constraint:node==host1');
   cluster.cut();
@@ -72,12 +72,12 @@ test('a node that is away is named, and spoils no answer', async (t) => {
   assert.ok(lines.includes(' └ Status:Unhealthy'), lines.join('\n'));
   assert.equal(info.json.Containers, 1);
   const lost = await call(cluster, 'GET', '/containers/two/json');
-  assert.match(lost.json.message, /^No such container: two \(not known: host2/);
+  assert.match(lost.json.message, /^No such container: two \(not searched: host2/);
   const refused = await create(cluster, 'new', 'constraint:node==host2');
   assert.match(refused.json.message, /^no node fits\. host1: constraint node==host2; host2: /);
 });
 
-test('one that gossip does not hear is not waited for', async (t) => {
+test('a node that gossip considers dead gets a short timeout', async (t) => {
   const clock = new VirtualClock();
   const cluster = await testCluster(t, clock);
   const members = [{ nodeId: WORKER_ID, alive: false }];
@@ -86,10 +86,10 @@ test('one that gossip does not hear is not waited for', async (t) => {
   const list = call(cluster, 'GET', '/containers/json');
   await tried;
   await clock.advance(200);
-  assert.match(String((await list).headers['warning']), /node host2 does not answer/);
+  assert.match(String((await list).headers['warning']), /node host2 is not responding/);
 });
 
-test('what concerns the swarm is answered as by the manager itself', async (t) => {
+test('swarm routes are served by the manager itself', async (t) => {
   const cluster = await testCluster(t);
   const nodes = await call(cluster, 'GET', '/v1.43/nodes');
   assert.equal(nodes.json.length, 2);
@@ -101,7 +101,7 @@ test('what concerns the swarm is answered as by the manager itself', async (t) =
   assert.equal((await call(cluster, 'GET', '/containers/json')).status, 503);
 });
 
-test('the usage of all nodes is one answer, with the reason where there is none', async (t) => {
+test('usage covers all nodes, with an error for each unreachable one', async (t) => {
   const cluster = await testCluster(t);
   await create(cluster, 'two', 'constraint:node==host2');
   const usage = async () => {
@@ -117,9 +117,9 @@ test('the usage of all nodes is one answer, with the reason where there is none'
     ['host2', ['two'], undefined],
   ]);
   cluster.cut();
-  const [, away] = await usage();
-  assert.deepEqual(away?.slice(0, 2), ['host2', undefined]);
-  assert.match(away?.[2], /node host2 is unreachable: the cable is out/);
+  const [, unreachable] = await usage();
+  assert.deepEqual(unreachable?.slice(0, 2), ['host2', undefined]);
+  assert.match(unreachable?.[2], /node host2 is unreachable: the cable is out/);
 });
 
 test('images tell which nodes have them and which services need them, and those stay', async (t) => {
@@ -156,7 +156,7 @@ test('an image is in use by the containers of all nodes', () => {
   assert.deepEqual(image?.Manifests[0]?.ImageData.Containers, ['of a', 'of b']);
 });
 
-test('a tag counts for a service while nobody has the digest that its spec names', () => {
+test('a tag counts for a service only if no node has the digest in its spec', () => {
   const digest = `nginx@sha256:${'1'.repeat(64)}`;
   const needed = [{ service: 'web', names: [digest, 'nginx:latest'] }];
   const image = (Id: string, RepoTags: string[], RepoDigests: string[]) => {
@@ -179,7 +179,7 @@ test('a volume that two nodes have is not chosen by chance', async (t) => {
     return call(cluster, 'POST', '/containers/create', body);
   };
   const { json, status } = await using('data');
-  const message = 'volume data is on 2 nodes: say host1/data or host2/data';
+  const message = 'volume data is on 2 nodes: specify host1/data or host2/data';
   assert.deepEqual([status, json.message], [409, message]);
   assert.equal((await using('host2/data')).status, 201);
   assert.equal((await using('data', 'constraint:node==host1')).status, 201);
@@ -202,11 +202,14 @@ test('a port that a service has on every node is refused before anything is made
     const HostConfig = { PortBindings: { [port]: [{ HostPort: '8080' }] } };
     return call(cluster, 'POST', '/containers/create', { Image: 'alpine', HostConfig });
   };
-  assert.match((await publishing('80/tcp')).json.message, /service web has port 8080\/tcp on all/);
+  assert.match(
+    (await publishing('80/tcp')).json.message,
+    /service web publishes port 8080\/tcp on all/,
+  );
   assert.equal((await publishing('80/udp')).status, 201);
 });
 
-test('what is on a node that is away is not said to be gone, and a pull names the node', async (t) => {
+test('objects on an unreachable node are not reported as missing, and a pull names the node', async (t) => {
   const cluster = await testCluster(t);
   cluster.cut();
   for (const path of ['containers/host2/a?force=1', 'volumes/host2/a', 'networks/host2/a']) {

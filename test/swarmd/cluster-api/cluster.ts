@@ -18,17 +18,17 @@ export interface TestCluster {
   readonly worker: ApiBench;
   readonly socketPath: string;
   readonly api: ClusterApi;
-  /** From now on the worker is not reached, though the managers think it is up. */
+  /** Makes the worker unreachable, while the managers still consider it up. */
   cut(): void;
-  /** The same, and nothing says so: connections to it are never made. Resolves when one is tried. */
+  /** Like `cut`, but connection attempts hang. Resolves at the first attempt. */
   freeze(): Promise<void>;
 }
 
-/** Of the worker. */
+/** The worker's disk space. */
 export const DISK_BYTES = 1e9;
 export const WORKER_ID = 'nodebbbbbbbbbbbbbbbbbbbbb';
 
-/** A manager `host1` and a worker `host2` with the API of the cluster, and loopback between them. */
+/** A manager `host1` with the cluster API and a worker `host2`, connected over loopback. */
 export async function testCluster(t: TestContext, clock = systemClock): Promise<TestCluster> {
   const [manager, worker] = [await apiBench(), await apiBench({ swarm: false })];
   await addNode(manager.control, WORKER_ID, 'host2', NodeRole.WORKER);
@@ -42,9 +42,9 @@ export async function testCluster(t: TestContext, clock = systemClock): Promise<
       await worker.node.engine.images.pull(reference, {});
     },
   });
-  const asker = GossipPeer.fromPartial({ nodeId: NODE_ID, isManager: true });
+  const caller = GossipPeer.fromPartial({ nodeId: NODE_ID, isManager: true });
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    nodeApi.accept(asker, socket as TLSSocket);
+    nodeApi.accept(caller, socket as TLSSocket);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -25,7 +25,7 @@ test('filters take names as lists show them', async (t) => {
     assert.deepEqual(await containers(name), ['/host2/two'], name);
   }
   assert.deepEqual(await containers('host1/two'), []);
-  // The limit is of those that the filter leaves.
+  // The limit applies after the filter.
   assert.deepEqual(await containers('one', 'limit=1'), ['/host1/one']);
 
   await call(cluster, 'POST', '/volumes/create', { Name: 'host2/data' });
@@ -38,7 +38,7 @@ test('filters take names as lists show them', async (t) => {
   assert.deepEqual(names(networks), ['host2/bridge']);
 });
 
-test('what takes room, and what was removed, is called as in lists', async (t) => {
+test('df and prune use the same names as the lists', async (t) => {
   const cluster = await testCluster(t);
   await create(cluster, 'two', 'constraint:node==host2');
   await call(cluster, 'POST', '/volumes/create', { Name: 'host2/generated' });
@@ -93,7 +93,7 @@ test('a name without a node is the network of the swarm', async (t) => {
   assert.equal(await modeOf('host2/mine'), 'mine');
 });
 
-test('a volume that nobody has used yet goes along with the first container', async (t) => {
+test('an unused volume moves to the node of its first container', async (t) => {
   const cluster = await testCluster(t);
   const places = async () =>
     (await listed(cluster, '/volumes', {})).Volumes.map(({ Name }: { Name: string }) => Name);

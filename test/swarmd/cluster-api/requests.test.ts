@@ -7,7 +7,7 @@ import { choose, readReference } from '../../../swarmd/node-rpc/names.ts';
 import { container, node } from './facts.ts';
 
 const [a, b] = [node('a'), node('b')];
-const surroundings = {
+const context = {
   ownId: a.id,
   containers: [],
   locate: async (ref: string) => ({ node: b, id: `id-of-${ref}`, name: ref }),
@@ -26,14 +26,14 @@ test('a name is one container: by id, else by name, else by the start of an id',
   const twice = [{ node: a, id: 'aaaa', name: 'db' }, ...found.slice(1)];
   assert.throws(() => choose('container', 'db', twice), {
     code: 'SWM_CONFLICT',
-    message: 'container db is on 2 nodes: say a/db or b/db',
+    message: 'container db is on 2 nodes: specify a/db or b/db',
   });
 });
 
 test('a node can be named with it, and has to exist', () => {
   assert.deepEqual(readReference('b/db', [a, b]), { nodes: [b], name: 'db' });
   assert.throws(() => readReference('gone/db', [a, b]), {
-    message: 'there is no node gone in the swarm: there are a, b',
+    message: "node gone not found: the swarm's nodes are a, b",
   });
 });
 
@@ -44,7 +44,7 @@ test('rules leave the variables and stay as labels', async () => {
     Labels: { 'com.docker.swarm.constraints': '["storage==ssd"]', own: 'x' },
     Tty: true,
   });
-  const { body, wish } = await readCreateRequest(json, '', surroundings);
+  const { body, placement } = await readCreateRequest(json, '', context);
   assert.deepEqual(body['Env'], ['A=1']);
   assert.deepEqual(body['Labels'], {
     own: 'x',
@@ -53,7 +53,7 @@ test('rules leave the variables and stay as labels', async () => {
   });
   assert.deepEqual([body['image'], body['Tty']], ['alpine', true]);
   assert.deepEqual(
-    wish.constraints.map(({ text }) => text),
+    placement.constraints.map(({ text }) => text),
     ['storage==ssd', 'node==a'],
   );
 });
@@ -73,7 +73,7 @@ test('names of the cluster become those of the node, and bind the container to i
     },
     NetworkingConfig: { EndpointsConfig: { overlay: { Aliases: ['x'] } } },
   });
-  const { body, wish } = await readCreateRequest(json, '', surroundings);
+  const { body, placement } = await readCreateRequest(json, '', context);
   const host = body['HostConfig'] as Record<string, unknown>;
   assert.equal(host['NetworkMode'], 'mine');
   assert.equal(host['PidMode'], 'container:id-of-db');
@@ -82,19 +82,19 @@ test('names of the cluster become those of the node, and bind the container to i
   assert.deepEqual(body['NetworkingConfig'], {
     EndpointsConfig: { 'id-of-overlay': { Aliases: ['x'] } },
   });
-  assert.deepEqual([wish.volumes, wish.networks], [['data', 'more'], ['mine']]);
-  assert.deepEqual([wish.ports, wish.memory], [['8080/tcp'], 1024]);
-  assert.equal(wish.replaced, 'id-of-old');
+  assert.deepEqual([placement.volumes, placement.networks], [['data', 'more'], ['mine']]);
+  assert.deepEqual([placement.ports, placement.memory], [['8080/tcp'], 1024]);
+  assert.equal(placement.replaced, 'id-of-old');
   const fits = ({ id, name }: typeof a) =>
-    wish.constraints.map((rule) => rule.holdsFor([name, id]));
+    placement.constraints.map((rule) => rule.holdsFor([name, id]));
   assert.deepEqual(fits(b), [false, true, true, true]);
 });
 
-test('who needs the manager that is asked stays with it', async () => {
+test('a container that needs the receiving manager is placed on it', async () => {
   const places = async (body: object) => {
     const json = new JsonReader({ Image: 'alpine', ...body });
-    const { wish } = await readCreateRequest(json, '', surroundings);
-    return [a, b].filter(({ id }) => wish.constraints.every((rule) => rule.holdsFor([id])));
+    const { placement } = await readCreateRequest(json, '', context);
+    return [a, b].filter(({ id }) => placement.constraints.every((rule) => rule.holdsFor([id])));
   };
   assert.deepEqual(await places({}), [a, b]);
   const Binds = ['/run/swarm/cluster.sock:/var/run/docker.sock'];
@@ -102,7 +102,7 @@ test('who needs the manager that is asked stays with it', async () => {
   assert.deepEqual(await places({ Labels: { 'org.testcontainers': 'true' } }), [a]);
 });
 
-test('what is no rule is refused', () => {
+test('invalid rules are refused', () => {
   for (const text of ['node', 'node=a', 'node==', '==a', 'node==/(/']) {
     assert.throws(() => parseRule(text), { code: 'SWM_INVALID_ARGUMENT' }, text);
   }
@@ -122,16 +122,16 @@ test('the container that Compose replaces is found without its id', async () => 
   ];
   const replaced = async (Labels: object) => {
     const json = new JsonReader({ Image: 'alpine', Labels });
-    return (await readCreateRequest(json, '', { ...surroundings, containers })).wish.replaced;
+    return (await readCreateRequest(json, '', { ...context, containers })).placement.replaced;
   };
   const own = labels('shop', '1');
   assert.equal(await replaced({ ...own, 'com.docker.compose.replace': 'db-1' }), 'id-old');
   assert.equal(await replaced(own), '');
 });
 
-test('nobody is left to believe that a container would follow to another node', async () => {
+test('rescheduling is refused', async () => {
   const read = (body: object) =>
-    readCreateRequest(new JsonReader({ Image: 'alpine', ...body }), '', surroundings);
+    readCreateRequest(new JsonReader({ Image: 'alpine', ...body }), '', context);
   const Labels = { 'com.docker.swarm.reschedule-policies': '["on-node-failure"]' };
   for (const body of [{ Env: ['reschedule:on-node-failure'] }, { Labels }]) {
     await assert.rejects(read(body), /on-node-failure is not supported.*"service create"/);
@@ -141,7 +141,7 @@ test('nobody is left to believe that a container would follow to another node', 
 
 test('rules and links are counted before they are compiled or looked up', async () => {
   const read = (body: object) =>
-    readCreateRequest(new JsonReader({ Image: 'alpine', ...body }), '', surroundings);
+    readCreateRequest(new JsonReader({ Image: 'alpine', ...body }), '', context);
   const Env = Array(300).fill('constraint:node!=a*');
   await assert.rejects(read({ Env }), /constraints: 300 is over the limit of 256/);
   const HostConfig = { Links: Array(2_000).fill('db:db') };

@@ -89,10 +89,10 @@ test('a problem that one node has with all others is reported once', () => {
 test('warnings and errors are prefixed with the node name', () => {
   const [first, ...others] = reports();
   const warned = { ...first!, warnings: ['Chain input drops what other nodes send.'] };
-  const unreachable = { id: 'x', name: 'node-x', error: 'node node-x does not answer' };
+  const unreachable = { id: 'x', name: 'node-x', error: 'node node-x is not responding' };
   assert.deepEqual(
     problemsOf([warned, ...others, unreachable]).map(({ what }) => what),
-    ['Node node-x does not answer.', 'node-a: Chain input drops what other nodes send.'],
+    ['Node node-x is not responding.', 'node-a: Chain input drops what other nodes send.'],
   );
 });
 

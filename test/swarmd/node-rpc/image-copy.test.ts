@@ -5,7 +5,7 @@ import { DISK_BYTES, testCluster, WORKER_ID } from '../cluster-api/cluster.ts';
 const reference = 'busybox:1.36';
 const { signal } = new AbortController();
 
-test('a manager has a worker keep a copy of an image, or hears why it does not', async (t) => {
+test('a manager replicates an image to a worker, or gets its error', async (t) => {
   const { api, cut, worker } = await testCluster(t);
   const images = worker.node.engine.images;
   const count = async () => (await images.list()).length;

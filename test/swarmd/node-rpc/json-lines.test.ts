@@ -5,7 +5,7 @@ import { jsonLines } from '../../../swarmd/node-rpc/json-lines.ts';
 
 const read = (answer: Readable) => Readable.from(jsonLines(answer)).toArray();
 
-test('values are the same wherever the answer is cut', async () => {
+test('values do not depend on chunk boundaries', async () => {
   const text = Buffer.from('{"a":"ä"}\r\n\n[2]\n{"last":3}');
   for (let at = 0; at <= text.length; at++) {
     const values = await read(Readable.from([text.subarray(0, at), text.subarray(at)]));
@@ -13,11 +13,11 @@ test('values are the same wherever the answer is cut', async () => {
   }
 });
 
-test('an answer that is no JSON, or has no end, is an error and is closed', async () => {
+test('invalid JSON or an overlong line is an error and closes the response', async () => {
   for (const text of ['hello\n', ' '.repeat(5 * 1024 * 1024)]) {
     const answer = new PassThrough();
     answer.write(text);
-    await assert.rejects(read(answer), /JSON|has no end/);
+    await assert.rejects(read(answer), /JSON|too long/);
     assert.ok(answer.destroyed);
   }
 });

@@ -10,7 +10,7 @@ import { CALLER_HEADER } from '../../../swarmd/node-rpc/protocol.ts';
 import { NodeApiServer } from '../../../swarmd/node-rpc/server.ts';
 import { FakeNode } from '../api/bench.ts';
 
-test('only managers get in, and the node writes down who asks', async () => {
+test('only managers are accepted, and the node logs the caller', async () => {
   const lines: string[] = [];
   const logger: Logger = pino({ base: null }, { write: (line) => void lines.push(line) });
   const server = new NodeApiServer({

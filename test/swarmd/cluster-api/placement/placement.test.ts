@@ -30,8 +30,8 @@ const nodes: readonly Candidate[] = [
   { node: node('c'), error: 'node c is down' },
 ];
 
-const placed = (wish: Partial<PlacementRequest>, candidates = nodes) =>
-  place({ ...NOTHING, ...wish }, candidates).name;
+const placed = (request: Partial<PlacementRequest>, candidates = nodes) =>
+  place({ ...NOTHING, ...request }, candidates).name;
 
 test('containers spread, and go where their image is first', () => {
   assert.equal(placed({}), 'b');
@@ -43,7 +43,7 @@ test('containers spread, and go where their image is first', () => {
   assert.equal(placed({ image: 'busybox' }, candidates), 'b');
 });
 
-test('constraints and affinities are those of first Swarm', () => {
+test('constraints and affinities follow classic Swarm', () => {
   const constraint = (text: string) => placed({ constraints: [parseRule(text)] });
   assert.equal(constraint('node==a'), 'a');
   assert.equal(constraint('node==id-a'), 'a');
@@ -75,7 +75,7 @@ test('where no node fits, each says why', () => {
   });
 });
 
-test('ports, processors, memory, networks and volumes exclude nodes', () => {
+test('ports, CPU, memory, networks and volumes exclude nodes', () => {
   const busy = container('x', { ports: ['80/tcp'], cpus: 1.5, memory: 7 << 20 });
   const candidates = [
     {
@@ -83,31 +83,31 @@ test('ports, processors, memory, networks and volumes exclude nodes', () => {
       facts: facts({ containers: [busy], volumes: [{ name: 'v', project: '', isBlank: false }] }),
     },
   ];
-  const reason = (wish: Partial<PlacementRequest>): string => {
+  const reason = (request: Partial<PlacementRequest>): string => {
     try {
-      return placed(wish, candidates);
+      return placed(request, candidates);
     } catch (error) {
       return (error as Error).message.replace('no node fits. a: ', '');
     }
   };
-  assert.equal(reason({ ports: ['80/tcp'] }), 'port 80/tcp is taken');
+  assert.equal(reason({ ports: ['80/tcp'] }), 'port 80/tcp is in use');
   assert.equal(reason({ ports: ['80/udp'], cpus: 0.5, memory: 1 << 20, volumes: ['v', 'w'] }), 'a');
-  assert.equal(reason({ cpus: 1 }), 'not enough processors');
+  assert.equal(reason({ cpus: 1 }), 'not enough CPU');
   assert.equal(reason({ memory: 2 << 20 }), 'not enough memory');
-  assert.equal(reason({ networks: ['mine'] }), 'it has no network mine');
+  assert.equal(reason({ networks: ['mine'] }), 'network mine is not on this node');
   const both = [...candidates, { node: node('b'), facts: facts() }];
   assert.equal(placed({ volumes: ['v'] }, both), 'a');
 });
 
-test('a container takes the place of the one before it, with its port and its memory', () => {
+test('a replacement container inherits the node, port and memory of its predecessor', () => {
   const web = container('web', { ports: ['80/tcp'], memory: 8 << 20 });
   const a = { node: node('a'), facts: facts({ containers: [web, container('x')] }) };
-  const wish = { ports: ['80/tcp'], memory: 8 << 20 };
-  assert.equal(placed(wish, [a, ...nodes.slice(1)]), 'b');
-  assert.equal(placed({ ...wish, replaced: web.id }, [a, ...nodes.slice(1)]), 'a');
+  const request = { ports: ['80/tcp'], memory: 8 << 20 };
+  assert.equal(placed(request, [a, ...nodes.slice(1)]), 'b');
+  assert.equal(placed({ ...request, replaced: web.id }, [a, ...nodes.slice(1)]), 'a');
 });
 
-test('what has ended holds no port, and a drained node gets nothing', () => {
+test('an exited container holds no port, and a drained node is not eligible', () => {
   const ended = container('x', { ports: ['80/tcp'], status: 'exited' });
   const a = { node: node('a'), facts: facts({ containers: [ended] }) };
   const b = { node: node('b', { availability: 'drain' }), facts: facts() };

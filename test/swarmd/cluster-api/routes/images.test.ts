@@ -19,13 +19,13 @@ test('an image that one node has comes along with a container to another', async
   assert.equal(images.calls.length, 2, 'alpine was there');
 });
 
-test('a client hears that an image is missing when it does not come', async (t) => {
+test('a copy that is denied is reported as a missing image', async (t) => {
   const cluster = await testCluster(t);
   cluster.manager.node.engine.images.made('denied:latest');
   const body = { Image: 'denied', Env: ['constraint:node==host2'] };
   const { json, status } = await call(cluster, 'POST', '/containers/create', body);
   assert.equal(status, 404);
-  assert.match(json.message, /^No such image: denied on host2, which did not get it from host1: /);
+  assert.match(json.message, /^No such image: denied on host2: failed to copy it from host1: /);
   assert.match(json.message, /pull access denied/);
 });
 
@@ -71,13 +71,13 @@ test('images are saved from the node that has them all', async (t) => {
   assert.equal(search.json.message, 'searching a registry is not supported');
 });
 
-test('what all nodes say of an image is said once', async (t) => {
+test('an error that all nodes return is reported once', async (t) => {
   const cluster = await testCluster(t);
   const { json, status } = await call(cluster, 'POST', '/images/create?fromImage=denied&tag=1');
   assert.deepEqual([status, json.message], [404, 'pull access denied']);
 });
 
-test('what one node refuses to remove is removed from none', async (t) => {
+test('an image that one node refuses to remove is removed from none', async (t) => {
   const cluster = await testCluster(t);
   await create(cluster, 'user', 'constraint:node==host2');
   const { images } = cluster.worker.node.engine;
@@ -108,18 +108,18 @@ test('a service gets the image that its tag stands for now', async (t) => {
   );
 });
 
-test('a node without room for an image says so, and sends nobody to a registry', async (t) => {
+test('a full disk is reported as such, not as a missing image', async (t) => {
   const cluster = await testCluster(t);
   const { images } = cluster.manager.node.engine;
   images.made('big:latest');
-  // More than a spare copy may take: for a container, it is tried all the same.
+  // Too large for a replica, but still attempted for a container.
   Object.assign(await images.inspect('big'), { size: DISK_BYTES + 1 });
   const body = { Image: 'big', Env: ['constraint:node==host2'] };
   const full = () => Promise.reject(new SwarmError('SWM_RESOURCE_EXHAUSTED', 'no space left'));
   t.mock.method(cluster.worker.node.engine.images, 'pull', full);
   const { json, status } = await call(cluster, 'POST', '/containers/create', body);
   assert.equal(status, 503);
-  assert.match(json.message, /^host2 did not get the image big from host1: no space left/);
+  assert.match(json.message, /^host2 failed to copy image big from host1: no space left/);
 });
 
 test('the copies that tasks have brought go with the last tag, unless a service names them', async (t) => {
