@@ -162,6 +162,6 @@ test('a node that is to exchange no images takes none, and says so', { skip }, a
   await cluster('service', 'create', '--detach', '--name', 'far', ...there, unpushed, 'true');
   await converges(async () => {
     const tasks = await cluster('service', 'ps', '--no-trunc', 'far');
-    assert.match(tasks, /takes no images from others, since image-exchange is false there/);
+    assert.match(tasks, /does not fetch images from other nodes because image-exchange is false/);
   });
 });

@@ -131,7 +131,7 @@ export class Agent implements AgentApi {
 
   async stop({ leave }: { leave: boolean }): Promise<void> {
     if (leave) await this.#leave();
-    this.#stopping.abort(new SwarmError('SWM_UNAVAILABLE', 'the agent stops'));
+    this.#stopping.abort(new SwarmError('SWM_UNAVAILABLE', 'the agent is stopping'));
     this.#grantRenewal?.cancel();
     this.attacher.stop();
     await this.#loop;
@@ -246,7 +246,7 @@ export class Agent implements AgentApi {
     // Before the listeners, who have the networks of this node set up.
     const { logger, netdriver } = this.#components;
     netdriver.setDataPathPort(state.vxlanUdpPort).catch((error: unknown) => {
-      logger.error({ err: errorMessage(error) }, 'cannot use the data path port of the swarm');
+      logger.error({ err: errorMessage(error) }, 'cannot use the swarm data path port');
     });
     for (const listener of this.#listeners) listener(state);
   }
@@ -290,11 +290,14 @@ export class Agent implements AgentApi {
   async #leave(): Promise<void> {
     const { clock, logger } = this.#components;
     if (this.#sessionId === '') return;
-    const late = () => new Error('no answer');
+    const late = () => new Error('no response');
     try {
       await within(clock, { ms: LEAVE_TIMEOUT_MS, late }, (limit) => this.#tellOfLeave(limit));
     } catch (error) {
-      logger.warn({ err: errorMessage(error) }, 'the managers were not told of the leave');
+      logger.warn(
+        { err: errorMessage(error) },
+        'failed to notify the managers that this node is leaving',
+      );
     }
   }
 
@@ -333,7 +336,7 @@ export class Agent implements AgentApi {
     }
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
-      `task ${task.id} has runtime ${runtime?.$case ?? 'none'}; this node runs containers`,
+      `task ${task.id} has runtime ${runtime?.$case ?? 'none'}; this node only runs containers`,
     );
   }
 

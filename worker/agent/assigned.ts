@@ -30,7 +30,9 @@ export class Assigned implements Dependencies {
     const complete = message.type === Type.COMPLETE;
     if (!complete && message.appliesTo !== this.#sequence) {
       const { appliesTo } = message;
-      throw new Error(`assignments are at "${this.#sequence}", the next apply to "${appliesTo}"`);
+      throw new Error(
+        `assignments out of sequence: at "${this.#sequence}", but the update applies to "${appliesTo}"`,
+      );
     }
     this.#sequence = message.resultsIn;
     if (complete) {

@@ -104,7 +104,7 @@ export class Attacher implements SwarmAttacher {
   /** False when the managers do not answer: then it is tried again later. */
   async #isGivenBack(attachmentId: string): Promise<boolean> {
     const { clock, logger } = this.#components;
-    const late = () => new SwarmError('SWM_TIMEOUT', 'no manager has answered');
+    const late = () => new SwarmError('SWM_TIMEOUT', 'no manager responded');
     try {
       await within(clock, { ms: DETACH_MS, late }, (limit) =>
         this.#ask(limit, (connection) => connection.detachNetwork({ attachmentId }, limit)),
@@ -113,7 +113,10 @@ export class Attacher implements SwarmAttacher {
     } catch (error) {
       // Gone is what was wanted.
       if (isSwarmError(error, 'SWM_NOT_FOUND')) return true;
-      logger.info({ attachmentId, err: errorMessage(error) }, 'attachment not given back yet');
+      logger.info(
+        { attachmentId, err: errorMessage(error) },
+        'failed to release network attachment, will retry',
+      );
       this.#lookAfter(LOOK_AGAIN_MS);
       return false;
     }
@@ -162,7 +165,7 @@ export class Attacher implements SwarmAttacher {
         continue;
       }
       const details = { attachmentId: task.id, containerId };
-      logger.info(details, 'giving back an attachment that no container has');
+      logger.info(details, 'releasing unused network attachment');
       if (!(await this.#isGivenBack(task.id))) return;
       // Meanwhile one that was being made may have been taken.
       used = inUse();
@@ -178,13 +181,10 @@ export class Attacher implements SwarmAttacher {
       if (known.has(lost.id) && !lost.isUnplugged) continue;
       if (this.#attaching.has(lost.containerId)) continue;
       if (!lost.isUnplugged) {
-        logger.warn(
-          lost,
-          'the managers do not know the attachment of a container, asking for another',
-        );
+        logger.warn(lost, 'network attachment is unknown to the managers, requesting a new one');
       }
       await engine.reattach(lost).catch((error: unknown) => {
-        logger.warn({ ...lost, err: errorMessage(error) }, 'container not attached again');
+        logger.warn({ ...lost, err: errorMessage(error) }, 'failed to reattach container');
         this.#lookAfter(LOOK_AGAIN_MS);
       });
     }
@@ -230,7 +230,7 @@ function isHeld({ id, networks }: Task, { addresses, held, network }: AttachRequ
 
 function attached(task: Task, request: AttachRequest): Attached {
   const [attachment] = task.networks;
-  if (!attachment) throw new TypeError('an assigned attachment has a network');
+  if (!attachment) throw new TypeError('an assigned attachment must have a network');
   const { aliases } = request;
   const endpoint = { ...attachmentEndpoint(attachment), aliases, taskId: task.id };
   return { attachmentId: task.id, endpoint };
@@ -239,17 +239,21 @@ function attached(task: Task, request: AttachRequest): Attached {
 function noManagerError(network: string): SwarmError {
   return new SwarmError(
     'SWM_TIMEOUT',
-    `attaching to network ${network} failed: no manager answers`,
+    `attaching to network ${network} failed: no manager responded`,
     {
-      hint: 'Managers give out its addresses. See whether they run and this node reaches them, and start the container again.',
+      hint: 'Managers allocate addresses on this network. Check that they are running and reachable from this node, then start the container again.',
     },
   );
 }
 
 function noAddressError(network: string): SwarmError {
-  return new SwarmError('SWM_TIMEOUT', `attaching to network ${network} failed: no address came`, {
-    hint: `The container needs one, and so does this node. "network inspect ${network}" on a manager shows how many are free.`,
-  });
+  return new SwarmError(
+    'SWM_TIMEOUT',
+    `attaching to network ${network} failed: no address was allocated`,
+    {
+      hint: `The container and this node each need an address. Run "network inspect ${network}" on a manager to see how many are free.`,
+    },
+  );
 }
 
 function attachError(network: string, error: unknown): unknown {

@@ -33,7 +33,7 @@ export class LogPublisher {
         await this.#listen(connection, signal);
       } catch (error) {
         signal.throwIfAborted();
-        logger.warn({ err: errorMessage(error) }, 'not listening for log subscriptions');
+        logger.warn({ err: errorMessage(error) }, 'failed to listen for log subscriptions');
       }
       await sleep(clock, RETRY_MS, signal);
     }
@@ -56,7 +56,7 @@ export class LogPublisher {
         });
       }
     } finally {
-      lost.abort(new Error('the manager is gone'));
+      lost.abort(new Error('the manager connection was lost'));
     }
   }
 
@@ -72,7 +72,7 @@ export class LogPublisher {
       const { logger } = this.#components;
       logger.info(
         { subscription: subscription.id, err: errorMessage(error) },
-        'logs not published',
+        'failed to publish logs',
       );
     }
   }

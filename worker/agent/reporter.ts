@@ -75,7 +75,7 @@ export class Reporter {
         signal.throwIfAborted();
         if (failed) throw error;
         failed = true;
-        logger.warn({ err: errorMessage(error) }, 'task statuses not accepted, trying again');
+        logger.warn({ err: errorMessage(error) }, 'failed to report task statuses, retrying');
       }
     }
   }

@@ -121,7 +121,7 @@ async function assignments(
 }
 
 function ended(stream: string): SwarmError {
-  return new SwarmError('SWM_UNAVAILABLE', `the manager ended the stream of ${stream}`);
+  return new SwarmError('SWM_UNAVAILABLE', `the manager closed the ${stream} stream`);
 }
 
 function timed<T>(
@@ -130,7 +130,7 @@ function timed<T>(
   signal: AbortSignal,
   call: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const text = `the manager did not answer ${what} in ${ms / 1000} s`;
+  const text = `the manager did not respond to ${what} within ${ms / 1000} s`;
   const late = () => new SwarmError('SWM_TIMEOUT', text);
   return within(clock, { ms, late, signal }, call);
 }

@@ -61,10 +61,7 @@ export class LevelTaskDb implements TaskDb {
       const cause = (error as { cause?: { code?: string } }).cause ?? error;
       if ((cause as { code?: string }).code === 'LEVEL_LOCKED') throw error;
       if (isDiskError(errorMessage(cause))) throw error;
-      logger.warn(
-        { path, err: errorMessage(cause) },
-        'the tasks of this node are damaged, put aside',
-      );
+      logger.warn({ path, err: errorMessage(cause) }, 'task database is corrupt, moving it aside');
     }
     await rm(`${path}.damaged`, { recursive: true, force: true });
     await rename(path, `${path}.damaged`);
@@ -82,7 +79,7 @@ export class LevelTaskDb implements TaskDb {
     for await (const [id, data] of this.#records(TASK)) {
       // Without its status it would begin again: the managers know how far it was.
       if (!data || damaged.has(id)) {
-        this.#logger.warn({ id }, 'the record of a task is damaged: the managers are asked for it');
+        this.#logger.warn({ id }, 'task record is corrupt, fetching it from the managers');
         continue;
       }
       const task = Task.decode(data);

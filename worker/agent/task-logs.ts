@@ -117,7 +117,7 @@ export class TaskLogs {
       if (signal.aborted) return;
       logger.info(
         { taskId: task.id, err: errorMessage(error) },
-        'log of a task not read to its end',
+        'failed to read task log to the end',
       );
     }
   }

@@ -57,14 +57,14 @@ export class TaskManager {
     if (task.desiredState < this.#task.desiredState) return;
     this.#task = task;
     if (this.#inFlight && !isDeepStrictEqual(this.#inFlight.step, this.#nextStep())) {
-      this.#inFlight.abort.abort(new Superseded('newer orders came'));
+      this.#inFlight.abort.abort(new Superseded('superseded by a task update'));
     }
     this.#updated.fire();
   }
 
   /** Stops leading the task and leaves it as it is. */
   async close(): Promise<void> {
-    this.#closing.abort(new Superseded('the agent stops'));
+    this.#closing.abort(new Superseded('the agent is stopping'));
     await this.#loop;
   }
 
@@ -150,7 +150,7 @@ export class TaskManager {
 
   async #pause(error: TemporaryError, failures: number): Promise<void> {
     const { clock, logger } = this.#components;
-    logger.warn({ taskId: this.#task.id, err: error.message }, 'task operation will be repeated');
+    logger.warn({ taskId: this.#task.id, err: error.message }, 'task operation failed, will retry');
     const delay = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** failures);
     const abort = new AbortController();
     const signal = AbortSignal.any([abort.signal, this.#closing.signal]);

@@ -107,7 +107,7 @@ export class Worker {
     // A full disk keeps no order from being followed: it may be to stop what fills it. After a restart the
     // managers give it again.
     await db.putTask(task).catch((error) => {
-      logger.warn({ taskId: task.id, err: errorMessage(error) }, 'task not stored');
+      logger.warn({ taskId: task.id, err: errorMessage(error) }, 'failed to store task');
     });
     if (manager) manager.update(task);
     else this.#lead(task, task.status ?? TaskStatus.fromPartial({}));
@@ -139,7 +139,7 @@ export class Worker {
     // Until it runs, a task that is begun anew finds what it has: its container tells how far it is.
     if (status.state < TaskState.RUNNING) return;
     db.putStatus(taskId, status).catch((error) => {
-      logger.warn({ taskId, err: errorMessage(error) }, 'task status not stored');
+      logger.warn({ taskId, err: errorMessage(error) }, 'failed to store task status');
     });
   }
 
@@ -153,7 +153,10 @@ export class Worker {
       .remove()
       .then(() => db.remove(taskId))
       .catch((error) => {
-        logger.warn({ taskId, err: errorMessage(error) }, 'task not removed, left for the sweep');
+        logger.warn(
+          { taskId, err: errorMessage(error) },
+          'failed to remove task, leaving it for the next cleanup',
+        );
       })
       .finally(() => this.#removals.delete(taskId));
     this.#removals.set(taskId, removal);

@@ -122,7 +122,7 @@ export class EngineDatabase {
     for await (const [key, record] of this.#level.iterator({ gt: COUNT_KEY })) {
       this.#sums.set(key, checksumOfRecord(record));
     }
-    if (this.#sum() !== stored) throw new Error('records are missing, or older than they were');
+    if (this.#sum() !== stored) throw new Error('records are missing or out of date');
   }
 
   #sum(): number {
@@ -175,7 +175,7 @@ export class EngineDatabase {
   #noRoomError(error: Error): SwarmError | undefined {
     if (!isDiskFull(error.cause ?? error)) return undefined;
     return new SwarmError('SWM_RESOURCE_EXHAUSTED', `No space left on device for ${this.#path}.`, {
-      hint: 'Make room there: "system df" shows what takes it, "rm" and "system prune" give it back.',
+      hint: 'Free up disk space: "system df" shows usage; "rm" and "system prune" reclaim space.',
       cause: error,
     });
   }
@@ -192,7 +192,7 @@ export class EngineDatabase {
     const message = errorMessage(cause ?? error);
     if (!isDiskError(message)) return this.#damaged(message, error);
     return new SwarmError('SWM_UNAVAILABLE', `${this.#path} cannot be opened: ${message}`, {
-      hint: 'Make room on its disk, or have it mended, and start swarmd again.',
+      hint: 'Free up disk space or repair the disk, then restart swarmd.',
       cause: error,
     });
   }
@@ -200,8 +200,8 @@ export class EngineDatabase {
   #damaged(what: string, cause?: unknown): SwarmError {
     return damagedFile(this.#path, what, {
       hint:
-        'Restore this directory. To go on without it, delete it and its .mark: the containers of this ' +
-        'node are then removed, those of services are made anew, and the data of volumes stay.',
+        'Restore this directory. To continue without it, delete it and its .mark file: the containers on this ' +
+        'node are then removed, service tasks are recreated, and volume data is kept.',
       cause,
     });
   }

@@ -38,7 +38,7 @@ export class DiskReserve implements Startable {
     this.#loop = new TriggerLoop(components, {
       act: (signal) => this.#fill(signal),
       retryMs: REFILL_MS,
-      onFailure: (err) => components.logger.debug({ err }, 'no room is kept in reserve'),
+      onFailure: (err) => components.logger.debug({ err }, 'failed to reserve disk space'),
     });
   }
 
@@ -71,10 +71,10 @@ export class DiskReserve implements Startable {
       if (left >= room.held) return;
       await truncate(this.#path, left);
       const facts = { dir: this.#dir, bytes: room.held - left };
-      logger.warn(facts, 'the disk is full: room that was kept in reserve is used');
+      logger.warn(facts, 'disk is full, releasing reserved space');
       this.#loop.fireIn(REFILL_MS);
     } catch (err) {
-      logger.debug({ err }, 'the reserve gives no room');
+      logger.debug({ err }, 'failed to release reserved disk space');
     }
   }
 

@@ -30,7 +30,7 @@ export class EventBus {
       try {
         listener(event);
       } catch (error) {
-        this.#logger.error({ err: error, action }, 'a listener for engine events failed');
+        this.#logger.error({ err: error, action }, 'engine event listener failed');
       }
     }
   }

@@ -30,9 +30,9 @@ async function mustBeOurs(path: string): Promise<void> {
   if (other.uid === own) return;
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
-    `${path} belongs to user ${other.uid}, who could read and change what this daemon keeps there`,
+    `${path} is owned by user ${other.uid}, who could read and modify the daemon's data`,
     {
-      hint: `Look at what is in it, then give it to the daemon's user: chown ${other === found ? '-h ' : ''}${own} ${path}`,
+      hint: `Review its contents, then change its owner to the daemon's user: chown ${other === found ? '-h ' : ''}${own} ${path}`,
     },
   );
 }

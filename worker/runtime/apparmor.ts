@@ -61,7 +61,7 @@ export class AppArmor {
     throw new SwarmError(
       'SWM_FAILED_PRECONDITION',
       `the AppArmor profile "${name}" cannot be applied: it is not loaded on this node`,
-      { hint: 'Load it with apparmor_parser; aa-status lists those that are.' },
+      { hint: 'Load it with apparmor_parser; aa-status lists the loaded profiles.' },
     );
   }
 }
@@ -97,7 +97,10 @@ async function load(profile: string): Promise<void> {
   parser.stdin.end(profile);
   const [[code], problem] = await Promise.all([once(parser, 'close'), text(parser.stderr)]);
   if (code !== 0) {
-    throw new SwarmError('SWM_INTERNAL', `apparmor_parser refused our profile: ${problem.trim()}`);
+    throw new SwarmError(
+      'SWM_INTERNAL',
+      `apparmor_parser rejected the default profile: ${problem.trim()}`,
+    );
   }
 }
 

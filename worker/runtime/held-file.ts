@@ -75,7 +75,7 @@ export class HeldFile {
 
   /** Opens a regular file for reading. Anything else could wait forever, and is refused. */
   async read(): Promise<FileHandle> {
-    if (!this.stats().isFile()) throw systemError('EINVAL', 'read what is not a regular file');
+    if (!this.stats().isFile()) throw systemError('EINVAL', 'read a non-regular file');
     return open(this.path, O_RDONLY | O_NONBLOCK);
   }
 

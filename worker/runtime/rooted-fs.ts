@@ -79,7 +79,7 @@ export class RootedFs {
     } finally {
       file.close();
     }
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `${path} has more than ${maxBytes} bytes`);
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `${path} is larger than ${maxBytes} bytes`);
   }
 
   /** A link to what does not exist has it made where it leads. */

@@ -26,7 +26,8 @@ export async function processRoot(pid: number, containerId: string): Promise<Roo
   try {
     process = HeldFile.at(`/proc/${pid}`);
     const groups = await readFile(process.child('cgroup'), 'utf8');
-    if (!groups.includes(containerId)) throw new Error(`process ${pid} is another one`);
+    if (!groups.includes(containerId))
+      throw new Error(`process ${pid} does not belong to the container`);
     return RootedFs.at(`${process.path}/root`);
   } catch (error) {
     const message = `container ${containerId} is not running`;

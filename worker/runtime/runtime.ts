@@ -211,7 +211,7 @@ export class Runtime implements Startable {
         await this.#daemon?.ensure();
         await listener.returned();
       } catch (error) {
-        if (!signal.aborted) logger.error({ err: error }, 'containerd is away');
+        if (!signal.aborted) logger.error({ err: error }, 'containerd is unavailable');
       }
     }
   }
@@ -234,8 +234,8 @@ export class Runtime implements Startable {
 
 function notReached(cause: unknown): SwarmError {
   const { message } = fromServiceError(cause);
-  return new SwarmError('SWM_UNAVAILABLE', `containerd does not answer: ${message}`, {
-    hint: 'Start it, or leave --containerd out: then swarmd starts one of its own.',
+  return new SwarmError('SWM_UNAVAILABLE', `containerd is not responding: ${message}`, {
+    hint: 'Start containerd, or omit --containerd so that swarmd starts its own.',
     cause,
   });
 }

@@ -30,7 +30,7 @@ export class Snapshots {
       if (!/snapshotter not loaded/.test(callMessage(error))) return;
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        `containerd cannot use ${this.#snapshotter} where its state is`,
+        `containerd cannot use the ${this.#snapshotter} snapshotter on the filesystem of its state directory`,
         { hint: 'Put the state directory on ext4 or xfs, not on an overlay.', cause: error },
       );
     }

@@ -280,8 +280,8 @@ export class Tasks {
   /** For what may as well be answered later, with nobody to hear it. Throws SWM_TIMEOUT. */
   soon<T>(id: string, answer: Promise<T>): Promise<T> {
     const late = () =>
-      new SwarmError('SWM_TIMEOUT', `The containerd-shim of container ${id} does not answer.`, {
-        hint: 'Restart the container: it gets a new one.',
+      new SwarmError('SWM_TIMEOUT', `The containerd-shim of container ${id} is not responding.`, {
+        hint: 'Restart the container to get a new shim.',
       });
     return within(this.#clock, { ms: SHIM_TIMEOUT_MS, late }, () => answer);
   }

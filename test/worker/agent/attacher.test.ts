@@ -136,7 +136,7 @@ test('an attachment that does not come within 20 s is given back', async () => {
   const attaching = world.attacher.attach(request);
   const failed = assert.rejects(attaching, {
     code: 'SWM_TIMEOUT',
-    message: /^attaching to network \w+ failed: no address came$/,
+    message: /^attaching to network \w+ failed: no address was allocated$/,
   });
   await world.clock.advance(20_000);
   await failed;
@@ -254,7 +254,7 @@ test('what a container has already is given to it without any manager', async ()
   assert.deepEqual(endpoint.addresses, ['10.0.1.9/24']);
   for (const others of [{ network: 'front' }, { addresses: ['10.0.1.7'] }]) {
     const other = world.attacher.attach({ ...request, held: ['task-1'], ...others });
-    const failed = assert.rejects(other, { code: 'SWM_TIMEOUT', message: /no manager answers$/ });
+    const failed = assert.rejects(other, { code: 'SWM_TIMEOUT', message: /no manager responded$/ });
     await world.clock.advance(20_000);
     await failed;
   }

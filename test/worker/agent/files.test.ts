@@ -64,7 +64,7 @@ test('secrets go below /run/secrets, configs to their path, templates are expand
   );
 });
 
-test('what has not come yet is waited for, what did not come at all is an error', () => {
+test('what has not been received yet is waited for, what did not come at all is an error', () => {
   const wanting = ContainerSpec.fromPartial({ secrets: [{ secretId: 'x', secretName: 'pw' }] });
   assert.throws(() => injectedFiles(wanting, dependencies(false), scope), {
     name: 'TemporaryError',

@@ -120,8 +120,11 @@ describe('files in and out of containers', { skip: skipReason }, () => {
       const tree = await unpacked(await engine.archiveGet(id, '/tmp/big'));
       assert.equal(tree['big']?.text, await readFile(file, 'utf8'));
     }
-    await assert.rejects(put(tar('--format=gnu')), /"big" in a form that is not supported/);
-    await assert.rejects(put(tar('--format=posix', '--sparse-version=0.0')), /unknown holes/);
+    await assert.rejects(put(tar('--format=gnu')), /"big" has an unsupported format/);
+    await assert.rejects(
+      put(tar('--format=posix', '--sparse-version=0.0')),
+      /unsupported sparse format/,
+    );
     const foreign = { 'SCHILY.xattr.com.apple.provenance': '\uFFFD' };
     const pax = {
       ...foreign,

@@ -104,7 +104,7 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
         ],
       },
     });
-    await assert.rejects(create(of('../parts')), /has to be a relative path within the volume/);
+    await assert.rejects(create(of('../parts')), /must be a relative path within the volume/);
     await assert.rejects(create(of('outer')), /subpath outer of volume parts does not exist/);
     assert.equal(await output('cat /part/file', of('inner')), 'of the volume');
     assert.equal(await output('cat /part', of('real/file')), 'of the volume');

@@ -211,7 +211,7 @@ echo "$@" >> ${dir}/calls
     for (const dockerfile of ['link', '../../../outside', outside, 'missing']) {
       const { builder: one } = builder();
       const build = one.build(context({}, [link]), { ...OPTIONS, dockerfile }, { progress() {} });
-      await assert.rejects(build, /the build context has no Dockerfile at/);
+      await assert.rejects(build, /Dockerfile ".*" is missing from the build context/);
     }
   });
 

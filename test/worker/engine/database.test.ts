@@ -93,7 +93,7 @@ test('a record that is missing in the midst of others is noticed', async (t) => 
   await level.close();
   await assert.rejects(names(path), {
     code: 'SWM_DAMAGED',
-    message: /records are missing, or older than they were/,
+    message: /records are missing or out of date/,
   });
 });
 
@@ -103,7 +103,7 @@ test('a record that is older than the last write of it is noticed', async (t) =>
   const older = encodeRecord('container/c', Buffer.from('{"id":"c","name":"c"}'));
   await level.put('container/c', older);
   await level.close();
-  await assert.rejects(names(path), /records are missing, or older than they were/);
+  await assert.rejects(names(path), /records are missing or out of date/);
 });
 
 test('a second daemon is told that the database is open', async (t) => {

@@ -125,7 +125,10 @@ describe('limits of the engine', { skip: skipReason }, () => {
     const { id } = await create({});
     await assert.rejects(engine.execCreate(id, { Cmd: list(70_000, String) }), over('Cmd', 65_536));
     await assert.rejects(engine.resize(id, 2 ** 32, 80), over('h', 65_535));
-    await assert.rejects(engine.resize(id, 24, -1), /w: a terminal size of -1 is negative/);
+    await assert.rejects(
+      engine.resize(id, 24, -1),
+      /w: terminal size cannot be negative, found -1/,
+    );
     await assert.rejects(
       engine.update(id, { CpusetCpus: '0,'.repeat(MIB) }),
       over('HostConfig.CpusetCpus', MIB),

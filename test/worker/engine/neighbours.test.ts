@@ -53,10 +53,7 @@ describe('limits of block devices', () => {
 
   it('are for block devices', async () => {
     const BlkioDeviceReadBps = [{ Path: '/dev/null', Rate: 1 }];
-    await assert.rejects(
-      blockLimits({ BlkioDeviceReadBps }),
-      /"\/dev\/null": it is no block device/,
-    );
+    await assert.rejects(blockLimits({ BlkioDeviceReadBps }), /"\/dev\/null": not a block device/);
     assert.deepEqual(await blockLimits({ BlkioDeviceReadBps: [{ Path: '/none', Rate: 0 }] }), {});
   });
 });

@@ -28,7 +28,7 @@ test('what belongs to somebody else is refused', { skip }, async (t) => {
   const refused = (path: string) =>
     assert.rejects(makePrivateDirectory(dir, 0o710), {
       code: 'SWM_FAILED_PRECONDITION',
-      message: new RegExp(`^${path} belongs to user 1234,`),
+      message: new RegExp(`^${path} is owned by user 1234,`),
     });
   await symlink('/', join(dir, 'link'));
   await lchown(join(dir, 'link'), 1234, 0);

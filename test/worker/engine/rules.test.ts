@@ -210,7 +210,10 @@ describe('networks and ports', () => {
     assert.deepEqual(of(right)['a'], right);
     assert.throws(() => of({ Aliases: ['a b'] }), /invalid network alias/);
     assert.throws(() => of({ MacAddress: '02:42' }), /invalid MAC address/);
-    assert.throws(() => of({ MacAddress: '01:11:22:33:44:55' }), /no device can have/);
+    assert.throws(
+      () => of({ MacAddress: '01:11:22:33:44:55' }),
+      /cannot be assigned to an interface/,
+    );
     assert.throws(() => of({ IPAMConfig: { IPv4Address: '10.0.0.1/8' } }), /invalid IP address/);
     const linkLocal = { IPAMConfig: { LinkLocalIPs: ['169.254.8.8'] } };
     assert.deepEqual(of(linkLocal)['a'], linkLocal);
@@ -270,8 +273,8 @@ describe('validation', () => {
     }
     refuse({ PidMode: 'private' }, /invalid PID mode: private/);
     refuse({ IpcMode: 'shared' }, /invalid IPC mode: shared/);
-    refuse({ VolumeDriver: 'nfs' }, /volume plugin nfs: this engine has only "local"/);
-    refuse({ BlkioWeight: 5 }, /weight is between 10 and 1000, found 5/);
+    refuse({ VolumeDriver: 'nfs' }, /volume plugin nfs: only the "local" driver is supported/);
+    refuse({ BlkioWeight: 5 }, /weight must be between 10 and 1000, found 5/);
     validate(CONFIG, { Memory: 64 * 2 ** 20, NanoCpus: 2e9 }, { cpus: 2 });
   });
 
@@ -301,7 +304,7 @@ describe('validation', () => {
     refuse({ Sysctls: { 'vm.swappiness': '1' } }, /not in a separate kernel namespace/);
     const forHost = { NetworkMode: 'host', Sysctls: { 'net.core.somaxconn': '1' } };
     refuse(forHost, /not allowed in host network namespace/);
-    refuse({ CgroupParent: '/a/../..' }, /absolute path of control groups/);
+    refuse({ CgroupParent: '/a/../..' }, /absolute cgroup path/);
     refuse({ CpusetCpus: '0\n1' }, /for cpuset cpus/);
     const device = { PathOnHost: '/dev/null', PathInContainer: '/dev/x', CgroupPermissions: 'r' };
     refuse({ Devices: [{ ...device, PathInContainer: 'x' }] }, /not an absolute path/);

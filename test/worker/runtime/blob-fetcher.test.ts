@@ -170,7 +170,7 @@ describe('a download that an earlier one left unfinished', { skip: skipReason },
     };
     await assert.rejects(fetched(blob, lying), {
       code: 'SWM_INVALID_ARGUMENT',
-      message: /^sha256:[0-9a-f]{64} is not what came: unexpected commit digest/,
+      message: /^sha256:[0-9a-f]{64} failed verification: unexpected commit digest/,
     });
     assert.equal(count, 1);
   });

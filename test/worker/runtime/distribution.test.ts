@@ -15,7 +15,7 @@ test('a registry that does not answer is asked for 15 s what it has', async (t) 
   const puller = new Puller(parts as PullerComponents, { insecureRegistries: [] });
   const refused = assert.rejects(puller.distribution(parseReference(`${registry}/team/app`)), {
     code: 'SWM_TIMEOUT',
-    message: `${registry} did not describe ${registry}/team/app:latest within 15 s`,
+    message: `${registry} did not return the manifest of ${registry}/team/app:latest within 15 s`,
   });
   await eventually(() => assert.equal(asked, 1));
   await clock.advance(14_999);

@@ -38,8 +38,11 @@ describe('the config of an image', () => {
 
   it('has as many layers as the manifest, and nothing of another type', () => {
     const refused: [object, RegExp][] = [
-      [{ rootfs: { diff_ids: ['sha256:b', 'sha256:c'] } }, /other layers than the 1 of the man/],
-      [{ rootfs: undefined }, /other layers/],
+      [
+        { rootfs: { diff_ids: ['sha256:b', 'sha256:c'] } },
+        /layer count does not match the manifest's \(1\)/,
+      ],
+      [{ rootfs: undefined }, /layer count does not match/],
       [{ created: 'some day' }, /created must be a time/],
       [{ history: {} }, /history must be a list/],
       [{ config: { Labels: { a: 1 } } }, /Labels must be an object with strings/],

@@ -52,7 +52,7 @@ test('a registry that does not answer is waited for 15 s', async (t) => {
   const login = registryLogin({ clock }, { username: 'u', password: 'p', serveraddress }, HOSTS);
   const refused = assert.rejects(login, {
     code: 'SWM_UNAVAILABLE',
-    message: `${serveraddress} did not answer within 15 s`,
+    message: `${serveraddress} did not respond within 15 s`,
   });
   await eventually(() => assert.equal(asked, 1));
   await clock.advance(15_000);

@@ -18,7 +18,7 @@ test('a full disk ends a download at once, and the reason says what to do', asyn
   await assert.rejects(download, full);
   assert.equal(attempts, 1);
   const { message } = diskFullFor('app:v1', full) as Error;
-  assert.match(message, /^no space left on the disk of this node for app:v1: make room/);
+  assert.match(message, /^no disk space left on this node for app:v1: free up space/);
   const other = new Error('reset');
   assert.equal(diskFullFor('app:v1', other), other);
 });
@@ -28,8 +28,5 @@ test('so does that of a load', async () => {
   const client = { leases: {}, call: () => Promise.reject(full) };
   const components = { client, now: () => 0 } as unknown as LoadComponents;
   const loading = loadArchive(components, Readable.from([]), { leaseId: 'a' });
-  await assert.rejects(
-    loading,
-    /no space left on the disk of this node for the archive: make room/,
-  );
+  await assert.rejects(loading, /no disk space left on this node for the archive: free up space/);
 });

@@ -200,7 +200,7 @@ describe('capabilities', () => {
     assert.deepEqual(of(['ALL'], [], available), available);
     assert.throws(
       () => of(['BPF'], [], available),
-      /"BPF", which the daemon of this node does not/,
+      /"BPF", which the daemon on this node does not/,
     );
     assert.deepEqual(of([], ['ALL', 'BPF'], available), []);
     const all = capabilities({ add: [], drop: [], privileged: true, available });
@@ -279,7 +279,10 @@ describe('read-only binds', () => {
     assert.deepEqual(words(), ['rro', 'ro', 'rw']);
     assert.deepEqual(words({ ReadOnlyNonRecursive: true }), ['ro', 'ro', 'rw']);
     assert.deepEqual(words({}, false), ['ro', 'ro', 'rw']);
-    assert.throws(() => words({ ReadOnlyForceRecursive: true }, false), /cannot be read-only rec/);
+    assert.throws(
+      () => words({ ReadOnlyForceRecursive: true }, false),
+      /cannot be made recursively read-only/,
+    );
   });
 });
 

@@ -82,7 +82,7 @@ describe('a repository that is written to', () => {
     await assert.rejects(refuse(403, 'DENIED'), {
       code: 'SWM_PERMISSION_DENIED',
       message: 'denied: the reason',
-      hint: `Log in to ${host} with an account that may write ${host}/team/app.`,
+      hint: `Log in to ${host} with an account that has push access to ${host}/team/app.`,
     });
     await assert.rejects(refuse(401, 'UNAUTHORIZED'), {
       code: 'SWM_UNAUTHENTICATED',

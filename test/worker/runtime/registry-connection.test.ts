@@ -64,7 +64,7 @@ describe('the connection to a registry', () => {
     const host = hostOf(encrypted);
     const refused = {
       code: 'SWM_UNAVAILABLE',
-      message: `Get "https://${host}/v2/": x509: certificate signed by unknown authority; put the authority's into ${certificatesDir}/${host}/ca.crt on this node`,
+      message: `Get "https://${host}/v2/": x509: certificate signed by unknown authority; put the CA certificate in ${certificatesDir}/${host}/ca.crt on this node`,
     };
     await assert.rejects(ask(host), refused);
     const hosts = { certificatesDir, insecureRegistries: [] };
@@ -88,7 +88,7 @@ describe('the connection to a registry', () => {
       [{ 'ca.cert': pem.cert }, /lacks ca\.key/],
       [{ 'me.key': pem.key }, /lacks me\.cert/],
       [{ 'a.cert': '', 'a.key': '', 'b.cert': '', 'b.key': '' }, /several client .*: a, b/],
-      [{ 'a.cert': 'no PEM', 'a.key': pem.key }, /certificates of a registry: .*: .*PEM/],
+      [{ 'a.cert': 'no PEM', 'a.key': pem.key }, /registry certificates: .*: .*PEM/],
     ];
     for (const [index, [files, message]] of cases.entries()) {
       await install(`host${index}:1`, files);

@@ -162,6 +162,6 @@ describe('a repository at its registry', () => {
       if (url?.startsWith('/token')) void flood(response).catch(() => undefined);
       else response.writeHead(401, challenge).end();
     };
-    await assert.rejects(open().manifest('latest'), /the answer of .* has no end/);
+    await assert.rejects(open().manifest('latest'), /the response from .* is too large/);
   });
 });

@@ -35,7 +35,7 @@ describe('the root file system of somebody else', { skip: skipReason }, () => {
     for (const path of ['/out', '/../canary', '/none', '/etc/name/below']) {
       assert.equal(await root.readText(path, 100), '', path);
     }
-    await assert.rejects(root.readText('/etc/name', 3), /\/etc\/name has more than 3 bytes/);
+    await assert.rejects(root.readText('/etc/name', 3), /\/etc\/name is larger than 3 bytes/);
   });
 
   it('gets places to mount at, behind links too', async () => {

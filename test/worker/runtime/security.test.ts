@@ -55,7 +55,7 @@ describe('security options', () => {
   }
 
   it('open control groups only to those who have their own', () => {
-    const needs = /needs a cgroup namespace of the container's own/;
+    const needs = /requires a private cgroup namespace/;
     assert.throws(() => option('writable-cgroups', { cgroupVersion: 1 }), needs);
     assert.throws(() => option('writable-cgroups', {}, { CgroupnsMode: 'host' }), needs);
     assert.equal(of({ Privileged: true }).writableCgroups, true);
@@ -77,7 +77,7 @@ describe('isolation that this engine does not have', () => {
     [{ Runtime: 'runsc' }, /unknown or invalid runtime name: runsc/],
     [{ Isolation: 'hyperv' }, /invalid isolation 'hyperv'/],
     [{ UsernsMode: 'private' }, /invalid user namespace mode: private/],
-    [{ DeviceRequests: [{ Driver: 'nvidia' }] }, /devices are given by path/],
+    [{ DeviceRequests: [{ Driver: 'nvidia' }] }, /devices can only be specified by path/],
     [{ DeviceCgroupRules: ['all'] }, /invalid device cgroup rule format/],
   ];
   for (const [host, message] of refused) {

@@ -96,7 +96,7 @@ export class ContainerController implements Controller {
       if (error instanceof UnhealthyError) await this.#stop(container, signal);
       throw error;
     } finally {
-      done.abort(new Error('the container has ended'));
+      done.abort(new Error('the container has exited'));
     }
   }
 
@@ -163,7 +163,10 @@ export class ContainerController implements Controller {
     try {
       await netdriver.disableService(container.id);
     } catch (error) {
-      logger.warn({ taskId: this.#task.id, err: errorMessage(error) }, 'service not drained');
+      logger.warn(
+        { taskId: this.#task.id, err: errorMessage(error) },
+        'failed to remove task from load balancing',
+      );
     }
     signal.throwIfAborted();
     const grace = durationMs(this.#spec.stopGracePeriod, DEFAULT_GRACE_MS);
@@ -191,7 +194,10 @@ export class ContainerController implements Controller {
   #require(): Container {
     const container = this.#find();
     if (container) return container;
-    throw new SwarmError('SWM_NOT_FOUND', `the container of task ${this.#task.id} is gone`);
+    throw new SwarmError(
+      'SWM_NOT_FOUND',
+      `the container of task ${this.#task.id} no longer exists`,
+    );
   }
 }
 

@@ -51,9 +51,9 @@ function require<T>(
   name: string,
 ): T {
   if (found) return found;
-  if (!dependencies.complete) throw new TemporaryError(`${kind} ${name} has not come yet`);
+  if (!dependencies.complete) throw new TemporaryError(`${kind} ${name} has not been received yet`);
   throw new SwarmError('SWM_NOT_FOUND', `${kind} ${name} was not sent to this node`, {
-    hint: `Look whether the ${kind} still exists.`,
+    hint: `Check that the ${kind} still exists.`,
   });
 }
 
@@ -91,7 +91,10 @@ function payloadFunctions(
 ): Record<string, TemplateFunction> {
   const text = (data: Uint8Array | undefined) => Buffer.from(data ?? []).toString('utf8');
   const missing = (kind: string, target: unknown) =>
-    new SwarmError('SWM_INVALID_ARGUMENT', `template wants ${kind} "${target}", which is not set`);
+    new SwarmError(
+      'SWM_INVALID_ARGUMENT',
+      `template references ${kind} "${target}", which is not set`,
+    );
   // Maps, since a template may call these thousands of times. The first reference to a name wins.
   const secretIds = new Map<unknown, string>(
     spec.secrets.toReversed().map((s) => [s.file?.name || s.secretName, s.secretId]),

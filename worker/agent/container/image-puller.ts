@@ -82,7 +82,7 @@ export class ImagePuller {
     } catch (error) {
       if (!local) throw error;
       const err = errorMessage(error);
-      logger.warn({ image: reference, err }, 'image not pulled, taking the one that is here');
+      logger.warn({ image: reference, err }, 'image pull failed, using the local image');
     }
     this.#markFresh(reference);
   }
@@ -103,7 +103,8 @@ export class ImagePuller {
     auth: RegistryAuth | undefined,
   ): Promise<boolean> {
     const { images, clock, logger } = this.#components;
-    const late = () => new Error(`the registry did not answer in ${REGISTRY_PATIENCE_MS / 1000} s`);
+    const late = () =>
+      new Error(`the registry did not respond within ${REGISTRY_PATIENCE_MS / 1000} s`);
     try {
       const found = await within(clock, { ms: REGISTRY_PATIENCE_MS, late }, () =>
         images.distribution(reference, auth),
@@ -111,7 +112,7 @@ export class ImagePuller {
       return !local.repoDigests.some((digest) => digest.endsWith(`@${found.digest}`));
     } catch (error) {
       const err = errorMessage(error);
-      logger.warn({ image: reference, err }, 'registry not reached, taking the image that is here');
+      logger.warn({ image: reference, err }, 'registry unreachable, using the local image');
       return false;
     }
   }

@@ -43,7 +43,7 @@ function engineType(mount: Mount): MountConfig['Type'] {
       const name = MountType[mount.type]?.toLowerCase() ?? mount.type;
       throw new SwarmError(
         'SWM_NOT_IMPLEMENTED',
-        `mount ${mount.target} has type ${name}; this node can mount bind, volume and tmpfs`,
+        `mount ${mount.target} has type ${name}; this node supports only bind, volume and tmpfs`,
       );
     }
   }

@@ -10,9 +10,12 @@ export async function sweepContainers(
   const { engine, logger } = components;
   const stale = engine.list().filter(({ taskId }) => taskId !== '' && !keep.has(taskId));
   for (const { id, taskId } of stale) {
-    logger.info({ taskId, containerId: id }, 'removing the container of a task that is gone');
+    logger.info({ taskId, containerId: id }, 'removing the container of a deleted task');
     await engine.remove(id, { force: true, volumes: true }).catch((error) => {
-      logger.warn({ containerId: id, err: errorMessage(error) }, 'stale container not removed');
+      logger.warn(
+        { containerId: id, err: errorMessage(error) },
+        'failed to remove stale container',
+      );
     });
   }
 }

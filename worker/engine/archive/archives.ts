@@ -224,13 +224,13 @@ function pathError(error: unknown, entry: ContainerEntry, path: string): unknown
     return new SwarmError('SWM_NOT_FOUND', message, { cause: error });
   }
   if (code === 'EEXIST') {
-    const message = `${path} in container ${entry.record.name} was changed meanwhile`;
+    const message = `${path} in container ${entry.record.name} changed during the operation`;
     return new SwarmError('SWM_CONFLICT', message, { cause: error });
   }
   if (code === 'EBUSY') {
-    const message = `a file below ${path} in container ${entry.record.name} is a mount of its own`;
+    const message = `a file under ${path} in container ${entry.record.name} is a mount point`;
     return new SwarmError('SWM_CONFLICT', message, {
-      hint: 'It cannot be replaced. Write to it from inside of the container, or where it comes from.',
+      hint: 'A mount point cannot be replaced. Write to it from inside the container, or change the mount source.',
       cause: error,
     });
   }

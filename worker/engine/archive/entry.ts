@@ -19,9 +19,9 @@ export interface ArchiveEntry {
 export function archiveEntry(header: Header): ArchiveEntry {
   const pax = (header.pax ?? {}) as Readonly<Record<string, string>>;
   if (!header.type) {
-    const message = `the archive has "${header.name}" in a form that is not supported`;
+    const message = `archive entry "${header.name}" has an unsupported format`;
     throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: 'For files with holes, write the archive with: tar --format=posix --sparse',
+      hint: 'For sparse files, create the archive with: tar --format=posix --sparse',
     });
   }
   const name = pax['GNU.sparse.name'] ?? header.name;
@@ -49,8 +49,8 @@ function attribute(name: string, key: string, value: string) {
   if (!value.includes('\uFFFD')) return { name: attributeName, value: Buffer.from(value) };
   throw new SwarmError(
     'SWM_INVALID_ARGUMENT',
-    `the attribute ${attributeName} of "${name}" has bytes that cannot be taken from an archive`,
-    { hint: 'Write the archive without extended attributes, and set them in the container.' },
+    `extended attribute ${attributeName} of "${name}" has a binary value that cannot be extracted`,
+    { hint: 'Create the archive without extended attributes, and set them in the container.' },
   );
 }
 
@@ -62,7 +62,11 @@ function sparseMap(name: string, pax: Readonly<Record<string, string>>): SparseM
   const map = pax['GNU.sparse.map'];
   if (map !== undefined) return { name, size, extents: extentsOf(map.split(',').map(Number)) };
   if (!Object.keys(pax).some((key) => key.startsWith('GNU.sparse.'))) return undefined;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `the archive has "${name}" with unknown holes`, {
-    hint: 'Write the archive with: tar --format=posix --sparse --sparse-version=1.0',
-  });
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `archive entry "${name}" has an unsupported sparse format`,
+    {
+      hint: 'Create the archive with: tar --format=posix --sparse --sparse-version=1.0',
+    },
+  );
 }

@@ -166,7 +166,7 @@ function drained(entry: Writable): Promise<void> {
       action();
     };
     const onDrain = () => finish(resolve);
-    const onClose = () => finish(() => reject(new Error('nobody reads the archive any more')));
+    const onClose = () => finish(() => reject(new Error('the archive reader has closed')));
     entry.on('drain', onDrain).on('close', onClose);
   });
 }

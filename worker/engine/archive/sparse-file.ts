@@ -79,7 +79,7 @@ function check(extents: readonly Extent[], { name, size }: SparseMap): void {
 }
 
 function damaged(name: string): SwarmError {
-  const message = `the archive is damaged: what it says of the holes in "${name}" cannot be`;
+  const message = `the archive is damaged: invalid sparse map for "${name}"`;
   return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 

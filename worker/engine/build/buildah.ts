@@ -107,13 +107,13 @@ function failure(reason: string): SwarmError {
 function reasonIn(problem: string): string {
   const lines = problem.trim().split('\n');
   const last = lines.findLast((line) => line.startsWith('Error: ')) ?? lines.at(-1);
-  return last?.replace('Error: ', '') || 'buildah failed without a reason';
+  return last?.replace('Error: ', '') || 'buildah failed without an error message';
 }
 
 function notInstalled(program: string): SwarmError {
   return new SwarmError(
     'SWM_FAILED_PRECONDITION',
-    `this node has no ${program}, which builds images`,
+    `building images requires ${program}, which is not installed on this node`,
     {
       hint: 'Install it: apt-get install buildah. Or build elsewhere, and push or load the image.',
     },

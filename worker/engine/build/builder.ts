@@ -250,7 +250,7 @@ async function unpack(
     await writeTree(root, '/', tar, { noOverwriteDirNonDir: false });
     const dockerfile = await root.readText(path, BUILD_LIMITS.dockerfile.max);
     if (dockerfile.trim() === '') {
-      const message = `the build context has no Dockerfile at "${path}", or an empty one`;
+      const message = `Dockerfile "${path}" is missing from the build context or is empty`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
     await writeFile(places.dockerfile, dockerfile);
@@ -288,5 +288,8 @@ async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<
 function nameOf(tag: string): string {
   const reference = parseReference(tag);
   if (!reference.digest) return familiarReference(reference);
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `an image cannot be named "${tag}", by a digest`);
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `invalid tag "${tag}": a tag cannot contain a digest`,
+  );
 }

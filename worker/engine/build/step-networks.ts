@@ -51,7 +51,7 @@ export class StepNetworks {
     const network = sandboxes.findLocal(name);
     if (!network) {
       throw new SwarmError('SWM_NOT_FOUND', `this node has no network ${name} for build steps`, {
-        hint: 'They can use the networks of one node, "host" and "none", but none of the swarm.',
+        hint: 'Build steps can use node-local networks, "host" and "none", but not swarm-scoped networks.',
       });
     }
     checkAcceptsContainers(network);

@@ -158,7 +158,7 @@ async function removeStrays(
   const { logger, runtime, table } = components;
   const strays = defined.filter(({ id }) => !table.byId(id));
   for (const { id, spec } of strays) {
-    logger.info({ id }, 'removing a container that was only half made');
+    logger.info({ id }, 'removing partially created container');
     if (taskOf.has(id)) await runtime.tasks.clear(id, spec.linux.cgroupsPath);
     await runtime.tasks.undefine(id);
   }

@@ -24,7 +24,7 @@ export function checkBlockLimits(host: HostConfig): void {
   const { BlkioWeight: weight = 0, BlkioWeightDevice: weights } = host;
   for (const { Weight } of [{ Weight: weight }, ...(weights ?? [])]) {
     if (Weight === 0 || (Weight >= WEIGHT_MIN && Weight <= WEIGHT_MAX)) continue;
-    throw invalid(`a blkio weight is between ${WEIGHT_MIN} and ${WEIGHT_MAX}, found ${Weight}`);
+    throw invalid(`blkio weight must be between ${WEIGHT_MIN} and ${WEIGHT_MAX}, found ${Weight}`);
   }
   const limits = [
     host.BlkioDeviceReadBps,
@@ -46,7 +46,7 @@ export function withoutUnsupported(
   const unkept: string[] = (Object.keys(NEEDS) as BlockLimit[]).filter(isUnkept);
   const kept = Object.entries(host).filter(([key]) => !unkept.includes(key));
   const warnings = unkept.map(
-    (key) => `The control groups of this node's kernel do not have ${key}: it was discarded.`,
+    (key) => `This node's kernel does not support the cgroup setting ${key}: it was discarded.`,
   );
   return { host: Object.fromEntries(kept), warnings };
 }
@@ -80,7 +80,7 @@ function rates(list: DeviceRate[] | null | undefined): Promise<OciBlockRate[]> {
 
 async function numbers({ Path }: { Path: string }): Promise<{ major: number; minor: number }> {
   const device = await deviceAt(Path, Path);
-  if (device?.type !== 'b') throw invalid(`cannot limit "${Path}": it is no block device`);
+  if (device?.type !== 'b') throw invalid(`cannot limit "${Path}": not a block device`);
   return { major: device.major, minor: device.minor };
 }
 

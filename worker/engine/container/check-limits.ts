@@ -61,7 +61,7 @@ export function checkTerminalSize(field: string, size: number): void {
   if (size < 0) {
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',
-      `${field}: a terminal size of ${size} is negative`,
+      `${field}: terminal size cannot be negative, found ${size}`,
     );
   }
   checkLimit(LIMITS.terminalSize, field, size);

@@ -93,7 +93,7 @@ export class ContainerEntry {
 
   /** A start that waits for an address of the swarm fails, and lets go of the lock. */
   stopAttaching(): void {
-    const message = `container ${this.id} was stopped while it waited for the swarm`;
+    const message = `container ${this.id} was stopped while waiting for a swarm network attachment`;
     this.attaching?.abort(new SwarmError('SWM_CONFLICT', message));
   }
 

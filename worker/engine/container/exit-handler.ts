@@ -95,7 +95,10 @@ export class ExitHandler {
     } catch (error) {
       // The daemon stops: the container goes on without being watched.
       if (signal.aborted) return;
-      this.#parts.logger.error({ err: error, id: entry.id }, 'cleaning up after an exit failed');
+      this.#parts.logger.error(
+        { err: error, id: entry.id },
+        'failed to clean up after container exit',
+      );
     }
   }
 
@@ -115,7 +118,7 @@ export class ExitHandler {
     const oomKilled = await this.#wasOutOfMemory(entry);
     await starter.clear(entry.record).catch((error: unknown) => {
       // It has ended all the same. The next start, or its removal, tries again.
-      logger.error({ err: error, id: entry.id }, 'removing what is left of a process failed');
+      logger.error({ err: error, id: entry.id }, 'failed to clean up exited container process');
     });
     if (parts) {
       await endsWithin(clock, DRAIN_TIMEOUT_MS, parts.io.ended);
@@ -183,7 +186,7 @@ export class ExitHandler {
     ]);
     for (const result of results) {
       if (result.status === 'fulfilled') continue;
-      logger.error({ err: result.reason, id: entry.id }, 'releasing what a container had failed');
+      logger.error({ err: result.reason, id: entry.id }, 'failed to release container resources');
     }
   }
 
@@ -200,10 +203,7 @@ export class ExitHandler {
         ?.startAgain(entry)
         .catch((error: unknown) => this.#startFailed(entry, error))
         .catch((error: unknown) => {
-          this.#parts.logger.error(
-            { err: error, id: entry.id },
-            'a container is not started again',
-          );
+          this.#parts.logger.error({ err: error, id: entry.id }, 'container will not be restarted');
         });
     });
   }
@@ -212,8 +212,8 @@ export class ExitHandler {
     const { logger, table } = this.#parts;
     const facts = { id: entry.id, reason: errorMessage(error) };
     // After each boot some wait for a moment, and without managers they ask every other second.
-    if (isWaiting(error)) logger.debug(facts, 'a container waits to be started again');
-    else logger.warn(facts, 'restarting a container failed');
+    if (isWaiting(error)) logger.debug(facts, 'container is waiting to restart');
+    else logger.warn(facts, 'failed to restart container');
     const { restartCount, state } = entry.record;
     if (entry.removed || state.status !== 'restarting' || this.#stopping.signal.aborted) return;
     if (isWaiting(error)) return this.startLater(entry, 0, WAIT_MAX_MS);
@@ -226,7 +226,7 @@ export class ExitHandler {
   autoRemove(entry: ContainerEntry): void {
     if (!entry.record.hostConfig.AutoRemove) return;
     this.after?.autoRemove(entry).catch((error: unknown) => {
-      this.#parts.logger.warn({ err: error, id: entry.id }, 'removing a container failed');
+      this.#parts.logger.warn({ err: error, id: entry.id }, 'failed to remove container');
     });
   }
 }

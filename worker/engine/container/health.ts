@@ -82,7 +82,7 @@ export class HealthChecks {
 
   stopAll(): void {
     for (const entry of [...this.#running.keys()]) this.stop(entry);
-    this.#stopped.abort(new Error('the engine stops'));
+    this.#stopped.abort(new Error('the engine is stopping'));
   }
 
   /** At once, or when its server listens: its start does not wait for that. */
@@ -91,7 +91,10 @@ export class HealthChecks {
     if (!server) return this.#enable(entry);
     const opening = this.#whenListening(entry, server)
       .catch((err: unknown) => {
-        this.#parts.logger.debug({ err, id: entry.id }, 'a container gets no traffic of services');
+        this.#parts.logger.debug(
+          { err, id: entry.id },
+          'container was not added to load balancing',
+        );
       })
       .finally(() => {
         if (this.#opening.get(entry) === opening) this.#opening.delete(entry);
@@ -110,7 +113,10 @@ export class HealthChecks {
     while (!netdriver.listens(entry.id, server.ports)) {
       if (clock.monotonic() - began >= server.patienceMs) {
         const { name } = entry.record;
-        logger.info({ id: entry.id, name, ports: server.ports }, 'a task listens on no such port');
+        logger.info(
+          { id: entry.id, name, ports: server.ports },
+          'task is not listening on any expected port',
+        );
         break;
       }
       await sleep(clock, pause, this.#stopped.signal);
@@ -128,7 +134,7 @@ export class HealthChecks {
       forget();
       this.#probe(entry, plan, signal)
         .catch((error: unknown) => {
-          this.#parts.logger.debug({ err: error, id: entry.id }, 'a health probe failed to run');
+          this.#parts.logger.debug({ err: error, id: entry.id }, 'failed to run health check');
         })
         .finally(() => {
           if (!signal.aborted) this.#schedule(entry, plan, signal);

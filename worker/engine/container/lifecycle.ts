@@ -219,7 +219,7 @@ export class Lifecycle {
     }
     events.container('start', entry.record);
     await this.#parts.sandboxes.refreshLinksTo(entry.id).catch((error: unknown) => {
-      this.#parts.logger.warn({ err: error, id: entry.id }, 'linked containers are not told');
+      this.#parts.logger.warn({ err: error, id: entry.id }, 'failed to update linked containers');
     });
     await this.#parts.health.begin(entry).finally(run.announce);
   }
@@ -243,7 +243,7 @@ export class Lifecycle {
     if (isLast) await this.#parts.sandboxes.release(entry);
     if (entry.record.hostConfig.AutoRemove) {
       await this.#remove(entry, true).catch((problem: unknown) => {
-        this.#parts.logger.warn({ err: problem, id: entry.id }, 'removing a container failed');
+        this.#parts.logger.warn({ err: problem, id: entry.id }, 'failed to remove container');
       });
     }
   }
@@ -292,7 +292,7 @@ export class Lifecycle {
       if (sandbox && entry.active) await table.update(entry, { sandbox });
     } catch (error) {
       // A stop that was asked for happens, drained or not.
-      logger.warn({ err: error, id: entry.id }, 'taking a container out of its services failed');
+      logger.warn({ err: error, id: entry.id }, 'failed to remove container from load balancing');
     }
   }
 
@@ -348,7 +348,7 @@ export class Lifecycle {
     for (const { anonymous, name } of entry.record.mounts) {
       if (!anonymous) continue;
       await this.#parts.volumes.remove(name, true).catch((error: unknown) => {
-        this.#parts.logger.warn({ err: error, volume: name }, 'removing a volume failed');
+        this.#parts.logger.warn({ err: error, volume: name }, 'failed to remove volume');
       });
     }
   }

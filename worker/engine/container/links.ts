@@ -22,7 +22,7 @@ export function parseLink(text: string): Link {
     .split(':')
     .map((part) => part.split('/').at(-1) ?? '');
   if (!container || !alias || more.length > 0) {
-    const hint = 'Write it as CONTAINER:ALIAS.';
+    const hint = 'Use the format CONTAINER:ALIAS.';
     throw new SwarmError('SWM_INVALID_ARGUMENT', `bad format for links: ${text}`, { hint });
   }
   checkAlias(alias);

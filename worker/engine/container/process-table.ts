@@ -19,8 +19,8 @@ export async function processesByPs(
   const args = [...options.split(/\s+/).filter(Boolean), `-q${pids.join()}`];
   const { stdout } = await promisify(execFile)('ps', args).catch((error) => {
     if (error.code === 'ENOENT') {
-      const hint = 'Install procps there, or leave the options out.';
-      throw new SwarmError('SWM_FAILED_PRECONDITION', 'this node has no ps', { hint });
+      const hint = 'Install procps on the node, or omit the ps options.';
+      throw new SwarmError('SWM_FAILED_PRECONDITION', 'ps is not installed on this node', { hint });
     }
     throw new SwarmError('SWM_INVALID_ARGUMENT', `ps: ${error.stderr.trim() || error.message}`);
   });

@@ -55,7 +55,7 @@ export function runningContainer(
   const other = recordOf(id);
   if (!other) {
     throw new SwarmError('SWM_CONFLICT', `cannot ${action} a removed container: ${id}`, {
-      hint: `Create ${user.name} anew, with a container that exists.`,
+      hint: `Recreate ${user.name} with a reference to an existing container.`,
     });
   }
   if (isActive(other)) return other;

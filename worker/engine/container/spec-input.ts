@@ -89,7 +89,7 @@ async function findInit(): Promise<string> {
   for (const path of INIT_PROGRAMS) if (await exists(path)) return path;
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
-    'the container asks for an init process, and this node has neither docker-init nor tini-static',
+    'the container requires an init process, but neither docker-init nor tini-static is installed on this node',
     { hint: 'Install it: apt-get install tini. Or run the container without --init.' },
   );
 }

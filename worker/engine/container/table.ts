@@ -94,7 +94,7 @@ export class ContainerTable {
    */
   async note(entry: ContainerEntry, change: Partial<ContainerRecord>): Promise<void> {
     await this.update(entry, change).catch((error: unknown) => {
-      this.#logger.error({ err: error, id: entry.id }, 'the state of a container is not on disk');
+      this.#logger.error({ err: error, id: entry.id }, 'failed to persist container state');
     });
   }
 

@@ -33,7 +33,9 @@ export function validate(config: ContainerConfig, host: HostConfig, machine: Mac
   }
   const { VolumeDriver = '' } = host;
   if (!['', 'local'].includes(VolumeDriver)) {
-    throw invalid(`error looking up volume plugin ${VolumeDriver}: this engine has only "local"`);
+    throw invalid(
+      `error looking up volume plugin ${VolumeDriver}: only the "local" driver is supported`,
+    );
   }
   checkNames(config, host);
   checkHealth(config);
@@ -69,7 +71,7 @@ function checkNamespaces(host: HostConfig): void {
   }
   const isInside = CgroupParent?.startsWith('/') && !CgroupParent.split('/').includes('..');
   if (CgroupParent && !isInside) {
-    throw invalid(`cgroup-parent "${CgroupParent}" must be an absolute path of control groups`);
+    throw invalid(`cgroup-parent "${CgroupParent}" must be an absolute cgroup path`);
   }
 }
 

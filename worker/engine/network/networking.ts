@@ -124,7 +124,7 @@ export class Networking {
         else await table.update(entry, { attachments: attachments.filter((one) => one !== lost) });
       } catch (error) {
         if (!isSwarmError(error, 'SWM_NOT_FOUND', 'SWM_PERMISSION_DENIED')) throw error;
-        logger.warn({ ...lost, id: entry.id, err: error }, 'a container has lost its network');
+        logger.warn({ ...lost, id: entry.id, err: error }, 'container lost its network attachment');
         await table.update(entry, { attachments: attachments.filter((one) => one !== lost) });
       }
       await table.update(entry, this.#sandbox(entry));

@@ -75,7 +75,7 @@ export function checkNetworkMode(config: ContainerConfig, host: HostConfig): voi
 
 function joinedAlready(option: string): SwarmError {
   const message = `conflicting options: ${option} and the network of another container`;
-  const hint = 'Give it to the container that has the network.';
+  const hint = 'Set the option on the container that owns the network namespace.';
   return new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
 }
 
@@ -130,9 +130,9 @@ export function checkEndpoint(settings: EndpointSettings): void {
   if (MacAddress && /^(.[13579bdf]|[0:-]+$)/i.test(MacAddress)) {
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',
-      `invalid MAC address: no device can have ${MacAddress}`,
+      `invalid MAC address: ${MacAddress} cannot be assigned to an interface`,
       {
-        hint: 'Choose one that is not all zeros and whose first number is even, such as 02:….',
+        hint: 'Use a non-zero unicast address (even first octet), such as 02:….',
       },
     );
   }
@@ -203,7 +203,9 @@ export function checkIpv6Ports(
   throw new SwarmError(
     'SWM_INVALID_ARGUMENT',
     `cannot publish port ${port.containerPort} on ${port.hostIp}: network ${first.name} has no IPv6`,
-    { hint: 'Use an overlay, or a bridge that was made with --ipv6; or name an IPv4 address.' },
+    {
+      hint: 'Use an overlay network or a bridge created with --ipv6, or publish on an IPv4 address.',
+    },
   );
 }
 

@@ -294,9 +294,9 @@ function linksOn(
 ): Pick<EndpointConfig, 'links'> {
   if (!Links?.length) return {};
   if (local?.name === 'bridge') {
-    const message = 'a container gets its links on the default bridge when it is created';
+    const message = 'links on the default bridge can only be set when the container is created';
     throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: 'On networks that you create, containers find each other by name.',
+      hint: 'On user-defined networks, containers resolve each other by name.',
     });
   }
   const links = Links.map(parseLink).map(({ alias, container }) => [alias, container]);
@@ -306,8 +306,10 @@ function linksOn(
 function noMacAddress(network: string, address: string): SwarmError {
   return new SwarmError(
     'SWM_INVALID_ARGUMENT',
-    `cannot use MAC address ${address} on network ${network}: it can be chosen only on networks of one node`,
-    { hint: 'On a network of the swarm it follows from the IP address, which --ip chooses.' },
+    `cannot use MAC address ${address} on network ${network}: custom MAC addresses are supported only on node-local networks`,
+    {
+      hint: 'On swarm-scoped networks the MAC address is derived from the IP address, which you can set with --ip.',
+    },
   );
 }
 

@@ -31,7 +31,9 @@ export class SwarmAttachments {
     const isWaiting = entry.record.state.status === 'restarting';
     if (!this.attacher) throw noSwarm(network, isWaiting);
     if (isWaiting) {
-      await this.#table.updateState(entry, { error: `waits for an address on network ${network}` });
+      await this.#table.updateState(entry, {
+        error: `waiting for an address on network ${network}`,
+      });
     }
     const held = entry.record.attachments.map(({ id }) => id);
     const request = { ...wanted, containerId: entry.id, held };
@@ -83,6 +85,6 @@ export class SwarmAttachments {
 /** A node that comes up may join its swarm yet, or have to be unlocked. */
 function noSwarm(network: string, isWaiting: boolean): SwarmError {
   if (!isWaiting) return new SwarmError('SWM_NOT_FOUND', `network ${network} not found`);
-  const message = `waits for network ${network}: it is none of this node, which is in no swarm yet`;
+  const message = `waiting for network ${network}: it is not a local network, and this node is not in a swarm yet`;
   return new SwarmError('SWM_UNAVAILABLE', message);
 }

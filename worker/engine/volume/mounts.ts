@@ -172,7 +172,7 @@ function subpathOf(path: string): string {
   if (path === '') return '';
   const clean = posix.normalize(path);
   if (!posix.isAbsolute(clean) && !/^\.\.(\/|$)/.test(clean)) return clean;
-  throw invalidMount(`subpath ${path} has to be a relative path within the volume`);
+  throw invalidMount(`subpath ${path} must be a relative path within the volume`);
 }
 
 function checkedTmpfs(options: string): string {

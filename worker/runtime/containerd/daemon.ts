@@ -108,12 +108,12 @@ export class PrivateContainerd {
     const { logFile } = this.paths;
     if (await this.#answersInTime()) return;
     if ((await this.#runningPid()) !== undefined) {
-      this.#logger.warn({ log: logFile }, 'still waiting for containerd to answer');
+      this.#logger.warn({ log: logFile }, 'still waiting for containerd to respond');
       if (await this.#answersInTime(Infinity)) return;
     }
     const log = await tailOf(logFile);
-    throw new SwarmError('SWM_UNAVAILABLE', `containerd ended at once: ${log}`, {
-      hint: `Its log is ${logFile}.`,
+    throw new SwarmError('SWM_UNAVAILABLE', `containerd exited during startup: ${log}`, {
+      hint: `See its log: ${logFile}.`,
     });
   }
 
@@ -149,12 +149,12 @@ function isAlive(pid: number): boolean {
 
 async function tailOf(path: string): Promise<string> {
   const text = await readFile(path, 'utf8').catch(() => '');
-  return text.trim().split('\n').slice(-3).join(' | ') || 'it left no log';
+  return text.trim().split('\n').slice(-3).join(' | ') || 'no log output';
 }
 
 function cannotStart(binary: string, cause: Error): SwarmError {
   return new SwarmError('SWM_UNAVAILABLE', `Could not start ${binary}: ${cause.message}`, {
-    hint: 'Install containerd and runc, or name the socket of a running containerd.',
+    hint: 'Install containerd and runc, or specify the socket of a running containerd.',
     cause,
   });
 }

@@ -23,7 +23,7 @@ export function killRuncIfHung(
     const pids = await processesWith(['--root', root], [id]);
     if (isAnswered) return;
     for (const pid of pids.filter((seen) => before.includes(seen))) {
-      if (kill(pid)) logger.error({ id, pid }, 'runc does not come to an end: it is killed');
+      if (kill(pid)) logger.error({ id, pid }, 'runc is hung, killing it');
     }
     timer = clock.setTimer(RUNC_ROUND_MS, () => void look(pids));
   };

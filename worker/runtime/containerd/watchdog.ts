@@ -88,9 +88,11 @@ export class Watchdog {
         this.#silentRounds = undefined;
       });
     } else if (++this.#silentRounds === SILENT_ROUNDS) {
-      const end = containerd.kill ? 'it is replaced' : 'restart it';
-      logger.error(`containerd has stopped answering: ${end}. Containers go on meanwhile`);
-      containerd.kill?.().catch((err: unknown) => logger.error({ err }, 'containerd is not ended'));
+      const end = containerd.kill ? 'restarting it' : 'restart it manually';
+      logger.error(`containerd is not responding: ${end}. Containers keep running`);
+      containerd
+        .kill?.()
+        .catch((err: unknown) => logger.error({ err }, 'failed to kill containerd'));
     }
   }
 
@@ -104,7 +106,7 @@ export class Watchdog {
     const ended = shims.unreaped(id, watched.pid);
     if (!ended) return;
     if (watched.isAsked) {
-      logger.error({ id }, 'a container has ended, and its shim does not answer: it is killed');
+      logger.error({ id }, 'shim of an exited container is not responding, killing it');
       watched.exitCode = ended.exitCode;
       shims.kill(ended.shimPid);
       return;

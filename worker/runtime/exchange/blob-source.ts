@@ -153,7 +153,7 @@ export class BlobSource {
     );
     const root = plugins[0]?.exports['root'];
     if (root) return root;
-    throw new Error('containerd does not say where its content is');
+    throw new Error('containerd did not report its content store directory');
   }
 }
 
@@ -161,6 +161,6 @@ export class BlobSource {
 async function pieceOf(file: FileHandle, start: number, end: number): Promise<Buffer> {
   const length = Math.min(PIECE_BYTES, end - start);
   const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, start);
-  if (bytesRead === 0) throw new Error('the file has ended early');
+  if (bytesRead === 0) throw new Error('unexpected end of file');
   return buffer.subarray(0, bytesRead);
 }

@@ -83,7 +83,7 @@ export class Exchange {
   async holders(digest: string, nodeIds: readonly string[]): Promise<string[]> {
     const { clock, members } = this.#parts;
     const keys = [keyOf(digest)];
-    const late = () => new Error('no answer');
+    const late = () => new Error('no response');
     const answers = nodeIds.map(async (nodeId) => {
       if (nodeId === members.nodeId) return this.#shelf.has(keys);
       return within(clock, { ms: ANSWER_MS, late }, () => this.#client.holdings(nodeId, keys));
@@ -128,7 +128,10 @@ export class Exchange {
         signal?.throwIfAborted();
         if (isRegistry) failure = error;
         const err = errorMessage(error);
-        this.#parts.logger.debug({ digest, from, at, err }, 'a blob has to come from elsewhere');
+        this.#parts.logger.debug(
+          { digest, from, at, err },
+          'blob download failed, trying another source',
+        );
         route.failed();
       } finally {
         forget?.();
@@ -187,7 +190,8 @@ export class Exchange {
     for (let at = 0; at < others.length; at += ASKED_AT_ONCE) {
       const asked = others.slice(at, at + ASKED_AT_ONCE).map(async (nodeId) => {
         const data = await readDocument(this.#client.blob(nodeId, digest, 0), digest);
-        if (sha256(data) !== digest) throw new Error(`node ${nodeId} has something else`);
+        if (sha256(data) !== digest)
+          throw new Error(`node ${nodeId} returned content that does not match the digest`);
         return { data, nodeId };
       });
       const found = await Promise.any(asked).catch(() => undefined);
@@ -198,6 +202,6 @@ export class Exchange {
 }
 
 function nobodyHas(digest: string): SwarmError {
-  const message = `no registry has this image, and no node that can be reached has all of it (${digest} is missing)`;
+  const message = `this image is not in a registry, and no reachable node has a complete copy (${digest} is missing)`;
   return new SwarmError('SWM_UNAVAILABLE', message);
 }

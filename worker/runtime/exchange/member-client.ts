@@ -67,15 +67,15 @@ export class MemberClient {
     const { body, statusCode } = await this.#request(nodeId, `/blobs/${keyOf(digest)}`, init);
     if (statusCode === 200) return yield* body as AsyncIterable<Uint8Array>;
     await body.dump();
-    throw new Error(`node ${nodeId} answers ${statusCode} for ${digest}`);
+    throw new Error(`node ${nodeId} returned HTTP ${statusCode} for ${digest}`);
   }
 
   async #post(nodeId: string, path: string, message: object): Promise<unknown> {
     const init = { method: 'POST', body: JSON.stringify(message) } as const;
     const { body, statusCode } = await this.#request(nodeId, path, init);
-    const tooLong = () => new Error(`the answer of node ${nodeId} has no end`);
+    const tooLong = () => new Error(`the response from node ${nodeId} is too large`);
     const answer = await readAtMost(body, ANSWER_BYTES_MAX, tooLong);
-    if (statusCode !== 200) throw new Error(`node ${nodeId} answers ${statusCode}`);
+    if (statusCode !== 200) throw new Error(`node ${nodeId} returned HTTP ${statusCode}`);
     return JSON.parse(answer.toString('utf8'));
   }
 

@@ -31,7 +31,10 @@ export class MemberServer {
     this.#parts = components;
     const server = createServer((request, response) => {
       this.#answer(request, response).catch((error: unknown) => {
-        components.logger.debug({ err: errorMessage(error) }, 'a member got no content');
+        components.logger.debug(
+          { err: errorMessage(error) },
+          'failed to serve image content to a peer',
+        );
         if (response.headersSent) response.destroy();
         else response.writeHead(400).end();
       });
@@ -44,14 +47,14 @@ export class MemberServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const client = this.#nodeIds.get(request.socket);
-    if (client === undefined) throw new Error('the connection is of no member');
+    if (client === undefined) throw new Error('the peer is not a swarm member');
     const { method, url = '' } = request;
     const [, key] = /^\/blobs\/([0-9a-f]{64})$/.exec(url) ?? [];
     if (method === 'GET' && key) return this.#blob(key, client, request, response);
-    const tooLong = () => new Error('the request is too long');
+    const tooLong = () => new Error('the request is too large');
     const body = await readAtMost(request, REQUEST_BYTES_MAX, tooLong);
     const json = new JsonReader({ body: JSON.parse(body.toString('utf8')) }).object('body');
-    if (!json) throw new Error('the request says nothing');
+    if (!json) throw new Error('the request body is empty');
     if (method === 'POST' && url === '/turns') {
       return reply(response, { from: this.#parts.tracker.turn(client, turnOf(json)) });
     }

@@ -126,7 +126,7 @@ export class Route {
     const progress = { at, left: this.#init.size - at, whole, idleMs, waits: this.#waits(now) };
     const turn = { key: this.#key, ...progress, registry: this.#hasRegistry, holders, failed };
     const trackers = trackersOf(this.#key, [self, ...members.others()]);
-    const late = () => new Error('no answer');
+    const late = () => new Error('no response');
     for (const nodeId of trackers.filter((one) => !this.#deaf.has(one)).slice(0, TRACKERS_ASKED)) {
       if (nodeId === self) return tracker.turn(self, turn);
       try {

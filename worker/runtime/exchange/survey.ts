@@ -42,7 +42,7 @@ export class Survey {
     const { digests, origin } = this.#init;
     const keys = digests.map(keyOf);
     const holders = new Map<string, string[]>(keys.map((key) => [key, []]));
-    const late = () => new Error('no answer');
+    const late = () => new Error('no response');
     const others = shuffled(random, members.others()).slice(0, ASKED_MAX);
     const asked = new Set(origin ? [origin, ...others] : others);
     await Promise.all(

@@ -62,7 +62,7 @@ export async function readArchive(
     documents.set(path, await readDocument(bytes, path));
   }
   if (documents.size + blobs.size === 0) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', 'the archive is empty or is no tar archive');
+    throw new SwarmError('SWM_INVALID_ARGUMENT', 'the archive is empty or is not a tar archive');
   }
   return { documents, blobs, resolve: (path) => follow(links, path) };
 }

@@ -40,7 +40,7 @@ export async function fetchToken(
   const { auth, scopes } = init;
   const { realm = '', service } = challenge.parameters;
   if (!URL.canParse(realm)) {
-    throw new SwarmError('SWM_UNAUTHENTICATED', 'the registry names no token server');
+    throw new SwarmError('SWM_UNAUTHENTICATED', 'the registry did not specify a token server');
   }
   const response = auth?.identitytoken
     ? await connection.fetch(realm, {
@@ -67,7 +67,7 @@ export async function fetchToken(
   const body = JSON.parse(await readAnswer(response)) as { token?: string; access_token?: string };
   const token = body.token ?? body.access_token;
   if (token) return token;
-  throw new SwarmError('SWM_UNAUTHENTICATED', `token server ${realm} gave no token`);
+  throw new SwarmError('SWM_UNAUTHENTICATED', `token server ${realm} returned no token`);
 }
 
 function tokenUrl(

@@ -120,7 +120,7 @@ function registryBlob(
   offset: number,
 ): AsyncIterable<Uint8Array> {
   if (repository) return repository.blob(digest, offset);
-  throw new SwarmError('SWM_NOT_FOUND', `${digest} of the image is at no registry`);
+  throw new SwarmError('SWM_NOT_FOUND', `image blob ${digest} is not available from any registry`);
 }
 
 async function* counted(

@@ -37,7 +37,7 @@ export async function commitImage(
     });
     const layer = await init.still(async () => {
       const { diff } = await client.call(client.diff, client.diff.diff, request, { lease });
-      if (!diff) throw new Error('containerd made no layer');
+      if (!diff) throw new Error('containerd did not create a layer');
       return { mediaType: MediaType.ociLayer, digest: diff.digest, size: diff.size };
     });
     const { history = [], rootfs, ...inherited } = parent.config;

@@ -30,9 +30,13 @@ export function layerMediaType(format: Format): string {
   if (format === 'tar') return MediaType.ociLayer;
   if (format === 'gzip') return MediaType.ociLayerGzip;
   if (format === 'zstd') return MediaType.ociLayerZstd;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `a layer cannot be compressed with ${format}`, {
-    hint: 'Decompress it, or compress it with gzip.',
-  });
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `${format} compression is not supported for layers`,
+    {
+      hint: 'Decompress it, or compress it with gzip.',
+    },
+  );
 }
 
 /** The plain tar behind a stream that may be compressed. Throws SWM_INVALID_ARGUMENT. */
@@ -86,7 +90,7 @@ async function* through(program: Format, input: Readable): AsyncGenerator<Uint8A
     throw new SwarmError('SWM_INVALID_ARGUMENT', `the archive is damaged: ${problem}`);
   } catch (error) {
     if (errorCode(error) !== 'ENOENT') throw error;
-    const message = `the archive is compressed with ${program}, which this node does not have`;
+    const message = `the archive is compressed with ${program}, which is not installed on this node`;
     const hint = `Install ${program}, or compress the archive with gzip.`;
     throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint });
   } finally {

@@ -155,7 +155,7 @@ async function fill(
     signal?.throwIfAborted();
     if (!expected) hash.update(chunk);
     else if (at + chunk.length > expected.size) {
-      throw wrong(expected, `is longer than the ${expected.size} bytes that its image says`);
+      throw wrong(expected, `is longer than the ${expected.size} bytes declared by its image`);
     }
     at = await writer.append(chunk, at);
     onWritten?.(at);
@@ -221,7 +221,7 @@ class Writer {
       await this.#send({ action: WriteAction.COMMIT, ...whole, ...(labels ? { labels } : {}) });
     } catch (error) {
       if (!isRefused(error)) throw error;
-      throw wrong({ digest }, `is not what came: ${callMessage(error)}`);
+      throw wrong({ digest }, `failed verification: ${callMessage(error)}`);
     }
   }
 
@@ -235,7 +235,7 @@ class Writer {
     const whole = { ref, total: expected?.size ?? 0, expected: expected?.digest ?? '' };
     this.#call.write(WriteContentRequest.fromPartial({ ...whole, ...part }));
     const answer = await this.#client.awaiting(this.#answers.next());
-    if (answer.done) throw new Error(`containerd ended the write of ${ref} early`);
+    if (answer.done) throw new Error(`containerd closed the write of ${ref} prematurely`);
     return answer.value.offset;
   }
 }

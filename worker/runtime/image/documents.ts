@@ -24,7 +24,7 @@ export function parseDocument(data: Buffer, name: string): unknown {
 }
 
 /** Throws SWM_INVALID_ARGUMENT. */
-export function parseIndex(data: Buffer, name = 'the index of the image'): Index {
+export function parseIndex(data: Buffer, name = 'the image index'): Index {
   const index = parseDocument(data, name) as Partial<Index> | null;
   const manifests = index?.manifests;
   if (!Array.isArray(manifests) || !manifests.every((one) => typeof one?.digest === 'string')) {
@@ -47,7 +47,7 @@ export function parseManifest(data: Buffer): Manifest {
   }
   const { config, layers } = manifest ?? {};
   if (Array.isArray(layers) && [config, ...layers].every(isDescriptor)) return manifest as Manifest;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', 'the manifest of the image is malformed');
+  throw new SwarmError('SWM_INVALID_ARGUMENT', 'the image manifest is malformed');
 }
 
 /**
@@ -62,15 +62,16 @@ export function parseImageConfig(data: Buffer, { layers }: Manifest): ImageConfi
     // An image without layers has null there, or an empty list.
     const diffIds = image?.object('rootfs')?.strings('diff_ids');
     if (!image || diffIds?.length !== layers.length) {
-      throw new Error(`it has other layers than the ${layers.length} of the manifest`);
+      throw new Error(`its layer count does not match the manifest's (${layers.length})`);
     }
     for (const key of ['architecture', 'os', 'variant', 'created']) image.string(key);
-    if (config.created && Number.isNaN(Date.parse(config.created))) image.fail('created', 'a time');
+    if (config.created && Number.isNaN(Date.parse(config.created)))
+      image.fail('created', 'a timestamp');
     for (const entry of image.objects('history')) entry.string('created');
     checkDefaults(image.object('config'));
     return { ...config, rootfs: { ...config.rootfs, diff_ids: diffIds } };
   } catch (error) {
-    const message = `the config of the image is malformed: ${errorMessage(error)}`;
+    const message = `the image config is malformed: ${errorMessage(error)}`;
     throw new SwarmError('SWM_INVALID_ARGUMENT', message);
   }
 }
@@ -102,7 +103,10 @@ export function bytesOf({ body }: Response): AsyncIterable<Uint8Array> {
 /** The text of a small answer of a registry. Throws SWM_UNAVAILABLE when it is none. */
 export async function readAnswer(response: Response): Promise<string> {
   const tooLong = () =>
-    new SwarmError('SWM_UNAVAILABLE', `the answer of ${new URL(response.url).host} has no end`);
+    new SwarmError(
+      'SWM_UNAVAILABLE',
+      `the response from ${new URL(response.url).host} is too large`,
+    );
   return (await readAtMost(bytesOf(response), IMAGE_LIMITS.registryReply.max, tooLong)).toString(
     'utf8',
   );

@@ -19,7 +19,7 @@ export function healthcheckOf(
 ): HealthcheckConfig {
   if (/^none$/i.test(argument)) return { Test: ['NONE'] };
   const [, options = '', text = ''] = /^((?:--\S+\s+)*)cmd\s+(.+)$/is.exec(argument) ?? [];
-  if (text === '') throw invalid('wanted NONE, or CMD and a command', argument);
+  if (text === '') throw invalid('expected NONE, or CMD and a command', argument);
   const check: HealthcheckConfig = {
     Test: text.startsWith('[') ? ['CMD', ...command(text)] : ['CMD-SHELL', text],
   };
@@ -34,7 +34,7 @@ export function healthcheckOf(
 
 function nanoseconds(text: string): number {
   const duration = parseDurationNs(text);
-  if (duration === undefined) throw invalid('wanted a duration such as 1m30s', text);
+  if (duration === undefined) throw invalid('expected a duration such as 1m30s', text);
   return duration;
 }
 

@@ -47,7 +47,7 @@ export class ImageSource {
     if (!this.#repository) {
       if (digest) return this.manifest(digest);
       throw new SwarmError('SWM_NOT_FOUND', `No such image: sha256:${tag}`, {
-        hint: 'It is not on this node, and no registry has images by their id: give it a tag.',
+        hint: 'The image is not on this node and cannot be pulled by ID. Tag it and use the tag.',
       });
     }
     const asked = this.#repository.manifest(digest ?? tag ?? 'latest');
@@ -69,8 +69,8 @@ export class ImageSource {
 
   get #whyNotHeld(): string {
     return this.#parts.exchange
-      ? 'no other node could give the image'
-      : 'this node takes no images from others, since image-exchange is false there';
+      ? 'no other node could provide the image'
+      : 'this node does not fetch images from other nodes because image-exchange is false';
   }
 
   async #held(digest: string): Promise<FetchedManifest | undefined> {

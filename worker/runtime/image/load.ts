@@ -55,9 +55,9 @@ export async function loadArchive(
       ? await loader.fromIndex(parseIndex(index, 'index.json in the archive'), docker)
       : await loader.fromDockerManifest(docker);
     if (loaded.length > 0) return loaded;
-    const message = 'the archive has neither manifest.json nor index.json: it holds no image';
+    const message = 'the archive has neither manifest.json nor index.json: it contains no image';
     throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: 'Make it with docker save; the tar of a root file system is for import.',
+      hint: 'Create the archive with docker save. For a tar of a root filesystem, use import.',
     });
   });
   return loading.catch((error: unknown) => Promise.reject(diskFullFor('the archive', error)));
@@ -169,5 +169,8 @@ function isReference(text: string | undefined): text is string {
 }
 
 function missing(path: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', `the archive lacks ${path}, which it refers to`);
+  return new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `the archive references ${path} but does not contain it`,
+  );
 }

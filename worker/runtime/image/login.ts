@@ -21,11 +21,11 @@ export async function registryLogin(
   const address = auth.serveraddress ?? '';
   const domain = registryDomain(address);
   if (!isDomain(domain)) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `${address} is not the address of a registry`, {
-      hint: 'It is written host[:port].',
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `${address} is not a valid registry address`, {
+      hint: 'Use the format host[:port].',
     });
   }
-  const text = `${domain} did not answer within ${TIMEOUT_MS / 1000} s`;
+  const text = `${domain} did not respond within ${TIMEOUT_MS / 1000} s`;
   const late = () => new SwarmError('SWM_UNAVAILABLE', text);
   await within(clock, { ms: TIMEOUT_MS, late }, (signal) =>
     tryLogin(new RegistryConnection(domain, { ...hosts, signal }), domain, auth),
@@ -42,7 +42,7 @@ async function tryLogin(
   if (first.ok) return;
   const challenge = parseChallenge(first.headers.get('www-authenticate') ?? '');
   if (challenge && !auth.username && !auth.identitytoken) {
-    throw new SwarmError('SWM_UNAUTHENTICATED', `login at ${domain} needs a user name`);
+    throw new SwarmError('SWM_UNAUTHENTICATED', `login to ${domain} requires a username`);
   }
   if (challenge?.scheme === 'bearer') {
     await fetchToken(connection, challenge, { auth, scopes: [] });

@@ -112,7 +112,7 @@ export class Puller {
   /** What a registry has under a name, without pulling it. Throws SWM_TIMEOUT after 15 s. */
   distribution(reference: Reference, auth?: RegistryAuth): Promise<Distribution> {
     const ms = DISTRIBUTION_TIMEOUT_MS;
-    const text = `${reference.domain} did not describe ${familiarReference(reference)} within ${ms / 1000} s`;
+    const text = `${reference.domain} did not return the manifest of ${familiarReference(reference)} within ${ms / 1000} s`;
     const late = () => new SwarmError('SWM_TIMEOUT', text);
     return within(this.#parts.clock, { ms, late }, (signal) =>
       this.#look(reference, new Repository(reference, { ...this.#hosts, auth, signal })),
@@ -204,7 +204,7 @@ export class Puller {
     throw new SwarmError(
       'SWM_NOT_FOUND',
       `no matching manifest for ${platformText(platform)} in the manifest list entries`,
-      { hint: `The image offers ${index.manifests.flatMap(platformOf).join(', ') || 'none'}.` },
+      { hint: `Available platforms: ${index.manifests.flatMap(platformOf).join(', ') || 'none'}.` },
     );
   }
 

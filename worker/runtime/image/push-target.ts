@@ -48,7 +48,7 @@ export class PushTarget {
     if (response.status === 201) return undefined;
     const location = response.headers.get('location');
     if (location) return location;
-    const message = `${this.#reference.domain} does not say where to upload to`;
+    const message = `${this.#reference.domain} did not return an upload location`;
     throw new SwarmError('SWM_UNAVAILABLE', message);
   }
 
@@ -80,7 +80,7 @@ export class PushTarget {
     const { first, unexpected } = await readErrors(response);
     const { parameters } = parseChallenge(response.headers.get('www-authenticate') ?? '') ?? {};
     const isShort = parameters?.['error'] === 'insufficient_scope';
-    const hint = `Log in to ${this.#reference.domain} with an account that may write ${familiarName(this.#reference)}.`;
+    const hint = `Log in to ${this.#reference.domain} with an account that has push access to ${familiarName(this.#reference)}.`;
     if (response.status === 403 || isShort) {
       const text = 'denied: requested access to the resource is denied';
       throw new SwarmError('SWM_PERMISSION_DENIED', first && !isShort ? errorText(first) : text, {

@@ -149,7 +149,7 @@ export class Pusher {
   ): Promise<void> {
     const { content } = this.#parts;
     if (!(await content.has(blob.digest))) {
-      throw new SwarmError('SWM_NOT_FOUND', `${blob.digest} of the image is not on this node`, {
+      throw new SwarmError('SWM_NOT_FOUND', `image blob ${blob.digest} is not on this node`, {
         hint: 'Pull the image again.',
       });
     }

@@ -21,7 +21,7 @@ export async function readCertificates(dir: string): Promise<SecureContext | und
       ...(client ? { cert: await read(`${client}.cert`), key: await read(`${client}.key`) } : {}),
     });
   } catch (error) {
-    throw unusable(`${dir}: ${errorMessage(error)}`, 'Certificates and keys are PEM files.');
+    throw unusable(`${dir}: ${errorMessage(error)}`, 'Certificates and keys must be PEM files.');
   }
 }
 
@@ -30,7 +30,7 @@ async function filesIn(dir: string): Promise<string[]> {
     return (await readdir(dir)).sort();
   } catch (error) {
     if (['ENOENT', 'ENOTDIR'].includes(errorCode(error))) return [];
-    throw unusable(errorMessage(error), 'Make it readable for swarmd.');
+    throw unusable(errorMessage(error), 'Make it readable by swarmd.');
   }
 }
 
@@ -40,15 +40,16 @@ function clientName(dir: string, names: readonly string[]): string | undefined {
   const [client] = clients;
   for (const name of clients.flatMap((one) => [`${one}.cert`, `${one}.key`])) {
     if (names.includes(name)) continue;
-    const hint = 'A client has NAME.cert and NAME.key; certificates of authorities end in .crt.';
-    throw unusable(`${dir} lacks ${name}`, hint);
+    const hint =
+      'A client certificate needs both NAME.cert and NAME.key; CA certificates end in .crt.';
+    throw unusable(`${dir} is missing ${name}`, hint);
   }
   if (clients.length < 2) return client;
-  throw unusable(`${dir} has several client certificates: ${clients.join(', ')}`, 'Leave one.');
+  throw unusable(`${dir} has several client certificates: ${clients.join(', ')}`, 'Keep only one.');
 }
 
 function unusable(message: string, hint: string): SwarmError {
-  return new SwarmError('SWM_FAILED_PRECONDITION', `certificates of a registry: ${message}`, {
+  return new SwarmError('SWM_FAILED_PRECONDITION', `registry certificates: ${message}`, {
     hint,
   });
 }

@@ -84,7 +84,7 @@ export class RegistryConnection {
 
   #unreachable(url: string, error: unknown): SwarmError {
     const cause = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
-    const text = errorMessage(cause) || (cause.code ?? 'no answer');
+    const text = errorMessage(cause) || (cause.code ?? 'no response');
     const remedy = this.#remedy(text, cause.code ?? '');
     return new SwarmError('SWM_UNAVAILABLE', `Get "${url}": ${remedy ?? text}`, {
       cause: error,
@@ -99,7 +99,7 @@ export class RegistryConnection {
     const host = this.#host;
     if (UNKNOWN_AUTHORITY.includes(code)) {
       const file = join(this.#init.certificatesDir ?? CERTIFICATES_DIR, host, 'ca.crt');
-      return `x509: certificate signed by unknown authority; put the authority's into ${file} on this node`;
+      return `x509: certificate signed by unknown authority; put the CA certificate in ${file} on this node`;
     }
     if (!/wrong version number|packet length too long/.test(text)) return undefined;
     return `http: server gave HTTP response to HTTPS client; start swarmd with --insecure-registry ${host} to allow that`;

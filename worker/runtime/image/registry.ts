@@ -121,7 +121,7 @@ export function documentType(data: Buffer): string {
   if (document.schemaVersion !== 2) {
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
-      'the image has a manifest of schema version 1, which is no longer read',
+      'the image has a schema version 1 manifest, which is not supported',
       { hint: 'Push it again with a current tool.' },
     );
   }

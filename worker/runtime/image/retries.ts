@@ -31,7 +31,7 @@ export async function withRetries<T>(
     } catch (error) {
       if (isFinal(error) || signal?.aborted || attempt === ATTEMPTS) throw error;
       const delay = attempt * RETRY_STEP_MS;
-      logger.info({ err: error, digest, delay }, 'the transfer of a blob broke off');
+      logger.info({ err: error, digest, delay }, 'blob transfer was interrupted');
       line?.status(`Retrying in ${delay / 1000} seconds`);
       await sleep(clock, delay, signal);
     }

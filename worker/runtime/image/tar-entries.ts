@@ -58,7 +58,7 @@ async function* inBlocks(tar: AsyncIterable<Uint8Array>, onEnd: (missing: number
 const toBlock = (bytes: number): number => (BLOCK_BYTES - (bytes % BLOCK_BYTES)) % BLOCK_BYTES;
 
 export function notTar(why: string, cause: unknown): SwarmError {
-  const message = `the archive is damaged or is no tar: ${why}`;
+  const message = `the archive is damaged or is not a tar archive: ${why}`;
   return new SwarmError('SWM_INVALID_ARGUMENT', message, { cause });
 }
 

@@ -93,7 +93,7 @@ export class Unpacker {
       if (applied?.digest !== diffId) {
         throw new SwarmError(
           'SWM_INTERNAL',
-          `layer ${digest} has content ${applied?.digest}, its image says ${diffId}`,
+          `layer ${digest} has diff ID ${applied?.digest}, but the image config declares ${diffId}`,
         );
       }
       const commit = { snapshotter, name: chainId, key, labels: {} };

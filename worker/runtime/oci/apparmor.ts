@@ -23,6 +23,6 @@ export function appArmorProfile(
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
     `the AppArmor profile "${wanted}" cannot be applied: AppArmor is not enabled on this node`,
-    { hint: 'Enable it in the kernel (apparmor=1 security=apparmor), or leave the profile out.' },
+    { hint: 'Enable it in the kernel (apparmor=1 security=apparmor), or omit the profile.' },
   );
 }

@@ -102,6 +102,6 @@ function normalize(name: string, known: readonly string[]): string {
   if (upper === 'ALL') return upper;
   const full = upper.startsWith('CAP_') ? upper : `CAP_${upper}`;
   if (known.includes(full)) return full;
-  const reason = ALL.includes(full) ? ', which the daemon of this node does not have itself' : '';
+  const reason = ALL.includes(full) ? ', which the daemon on this node does not have' : '';
   throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid capability: "${name}"${reason}`);
 }

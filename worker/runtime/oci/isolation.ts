@@ -24,7 +24,9 @@ export function checkIsolation(host: HostConfig): void {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid user namespace mode: ${UsernsMode}`);
   }
   if (DeviceRequests && DeviceRequests.length > 0) {
-    throw notDone('devices are given by path (--device), not by driver or capability (--gpus)');
+    throw notDone(
+      'devices can only be specified by path (--device), not by driver or capability (--gpus)',
+    );
   }
 }
 

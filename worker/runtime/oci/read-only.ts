@@ -25,8 +25,8 @@ export function readOnlyThroughout(
     if (!asked?.ReadOnlyForceRecursive) return mount;
     throw new SwarmError(
       'SWM_FAILED_PRECONDITION',
-      `the mount of ${mount.destination} cannot be read-only recursively on this node`,
-      { hint: 'That needs Linux 5.12 and runc 1.1, or leave out ReadOnlyForceRecursive.' },
+      `the mount of ${mount.destination} cannot be made recursively read-only on this node`,
+      { hint: 'This requires Linux 5.12 and runc 1.1. Upgrade, or omit ReadOnlyForceRecursive.' },
     );
   });
 }

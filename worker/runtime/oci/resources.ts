@@ -44,7 +44,7 @@ export function parseDeviceRule(text: string): OciDeviceRule {
     /^([abc]) (\d+|\*):(\d+|\*) ([rwm]{1,3})$/.exec(text) ?? [];
   if (!type || !access) {
     const message = `invalid device cgroup rule format: '${text}'`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint: "Write it as 'c 1:3 rwm'." });
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint: "Use the format 'c 1:3 rwm'." });
   }
   return {
     allow: true,

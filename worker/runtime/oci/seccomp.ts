@@ -26,6 +26,6 @@ export function seccompFilter(
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
     'seccomp is not enabled in the kernel of this node, so a custom profile cannot be applied',
-    { hint: 'Leave the profile out, or use a node whose kernel has CONFIG_SECCOMP_FILTER.' },
+    { hint: 'Omit the profile, or use a node whose kernel has CONFIG_SECCOMP_FILTER.' },
   );
 }

@@ -48,7 +48,7 @@ function parseOne(option: string): Partial<SecurityOptions> {
       break;
   }
   throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid --security-opt: "${shown(option)}"`, {
-    hint: 'There are no-new-privileges, seccomp=…, apparmor=…, writable-cgroups and label=disable.',
+    hint: 'Valid options are no-new-privileges, seccomp=…, apparmor=…, writable-cgroups and label=disable.',
   });
 }
 

@@ -93,10 +93,10 @@ function checkOwnCgroups(
   { cgroupVersion }: { readonly cgroupVersion: 1 | 2 },
 ): void {
   if (cgroupVersion === 2 && CgroupnsMode !== 'host') return;
-  const found = cgroupVersion === 2 ? 'the cgroup namespace of the host' : 'cgroups of version 1';
+  const found = cgroupVersion === 2 ? 'the host cgroup namespace' : 'cgroup v1';
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
-    `the security option writable-cgroups needs a cgroup namespace of the container's own and ` +
-      `cgroups of version 2, found ${found}`,
+    `the security option writable-cgroups requires a private cgroup namespace and ` +
+      `cgroup v2, found ${found}`,
   );
 }

@@ -113,7 +113,7 @@ describe('a daemon that restarts', { skip: skipReason }, () => {
     await lab.engine.startContainer(id);
 
     await loseHost(lab, id);
-    await eventually(() => /waits for network overlay/.test(lab.engine.get(id).state.error));
+    await eventually(() => /waiting for network overlay/.test(lab.engine.get(id).state.error));
     assert.equal(lab.engine.get(id).state.status, 'restarting');
     lab.engine.setSwarmAttacher(attacher);
     await eventually(() => lab.engine.get(id).state.status === 'running');

@@ -216,10 +216,10 @@ describe('images', { skip }, () => {
     const pull = () =>
       lab.engine.images.pull(`127.0.0.1:${(lying.address() as AddressInfo).port}/a`, {});
     try {
-      await assert.rejects(pull(), /is longer than the 4000 bytes that its image says/);
+      await assert.rejects(pull(), /is longer than the 4000 bytes declared by its image/);
       assert.equal(asked, 1, 'it is not tried again');
       for (size of ['4096', -1, undefined]) {
-        await assert.rejects(pull(), /the manifest of the image is malformed/);
+        await assert.rejects(pull(), /the image manifest is malformed/);
       }
     } finally {
       lying.closeAllConnections();

@@ -34,7 +34,7 @@ test('a containerd that starts slowly is waited for while it lives, and named on
   const started = containerd.ensure();
   await eventually(() => {
     clock.pass(60_000);
-    assert.deepEqual(warnings, ['started containerd', 'still waiting for containerd to answer']);
+    assert.deepEqual(warnings, ['started containerd', 'still waiting for containerd to respond']);
   });
   await writeFile(join(dir, 'go'), '');
   await started;
@@ -86,13 +86,13 @@ test('one of an earlier daemon that has lost its socket is replaced', async (t) 
 test('one that ends instead is an error with the end of its log', async (t) => {
   const dir = await tempDir(t);
   const binary = join(dir, 'program');
-  await writeFile(binary, '#!/bin/sh\necho no room on the disk\nexit 1\n', { mode: 0o755 });
+  await writeFile(binary, '#!/bin/sh\necho no disk space\nexit 1\n', { mode: 0o755 });
   const containerd = new PrivateContainerd(
     { clock: new VirtualClock(), logger: silentLogger },
     { stateDir: join(dir, 'state'), runDir: dir, binary },
   );
   await assert.rejects(containerd.ensure(), {
     code: 'SWM_UNAVAILABLE',
-    message: 'containerd ended at once: no room on the disk',
+    message: 'containerd exited during startup: no disk space',
   });
 });

@@ -133,7 +133,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     assert.deepEqual(await b.exchange?.holders(digest, ['a', 'b', 'c', 'lost']), ['a', 'b']);
     await assert.rejects(pull(b, `127.0.0.1:1/mine@sha256:${'0'.repeat(64)}`), {
       code: 'SWM_UNAVAILABLE',
-      message: /127\.0\.0\.1:1.*, and no other node could give the image$/,
+      message: /127\.0\.0\.1:1.*, and no other node could provide the image$/,
     });
   });
 
