@@ -79,7 +79,7 @@ export class Agent implements AgentApi {
   #redescribe = new AbortController();
   #session: SessionState | undefined;
   #sessionId = '';
-  readonly #patience = new RegistrationTimeout();
+  readonly #registrationTimeout = new RegistrationTimeout();
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #localFailed = false;
@@ -209,8 +209,8 @@ export class Agent implements AgentApi {
     };
     const init = { description: this.#description, previousSessionId: this.#sessionId, grantKey };
     try {
-      const patience = this.#patience;
-      return await runSession({ connection, clock, patience, handlers }, init, signal);
+      const registrationTimeout = this.#registrationTimeout;
+      return await runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
     } finally {
       if (this.#connection === connection) this.#connection = undefined;
       connection.close();
@@ -292,7 +292,7 @@ export class Agent implements AgentApi {
     if (this.#sessionId === '') return;
     const late = () => new Error('no response');
     try {
-      await within(clock, { ms: LEAVE_TIMEOUT_MS, late }, (limit) => this.#tellOfLeave(limit));
+      await within(clock, { ms: LEAVE_TIMEOUT_MS, late }, (limit) => this.#announceLeave(limit));
     } catch (error) {
       logger.warn(
         { err: errorMessage(error) },
@@ -302,7 +302,7 @@ export class Agent implements AgentApi {
   }
 
   /** A manager that leaves has been removed from Raft and lost its session, so it tells another one. */
-  async #tellOfLeave(signal: AbortSignal): Promise<void> {
+  async #announceLeave(signal: AbortSignal): Promise<void> {
     const request = { sessionId: this.#sessionId };
     let failure: unknown = new SwarmError('SWM_UNAVAILABLE', 'no manager is known');
     if (this.#connection) {

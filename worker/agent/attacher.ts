@@ -21,13 +21,13 @@ export interface AttacherComponents {
 type AttachRequest = Parameters<SwarmAttacher['attach']>[0];
 type Attached = Awaited<ReturnType<SwarmAttacher['attach']>>;
 
-const ATTACH_MS = 20_000;
+const ATTACH_TIMEOUT_MS = 20_000;
 /** Whoever removes a container waits for it, so that its network can be removed next. */
-const DETACH_MS = 3_000;
+const DETACH_TIMEOUT_MS = 3_000;
 /** All assignments of a session come at once. */
-const LOOK_AFTER_MS = 500;
-const LOOK_AGAIN_MS = 10_000;
-const ASK_AGAIN_MS = 200;
+const RECONCILE_DELAY_MS = 500;
+const RECONCILE_RETRY_MS = 10_000;
+const REQUEST_RETRY_MS = 200;
 /** A leader died, or nobody leads yet. */
 const FOR_NEXT_LEADER: readonly ErrorCode[] = [
   'SWM_LEADER_LOST',
@@ -45,7 +45,7 @@ export class Attacher implements SwarmAttacher {
   readonly #components: AttacherComponents;
   /** Containers whose attachment is under way, so that no record names it yet. */
   readonly #attaching = new Set<string>();
-  #looking: Timer | undefined;
+  #reconciling: Timer | undefined;
   #isStopped = false;
   #work: Promise<void> = Promise.resolve();
 
@@ -55,13 +55,13 @@ export class Attacher implements SwarmAttacher {
 
   /** The managers have told what they assign to this node: all of it, and changes since. */
   onAssignments(): void {
-    this.#lookAfter(LOOK_AFTER_MS);
+    this.#reconcileAfter(RECONCILE_DELAY_MS);
   }
 
   /** What is assigned to this node is not told any more, so that nothing follows from it. */
   stop(): void {
     this.#isStopped = true;
-    this.#looking?.cancel();
+    this.#reconciling?.cancel();
   }
 
   /**
@@ -72,7 +72,7 @@ export class Attacher implements SwarmAttacher {
     const held = this.#components.tasks().find((task) => isHeld(task, request));
     // It was told to this node and nobody took it back: no manager has to be there.
     if (held) return attached(held, request);
-    const limit = deadline(this.#components.clock, ATTACH_MS, signal);
+    const limit = deadline(this.#components.clock, ATTACH_TIMEOUT_MS, signal);
     const ended = limit.signal;
     let attachmentId = '';
     this.#attaching.add(request.containerId);
@@ -98,15 +98,15 @@ export class Attacher implements SwarmAttacher {
   }
 
   async detach(attachmentId: string): Promise<void> {
-    await this.#isGivenBack(attachmentId);
+    await this.#tryRelease(attachmentId);
   }
 
   /** False when the managers do not answer: then it is tried again later. */
-  async #isGivenBack(attachmentId: string): Promise<boolean> {
+  async #tryRelease(attachmentId: string): Promise<boolean> {
     const { clock, logger } = this.#components;
     const late = () => new SwarmError('SWM_TIMEOUT', 'no manager responded');
     try {
-      await within(clock, { ms: DETACH_MS, late }, (limit) =>
+      await within(clock, { ms: DETACH_TIMEOUT_MS, late }, (limit) =>
         this.#ask(limit, (connection) => connection.detachNetwork({ attachmentId }, limit)),
       );
       return true;
@@ -117,7 +117,7 @@ export class Attacher implements SwarmAttacher {
         { attachmentId, err: errorMessage(error) },
         'failed to release network attachment, will retry',
       );
-      this.#lookAfter(LOOK_AGAIN_MS);
+      this.#reconcileAfter(RECONCILE_RETRY_MS);
       return false;
     }
   }
@@ -133,7 +133,7 @@ export class Attacher implements SwarmAttacher {
     let failure: unknown;
     for (;;) {
       try {
-        if (failure) await sleep(this.#components.clock, ASK_AGAIN_MS, signal);
+        if (failure) await sleep(this.#components.clock, REQUEST_RETRY_MS, signal);
         return await call(await this.#components.connection(signal));
       } catch (error) {
         // What a manager said tells more than that the time is over.
@@ -144,15 +144,15 @@ export class Attacher implements SwarmAttacher {
     }
   }
 
-  #lookAfter(ms: number): void {
+  #reconcileAfter(ms: number): void {
     if (this.#isStopped) return;
-    this.#looking ??= this.#components.clock.setTimer(ms, () => {
-      this.#looking = undefined;
-      this.#work = this.#work.then(() => this.#giveBack()).then(() => this.#reattach());
+    this.#reconciling ??= this.#components.clock.setTimer(ms, () => {
+      this.#reconciling = undefined;
+      this.#work = this.#work.then(() => this.#releaseAttachment()).then(() => this.#reattach());
     });
   }
 
-  async #giveBack(): Promise<void> {
+  async #releaseAttachment(): Promise<void> {
     const { engine, logger, tasks } = this.#components;
     const inUse = () => new Set(engine.attachments().map(({ id }) => id));
     let used = inUse();
@@ -161,12 +161,12 @@ export class Attacher implements SwarmAttacher {
       const containerId = containerOf(task);
       if (containerId === undefined || used.has(task.id)) continue;
       if (this.#attaching.has(containerId)) {
-        this.#lookAfter(LOOK_AGAIN_MS);
+        this.#reconcileAfter(RECONCILE_RETRY_MS);
         continue;
       }
       const details = { attachmentId: task.id, containerId };
       logger.info(details, 'releasing unused network attachment');
-      if (!(await this.#isGivenBack(task.id))) return;
+      if (!(await this.#tryRelease(task.id))) return;
       // Meanwhile one that was being made may have been taken.
       used = inUse();
     }
@@ -185,7 +185,7 @@ export class Attacher implements SwarmAttacher {
       }
       await engine.reattach(lost).catch((error: unknown) => {
         logger.warn({ ...lost, err: errorMessage(error) }, 'failed to reattach container');
-        this.#lookAfter(LOOK_AGAIN_MS);
+        this.#reconcileAfter(RECONCILE_RETRY_MS);
       });
     }
   }

@@ -3,7 +3,7 @@ import type { ContainerStatus, PortStatus } from '../../proto/gen/swarm/types.ts
 /** Runs one task. Operations come one at a time; an aborted one rejects with the signal's reason. */
 export interface Controller {
   /** Makes all that is needed to start, and tells in words how far it is. Idempotent. */
-  prepare(signal: AbortSignal, tell: (progress: string) => void): Promise<void>;
+  prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void>;
   /** Resolves when the task works, i.e. is healthy if it says what that means. Idempotent. */
   start(signal: AbortSignal): Promise<void>;
   /** Resolves when the task ended well; rejects with `TaskExitError` when it did not. */

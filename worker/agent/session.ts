@@ -44,20 +44,20 @@ export async function runSession(
     readonly connection: ManagerConnection;
     readonly clock: Clock;
     /** Lasts longer than a session: the next one knows how slow the managers are. */
-    readonly patience: RegistrationTimeout;
+    readonly registrationTimeout: RegistrationTimeout;
     readonly handlers: SessionHandlers;
   },
   init: { description: NodeDescription; previousSessionId: string; grantKey: string },
   signal: AbortSignal,
 ): Promise<never> {
-  const { connection, clock, patience, handlers } = components;
+  const { connection, clock, registrationTimeout, handlers } = components;
   const over = new AbortController();
   const ended = AbortSignal.any([signal, over.signal]);
   const request = { description: init.description, sessionId: init.previousSessionId };
   const messages = connection.session(request, ended)[Symbol.asyncIterator]();
   let parts: Promise<never>[] = [];
   try {
-    const first = await patience.wait(clock, (ms) =>
+    const first = await registrationTimeout.wait(clock, (ms) =>
       timed({ clock, ms }, 'the registration', ended, () => next(messages)),
     );
     const { sessionId } = first;

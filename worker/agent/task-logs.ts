@@ -124,8 +124,8 @@ export class TaskLogs {
 
   async #add(line: LogMessage, signal: AbortSignal): Promise<void> {
     while (this.#lines.length >= BATCH_MAX && !signal.aborted) {
-      const room = new Promise<void>((resolve) => this.#waiting.push(resolve));
-      await unlessAborted(room, signal).catch(() => undefined);
+      const capacity = new Promise<void>((resolve) => this.#waiting.push(resolve));
+      await unlessAborted(capacity, signal).catch(() => undefined);
     }
     this.#lines.push(line);
     this.#changed.fire();

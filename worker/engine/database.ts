@@ -161,7 +161,7 @@ export class EngineDatabase {
       this.#mark.wrote(durability);
     });
     return writing.catch((error: Error) => {
-      throw this.#noRoomError(error) ?? error;
+      throw this.#diskFullError(error) ?? error;
     });
   }
 
@@ -172,7 +172,7 @@ export class EngineDatabase {
     this.#spoiled = false;
   }
 
-  #noRoomError(error: Error): SwarmError | undefined {
+  #diskFullError(error: Error): SwarmError | undefined {
     if (!isDiskFull(error.cause ?? error)) return undefined;
     return new SwarmError('SWM_RESOURCE_EXHAUSTED', `No space left on device for ${this.#path}.`, {
       hint: 'Free up disk space: "system df" shows usage; "rm" and "system prune" reclaim space.',

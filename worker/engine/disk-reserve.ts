@@ -44,7 +44,7 @@ export class DiskReserve implements Startable {
 
   /** On a full disk half of what it has is given back: the disk may be as full at the next start. */
   async start(): Promise<void> {
-    await this.#give(({ free, held, size }) => (free < size / 4 ? held / 2 : size));
+    await this.#shrink(({ free, held, size }) => (free < size / 4 ? held / 2 : size));
     await this.#loop.start();
   }
 
@@ -56,21 +56,21 @@ export class DiskReserve implements Startable {
    * Before an end or a removal is written down: on a full disk a slice is given back. No more, since whatever filled
    * the disk may take it at once. The share `spared` stays for the next start, however many tasks fail.
    */
-  makeRoom({ spared = 1 / 2 } = {}): Promise<void> {
-    return this.#give(({ free, held, size }) => {
+  freeSpace({ spared = 1 / 2 } = {}): Promise<void> {
+    return this.#shrink(({ free, held, size }) => {
       const slice = size / SLICES;
       return free < slice ? Math.max(held - slice, size * spared) : size;
     });
   }
 
-  async #give(kept: (room: Room) => number): Promise<void> {
+  async #shrink(kept: (space: DiskSpace) => number): Promise<void> {
     const { logger } = this.#components;
     try {
-      const room = await this.#room();
-      const left = Math.floor(kept(room));
-      if (left >= room.held) return;
+      const space = await this.#diskSpace();
+      const left = Math.floor(kept(space));
+      if (left >= space.held) return;
       await truncate(this.#path, left);
-      const facts = { dir: this.#dir, bytes: room.held - left };
+      const facts = { dir: this.#dir, bytes: space.held - left };
       logger.warn(facts, 'disk is full, releasing reserved space');
       this.#loop.fireIn(REFILL_MS);
     } catch (err) {
@@ -79,7 +79,7 @@ export class DiskReserve implements Startable {
   }
 
   async #fill(signal: AbortSignal): Promise<void> {
-    const { free, held, size } = await this.#room();
+    const { free, held, size } = await this.#diskSpace();
     if (held >= size) return;
     if (free < size * SPARE_FACTOR) return this.#loop.fireIn(REFILL_MS);
     // Zeros would take no room on a file system that compresses.
@@ -89,7 +89,7 @@ export class DiskReserve implements Startable {
     }
   }
 
-  async #room(): Promise<Room> {
+  async #diskSpace(): Promise<DiskSpace> {
     const { bavail, blocks, bsize } = await statfs(this.#dir);
     const file = await stat(this.#path).catch(() => undefined);
     const wanted = Math.min(RESERVE_BYTES, blocks * bsize * RESERVE_SHARE);
@@ -98,7 +98,7 @@ export class DiskReserve implements Startable {
 }
 
 /** Bytes: free on the disk, in the reserve now, and in one that is whole. */
-interface Room {
+interface DiskSpace {
   readonly free: number;
   readonly held: number;
   readonly size: number;

@@ -65,11 +65,15 @@ export function transferred(diskstats: string, disks: readonly string[]) {
  * What went in and out of the machine: bridges and tunnels would count the same bytes again. A machine
  * that is a container itself has no cards, but a way out.
  */
-export function network(dev: string, cards: readonly string[], routes: string) {
+export function network(dev: string, nics: readonly string[], routes: string) {
   const devices = Object.entries(deviceCounters(dev));
-  const own = devices.filter(([name]) => cards.includes(name));
-  const ways = Array.from(routes.matchAll(/^(\S+)\t00000000\t/gm), ([, name]) => name);
-  const counted = own.length > 0 ? own : devices.filter(([name]) => ways.includes(name));
+  const own = devices.filter(([name]) => nics.includes(name));
+  const defaultRouteDevices = Array.from(
+    routes.matchAll(/^(\S+)\t00000000\t/gm),
+    ([, name]) => name,
+  );
+  const counted =
+    own.length > 0 ? own : devices.filter(([name]) => defaultRouteDevices.includes(name));
   const sum = (key: string) =>
     counted.reduce((total, [, counters]) => total + (counters[key] ?? 0), 0);
   return { receivedBytes: sum('rx_bytes'), sentBytes: sum('tx_bytes') };

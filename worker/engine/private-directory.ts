@@ -10,11 +10,11 @@ import { SwarmError } from '../../common/errors.ts';
  */
 export async function makePrivateDirectory(path: string, mode: number): Promise<void> {
   await mkdir(path, { recursive: true, mode });
-  await mustBeOurs(path);
+  await checkOwner(path);
   await chmod(path, mode);
   for (const name of await readdir(path)) {
     const entry = join(path, name);
-    await mustBeOurs(entry);
+    await checkOwner(entry);
     // It may be elsewhere, behind a link, where the mode of `path` does not protect it.
     const target = await stat(entry).catch(() => undefined);
     if (target?.isDirectory()) await chmod(entry, 0o700);
@@ -23,7 +23,7 @@ export async function makePrivateDirectory(path: string, mode: number): Promise<
 }
 
 /** The link, and what it leads to. */
-async function mustBeOurs(path: string): Promise<void> {
+async function checkOwner(path: string): Promise<void> {
   const own = process.getuid?.();
   const found = await lstat(path);
   const other = found.uid === own ? await stat(path).catch(() => found) : found;

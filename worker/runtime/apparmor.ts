@@ -12,7 +12,7 @@ import { DEFAULT_APPARMOR_PROFILE, defaultAppArmorText } from './oci/apparmor-de
 const ENABLED = '/sys/module/apparmor/parameters/enabled';
 const KERNEL = '/sys/kernel/security/apparmor';
 const INSTALLED = '/etc/apparmor.d';
-const BUILDING_BLOCKS = ['abi/3.0', 'tunables/global', 'abstractions/base'];
+const INCLUDES = ['abi/3.0', 'tunables/global', 'abstractions/base'];
 
 /** AppArmor of this machine, and the default profile of containers in it. */
 export class AppArmor {
@@ -79,7 +79,7 @@ async function isLoaded(name: string, kernel = KERNEL): Promise<boolean> {
 }
 
 async function available(): Promise<string[]> {
-  const found = BUILDING_BLOCKS.map((file) =>
+  const found = INCLUDES.map((file) =>
     access(join(INSTALLED, file)).then(
       () => [file],
       () => [],

@@ -10,7 +10,7 @@ import type { BlockIoFeatures, HostFeatures } from './oci/spec.ts';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
 const X32_GETPID = 0x40000000 + 39;
-const PROCESSORS = '/sys/devices/system/cpu';
+const CPU_SYSFS_DIR = '/sys/devices/system/cpu';
 
 /** Asks the kernel what it has; what AppArmor does there is for who loads its profiles. */
 export async function hostFeatures(): Promise<Omit<HostFeatures, 'apparmor'>> {
@@ -31,8 +31,8 @@ export async function hostFeatures(): Promise<Omit<HostFeatures, 'apparmor'>> {
     timeNamespaces: runc.namespaces.includes('time') && (await exists('/proc/self/ns/time')),
     arch: process.arch,
     kernel: release(),
-    x32: takesX32(status),
-    processorPaths: await throttlePaths(),
+    x32: supportsX32(status),
+    cpuThrottlePaths: await throttlePaths(),
     blockIo: await blockIoFeatures(cgroupVersion),
   };
 }
@@ -53,7 +53,7 @@ async function runcFeatures(): Promise<{ mountOptions: string[]; namespaces: str
  * Asks for its own process id in the way of x32. Under a filter, which may end who tries, the answer is
  * taken to be yes.
  */
-function takesX32(status: string): boolean {
+function supportsX32(status: string): boolean {
   if (process.arch !== 'x64') return false;
   if (!/^Seccomp:\s*0$/m.test(status)) return true;
   const syscall = koffi.load(null as unknown as string).func('long syscall(long number)');
@@ -62,10 +62,10 @@ function takesX32(status: string): boolean {
 
 /** How often a processor was too hot tells what runs on it. */
 async function throttlePaths(): Promise<string[]> {
-  const names = await readdir(PROCESSORS).catch(() => []);
+  const names = await readdir(CPU_SYSFS_DIR).catch(() => []);
   const paths = names
     .filter((name) => /^cpu\d+$/.test(name))
-    .map((name) => join(PROCESSORS, name, 'thermal_throttle'));
+    .map((name) => join(CPU_SYSFS_DIR, name, 'thermal_throttle'));
   const found = await Promise.all(paths.map(exists));
   return paths.filter((_, at) => found[at]);
 }

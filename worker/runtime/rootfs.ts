@@ -5,7 +5,7 @@ import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
 import { HeldFile } from './held-file.ts';
 import { MountFlag, mount, unmount } from './libc.ts';
-import { mountedPlaces } from './mount-table.ts';
+import { mountedPaths } from './mount-table.ts';
 import type { AccountFiles } from './oci/user.ts';
 import { RootedFs } from './rooted-fs.ts';
 
@@ -108,7 +108,7 @@ export function makeReadOnly(top: HeldFile): void {
 
 /** What a daemon that was killed had mounted below `dir`: whoever removes `dir` would go into it. */
 export function unmountBelow(dir: string): void {
-  const places = mountedPlaces().filter((place) => place.startsWith(`${realpathSync(dir)}/`));
+  const places = mountedPaths().filter((place) => place.startsWith(`${realpathSync(dir)}/`));
   for (const place of places.reverse()) unmount(place);
 }
 

@@ -169,7 +169,7 @@ export class Runtime implements Startable {
       } catch (error) {
         if (isAlreadyExists(error)) return;
         if (!isUnavailable(error)) throw error;
-        if (!this.#daemon || attempt === CONNECT_ATTEMPTS) throw notReached(error);
+        if (!this.#daemon || attempt === CONNECT_ATTEMPTS) throw unreachableError(error);
       }
       await sleep(this.#components.clock, RETRY_MS);
     }
@@ -232,7 +232,7 @@ export class Runtime implements Startable {
   }
 }
 
-function notReached(cause: unknown): SwarmError {
+function unreachableError(cause: unknown): SwarmError {
   const { message } = fromServiceError(cause);
   return new SwarmError('SWM_UNAVAILABLE', `containerd is not responding: ${message}`, {
     hint: 'Start containerd, or omit --containerd so that swarmd starts its own.',

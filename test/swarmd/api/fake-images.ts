@@ -99,7 +99,7 @@ export class FakeImages implements ImagesApi {
     return { layers: 7_000_000, shared: new Map(this.#images.map(({ id }) => [id, 3_000_000])) };
   }
 
-  async homemadeBytes() {
+  async localOnlyBytes() {
     return 0;
   }
 

@@ -39,7 +39,7 @@ test('an assigned task runs within 100 ms, is in its service, and is reported', 
 test('a running task tells the size of an image that no registry has', async () => {
   const world = await AgentWorld.start();
   const image = `mine@sha256:${'1'.repeat(64)}`;
-  world.engine.images = { [image]: { local: true, homemadeBytes: 5e6 } };
+  world.engine.images = { [image]: { local: true, localOnlyBytes: 5e6 } };
   await world.manager.put({ tasks: [task('t1', 'n1', withContainer({ image }))] });
   await world.reaches('t1', TaskState.RUNNING);
   assert.equal(world.manager.task('t1').status?.container?.homemadeImageBytes, 5e6);
@@ -73,7 +73,7 @@ test('a task that ends is complete or failed, by its exit code', async () => {
   await world.agent.stop({ leave: false });
 });
 
-test('orders are followed on a disk that has no room for them', async () => {
+test('assignments are applied when the disk is too full to store them', async () => {
   const world = await AgentWorld.start();
   await world.manager.put({ tasks: [task('t1', 'n1')] });
   await world.reaches('t1', TaskState.RUNNING);

@@ -16,7 +16,7 @@ export interface FakeImage {
   /** The error of the registry, if it does not give the image. */
   readonly pullError?: SwarmError;
   readonly local?: boolean;
-  readonly homemadeBytes?: number;
+  readonly localOnlyBytes?: number;
   /** Digest under the tag here, and at the registry. */
   readonly digests?: { readonly local: string; readonly remote: string };
 }
@@ -136,7 +136,7 @@ export class FakeEngine {
     };
     const partial: Partial<EngineApi['images']> = {
       inspect,
-      homemadeBytes: async (reference) => this.images[reference]?.homemadeBytes ?? 0,
+      localOnlyBytes: async (reference) => this.images[reference]?.localOnlyBytes ?? 0,
       pull: async (reference) => {
         this.pulls.push(reference);
         const image = this.images[reference] ?? {};

@@ -64,7 +64,7 @@ test('secrets go below /run/secrets, configs to their path, templates are expand
   );
 });
 
-test('what has not been received yet is waited for, what did not come at all is an error', () => {
+test('what has not come yet is waited for, what did not come at all is an error', () => {
   const wanting = ContainerSpec.fromPartial({ secrets: [{ secretId: 'x', secretName: 'pw' }] });
   assert.throws(() => injectedFiles(wanting, dependencies(false), scope), {
     name: 'TemporaryError',
@@ -72,7 +72,7 @@ test('what has not been received yet is waited for, what did not come at all is 
   assert.throws(() => injectedFiles(wanting, dependencies(), scope), { code: 'SWM_NOT_FOUND' });
 });
 
-test('a target may lead out of its folder, and never out of the container', () => {
+test('a target may leave its directory, but never the container', () => {
   const [secretId, secretName] = ['s1', 'pw'];
   const targets = ['../f', './a//b', '../../../../etc/f', '/app/../f'];
   const secrets = targets.map((name) => ({ secretId, secretName, file: { name } }));

@@ -10,7 +10,7 @@ import { VirtualClock } from '../../support/virtual-clock.ts';
 
 test('a manager that answers slowly gets more time with each session', async () => {
   const clock = new VirtualClock();
-  const patience = new RegistrationTimeout();
+  const registrationTimeout = new RegistrationTimeout();
   const heard: string[] = [];
   const established = new Error('established');
   const connection = {
@@ -29,7 +29,7 @@ test('a manager that answers slowly gets more time with each session', async () 
   const init = { description, previousSessionId: '', grantKey: '' };
   const run = async () => {
     const { signal } = new AbortController();
-    const session = runSession({ connection, clock, patience, handlers }, init, signal);
+    const session = runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
     const outcome = assert.rejects(session, (error) => {
       return error === established || /the registration in 5 s/.test(String(error));
     });
@@ -42,16 +42,16 @@ test('a manager that answers slowly gets more time with each session', async () 
   assert.deepEqual(heard, ['one']);
 });
 
-test('patience has an end, and goes back when answers are quick again', async () => {
+test('the timeout is capped, and shrinks when responses are fast again', async () => {
   const clock = new VirtualClock();
-  const patience = new RegistrationTimeout();
+  const registrationTimeout = new RegistrationTimeout();
   const given: number[] = [];
   const late = (ms: number) => {
     given.push(ms);
     return Promise.reject(new SwarmError('SWM_TIMEOUT', 'late'));
   };
-  for (let i = 0; i < 4; i++) await assert.rejects(patience.wait(clock, late));
-  await patience.wait(clock, async () => undefined);
-  await assert.rejects(patience.wait(clock, late));
+  for (let i = 0; i < 4; i++) await assert.rejects(registrationTimeout.wait(clock, late));
+  await registrationTimeout.wait(clock, async () => undefined);
+  await assert.rejects(registrationTimeout.wait(clock, late));
   assert.deepEqual(given, [5_000, 10_000, 20_000, 20_000, 5_000]);
 });

@@ -41,7 +41,7 @@ test('each state that lasts is reported, also after a failure', async (t) => {
   assert.deepEqual(sent, [[TaskState.PREPARING], [TaskState.STARTING]]);
 });
 
-test('what has no room in one request follows in the next', async (t) => {
+test('statuses that do not fit in one request follow in the next', async (t) => {
   const { add, clock, sent } = await setUp(t);
   for (let i = 0; i < 2_500; i++) add(`${i}`, TaskState.PREPARING);
   await clock.advance(600);

@@ -12,9 +12,9 @@ import { task } from '../../manager/dispatcher/objects.ts';
 import { tempDir } from '../../support/cleanup.ts';
 
 test('tasks and their progress are there after a restart, removed ones are not', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'task-db-'));
+  const directory = await mkdtemp(join(tmpdir(), 'task-db-'));
   try {
-    const before = await LevelTaskDb.open(join(folder, 'tasks'), { logger: silentLogger });
+    const before = await LevelTaskDb.open(join(directory, 'tasks'), { logger: silentLogger });
     for (const id of ['t1', 't2', 't3']) await before.putTask(task(id, 'n1'));
     const running = TaskStatus.fromPartial({
       state: TaskState.RUNNING,
@@ -25,7 +25,7 @@ test('tasks and their progress are there after a restart, removed ones are not',
     await before.remove('t3');
     await before.close();
 
-    const after = await LevelTaskDb.open(join(folder, 'tasks'), { logger: silentLogger });
+    const after = await LevelTaskDb.open(join(directory, 'tasks'), { logger: silentLogger });
     const records = await after.load();
     assert.deepEqual(
       records.map(({ task: { id }, status }) => [id, status.state]),
@@ -38,18 +38,18 @@ test('tasks and their progress are there after a restart, removed ones are not',
     assert.deepEqual(records[0]?.status, running);
     await after.close();
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   }
 });
 
 test('what could not be stored on a full disk spoils nothing of what is stored after it', {
   skip: process.getuid?.() === 0 ? false : 'mounting a small file system takes root',
 }, async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'task-db-'));
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', folder]);
+  const directory = await mkdtemp(join(tmpdir(), 'task-db-'));
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', directory]);
   try {
-    await writeFile(join(folder, 'ballast'), Buffer.alloc(3 * 1024 * 1024));
-    const db = await LevelTaskDb.open(join(folder, 'tasks'), { logger: silentLogger });
+    await writeFile(join(directory, 'ballast'), Buffer.alloc(3 * 1024 * 1024));
+    const db = await LevelTaskDb.open(join(directory, 'tasks'), { logger: silentLogger });
     const large = (id: string) => ({ ...task(id, 'n1'), serviceId: 'x'.repeat(30_000) });
     const stored: string[] = [];
     const fill = async () => {
@@ -59,11 +59,11 @@ test('what could not be stored on a full disk spoils nothing of what is stored a
       }
     };
     await assert.rejects(fill(), /No space left on device/);
-    await rm(join(folder, 'ballast'));
+    await rm(join(directory, 'ballast'));
     for (const id of ['b1', 'b2', 'b3']) await db.putTask(large(id));
     await db.close();
 
-    const again = await LevelTaskDb.open(join(folder, 'tasks'), { logger: silentLogger });
+    const again = await LevelTaskDb.open(join(directory, 'tasks'), { logger: silentLogger });
     const found = new Set((await again.load()).map((record) => record.task.id));
     assert.deepEqual(
       [...stored, 'b1', 'b2', 'b3'].filter((id) => !found.has(id)),
@@ -71,8 +71,8 @@ test('what could not be stored on a full disk spoils nothing of what is stored a
     );
     await again.close();
   } finally {
-    execFileSync('umount', [folder]);
-    await rm(folder, { recursive: true });
+    execFileSync('umount', [directory]);
+    await rm(directory, { recursive: true });
   }
 });
 

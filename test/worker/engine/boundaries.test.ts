@@ -167,7 +167,7 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     await remove(id);
   });
 
-  it('a read-only file system has room in volumes only, whether the container runs or not', async () => {
+  it('a read-only file system is writable in volumes only, whether the container runs or not', async () => {
     const HostConfig = { ReadonlyRootfs: true, Binds: [`${host}:/fixed:ro`, 'room:/room'] };
     const id = await create({ HostConfig });
     const put = (path: string) =>

@@ -85,7 +85,7 @@ describe('the base images of a Dockerfile', () => {
 describe('the command line of a build', () => {
   const places = { context: '/c', dockerfile: '/d', idFile: '/id' };
 
-  it('has an option for everything that was asked for, and no room for others', () => {
+  it('has an option for everything that was asked for, and no others', () => {
     const limits = {
       Memory: 1024,
       MemorySwap: -1,

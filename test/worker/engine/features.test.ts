@@ -90,7 +90,7 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.ok(!text.includes('0'));
   });
 
-  it('limits memory, processors and processes', async () => {
+  it('limits memory, CPUs and processes', async () => {
     const { engine } = lab;
     const { id } = await engine.create(
       {
@@ -224,7 +224,7 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.equal(await output(command, { HostConfig }), 'bound\nrefused');
   });
 
-  it('takes a parent of control groups without a slash', async () => {
+  it('accepts a cgroup parent without a leading slash', async () => {
     const HostConfig = { CgroupParent: 'own-group' };
     const { id } = await lab.engine.create({ Image: 'busybox', HostConfig }, {});
     const inspected = await lab.engine.inspect(id);

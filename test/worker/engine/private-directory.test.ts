@@ -7,7 +7,7 @@ import { tempDir } from '../../support/cleanup.ts';
 
 const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8);
 
-test('a folder that was there before is closed, and what links lead to', async (t) => {
+test('an existing directory is made private, including symlink targets', async (t) => {
   const dir = await tempDir(t);
   const [state, elsewhere] = [join(dir, 'state'), join(dir, 'elsewhere')];
   for (const path of [state, elsewhere, join(state, 'db')]) {

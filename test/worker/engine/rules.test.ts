@@ -278,7 +278,7 @@ describe('validation', () => {
     validate(CONFIG, { Memory: 64 * 2 ** 20, NanoCpus: 2e9 }, { cpus: 2 });
   });
 
-  it('refuses processors and memory nodes that are not there', () => {
+  it('refuses CPUs and memory nodes that do not exist', () => {
     const machine = { cpus: 3, cpuset: { cpus: '0-1,4', mems: '0' } };
     validate(CONFIG, { CpusetCpus: '1,4', CpusetMems: '0' }, machine);
     const message = /Requested CPUs are not available - requested 0-4, available: 0-1,4/;

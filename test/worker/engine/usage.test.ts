@@ -45,7 +45,7 @@ const FILES = {
 for (const version of [1, 2] as const) {
   const world = { cgroupVersion: version, cgroupOf: ({ id }: ContainerRecord) => `/swarm/${id}` };
 
-  test(`a container's usage by control groups of version ${version}`, () => {
+  test(`a container's usage from cgroup v${version}`, () => {
     const files: Record<string, string> = { ...FILES[version], '/proc/7/net/dev': DEV };
     assert.deepEqual(
       containerUsage((path) => files[path] ?? '', record, world),
@@ -66,7 +66,7 @@ for (const version of [1, 2] as const) {
   });
 }
 
-test('a machine: busy processors, and memory that cannot be had', () => {
+test('machine usage: busy CPUs and unavailable memory', () => {
   const stat = 'cpu  100 10 50 9999 77 3 2 88 5 0\ncpu0 1 2\ncpu1 1 2\nintr 5\n';
   assert.deepEqual(cpuUsage(stat), { cpus: 2, cpuSeconds: 1.65 });
   const meminfo = 'MemTotal:       100 kB\nMemFree:  1 kB\nMemAvailable:     40 kB\n';

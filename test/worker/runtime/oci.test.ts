@@ -28,7 +28,7 @@ const FEATURES = {
   kernel: '6.1.0-13-amd64',
   x32: false,
   apparmor: { enabled: false, defaultProfile: '' },
-  processorPaths: [],
+  cpuThrottlePaths: [],
   blockIo: { weight: true, weightDevice: true, throttle: true },
 } as const;
 
@@ -223,7 +223,7 @@ describe('resources', () => {
     assert.throws(() => rules('c 10 rw'), /invalid device cgroup rule format: 'c 10 rw'/);
   });
 
-  it('turn processors into quota and period', () => {
+  it('turn CPUs into quota and period', () => {
     assert.deepEqual(of({ NanoCpus: 1.5e9 }).cpu, { quota: 150_000, period: 100_000 });
     assert.deepEqual(of({ CpuShares: 512, CpusetCpus: '0' }).cpu, { shares: 512, cpus: '0' });
   });

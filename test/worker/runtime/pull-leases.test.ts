@@ -34,7 +34,7 @@ describe('what a pull brought that was cut off', () => {
     assert.equal(held.size, 0);
   });
 
-  test('goes when the disk has no room for another image', async () => {
+  test('goes when the disk is too full for another image', async () => {
     const { held, leases } = await cutOff();
     const full = new Error('write blob: no space left on device');
     await assert.rejects(leases.run('b', () => Promise.reject(full)));

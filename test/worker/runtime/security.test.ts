@@ -13,7 +13,7 @@ const FEATURES: SecurityFeatures = {
   kernel: '6.1.0',
   x32: false,
   apparmor: { enabled: false, defaultProfile: '' },
-  processorPaths: ['/sys/devices/system/cpu/cpu0/thermal_throttle'],
+  cpuThrottlePaths: ['/sys/devices/system/cpu/cpu0/thermal_throttle'],
 };
 
 const APPARMOR = { apparmor: { enabled: true, defaultProfile: 'swarm-default' } };
@@ -54,7 +54,7 @@ describe('security options', () => {
     });
   }
 
-  it('open control groups only to those who have their own', () => {
+  it('make cgroups writable only in a private cgroup namespace', () => {
     const needs = /requires a private cgroup namespace/;
     assert.throws(() => option('writable-cgroups', { cgroupVersion: 1 }), needs);
     assert.throws(() => option('writable-cgroups', {}, { CgroupnsMode: 'host' }), needs);

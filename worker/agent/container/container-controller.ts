@@ -37,7 +37,7 @@ export class ContainerController implements Controller {
   readonly #task: Task;
   readonly #spec: ContainerSpec;
   #containerId = '';
-  #homemadeImageBytes = 0;
+  #localOnlyImageBytes = 0;
 
   constructor(
     components: ContainerControllerComponents,
@@ -48,7 +48,7 @@ export class ContainerController implements Controller {
     this.#spec = init.spec;
   }
 
-  async prepare(signal: AbortSignal, tell: (progress: string) => void): Promise<void> {
+  async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
     if (this.#find()) return;
     const { engine, puller, dependencies, random, node } = this.#components;
     const scope = templateScope(this.#task, node());
@@ -56,8 +56,8 @@ export class ContainerController implements Controller {
     const body = createBody(this.#task, this.#spec, scope);
     const files = injectedFiles(this.#spec, dependencies, scope);
     const auth = this.#spec.pullOptions?.registryAuth ?? '';
-    const onArrival = (arrival: PullState) => tell(pullProgressText(arrival));
-    await puller.ensure(this.#spec.image, auth, { signal, onArrival });
+    const onPullState = (pullState: PullState) => reportProgress(pullProgressText(pullState));
+    await puller.ensure(this.#spec.image, auth, { signal, onPullState });
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
     await retryable(
       engine.create(body, {
@@ -70,10 +70,10 @@ export class ContainerController implements Controller {
   async start(signal: AbortSignal): Promise<void> {
     const { engine, netdriver } = this.#components;
     const container = this.#require();
-    const homemadeImageBytes = this.#homemadeBytes();
+    const localOnlyImageBytes = this.#localOnlyBytes();
     // One that ran and ended is left to `wait`, which tells how.
     if (container.state.status === 'created') await retryable(engine.startContainer(container.id));
-    this.#homemadeImageBytes = await homemadeImageBytes;
+    this.#localOnlyImageBytes = await localOnlyImageBytes;
     if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
     else await unlessAborted(engine.serves(container.id), signal);
     if (this.#find()?.state.status === 'running') await netdriver.enableService(container.id);
@@ -125,17 +125,17 @@ export class ContainerController implements Controller {
         containerId: container.id,
         pid,
         exitCode: status === 'running' ? 0 : exitCode,
-        homemadeImageBytes: this.#homemadeImageBytes,
+        homemadeImageBytes: this.#localOnlyImageBytes,
       },
       ports: portStatus(this.#task, container),
     };
   }
 
-  async #homemadeBytes(): Promise<number> {
+  async #localOnlyBytes(): Promise<number> {
     const { image } = this.#spec;
     // Other nodes can have it by its digest alone.
     if (!image.includes('@')) return 0;
-    return this.#components.engine.images.homemadeBytes(image).catch(() => 0);
+    return this.#components.engine.images.localOnlyBytes(image).catch(() => 0);
   }
 
   async #untilHealthy(id: string, signal: AbortSignal): Promise<void> {

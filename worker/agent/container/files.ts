@@ -59,14 +59,14 @@ function require<T>(
 
 function injected(
   file: FileTarget | undefined,
-  folder: string,
+  directory: string,
   name: string,
   data: Uint8Array,
   secret: boolean,
 ): InjectedFile {
   return {
     // ".." leads up as far as the container's root.
-    path: posix.resolve(folder, file?.name || name),
+    path: posix.resolve(directory, file?.name || name),
     uid: Number(file?.uid || 0),
     gid: Number(file?.gid || 0),
     mode: file?.mode || DEFAULT_MODE,

@@ -11,7 +11,7 @@ export interface ImagePullerComponents {
   readonly logger: Logger;
 }
 
-type Listener = (arrival: PullState) => void;
+type Listener = (pullState: PullState) => void;
 
 interface Pull {
   readonly done: Promise<void>;
@@ -21,7 +21,7 @@ interface Pull {
 /** An answer of the registry counts this long, so that the replicas of a service ask once. */
 const FRESH_MS = 10_000;
 /** An image that is here already is not held up by a registry that does not answer. */
-const REGISTRY_PATIENCE_MS = 5_000;
+const REGISTRY_TIMEOUT_MS = 5_000;
 
 /**
  * Gets images for tasks. A tag is compared with the registry and pulled when it moved; when the
@@ -41,25 +41,25 @@ export class ImagePuller {
   async ensure(
     reference: string,
     registryAuth: string,
-    { onArrival = () => {}, signal }: { signal: AbortSignal; onArrival?: Listener },
+    { onPullState = () => {}, signal }: { signal: AbortSignal; onPullState?: Listener },
   ): Promise<void> {
     const key = `${reference} ${registryAuth}`;
     const pull = this.#pulls.get(key) ?? this.#begin(key, reference, decodeAuth(registryAuth));
-    pull.listeners.add(onArrival);
+    pull.listeners.add(onPullState);
     try {
       await unlessAborted(pull.done, signal);
     } finally {
-      pull.listeners.delete(onArrival);
+      pull.listeners.delete(onPullState);
     }
   }
 
   /** Not bound to the signal of one task: others may be waiting for the same image. */
   #begin(key: string, reference: string, auth: RegistryAuth | undefined): Pull {
     const listeners = new Set<Listener>();
-    const tell: Listener = (arrival) => {
-      for (const listener of listeners) listener(arrival);
+    const notify: Listener = (pullState) => {
+      for (const listener of listeners) listener(pullState);
     };
-    const done = this.#ensure(reference, auth, tell).finally(() => this.#pulls.delete(key));
+    const done = this.#ensure(reference, auth, notify).finally(() => this.#pulls.delete(key));
     const pull = { done, listeners };
     this.#pulls.set(key, pull);
     return pull;
@@ -68,7 +68,7 @@ export class ImagePuller {
   async #ensure(
     reference: string,
     auth: RegistryAuth | undefined,
-    onArrival: Listener,
+    onPullState: Listener,
   ): Promise<void> {
     const { images, clock, logger } = this.#components;
     const local = await this.#local(reference);
@@ -78,7 +78,7 @@ export class ImagePuller {
       if (!(await this.#moved(reference, local, auth))) return this.#markFresh(reference);
     }
     try {
-      await images.pull(reference, { onArrival, ...(auth ? { auth } : {}) });
+      await images.pull(reference, { onPullState, ...(auth ? { auth } : {}) });
     } catch (error) {
       if (!local) throw error;
       const err = errorMessage(error);
@@ -104,9 +104,9 @@ export class ImagePuller {
   ): Promise<boolean> {
     const { images, clock, logger } = this.#components;
     const late = () =>
-      new Error(`the registry did not respond within ${REGISTRY_PATIENCE_MS / 1000} s`);
+      new Error(`the registry did not respond within ${REGISTRY_TIMEOUT_MS / 1000} s`);
     try {
-      const found = await within(clock, { ms: REGISTRY_PATIENCE_MS, late }, () =>
+      const found = await within(clock, { ms: REGISTRY_TIMEOUT_MS, late }, () =>
         images.distribution(reference, auth),
       );
       return !local.repoDigests.some((digest) => digest.endsWith(`@${found.digest}`));

@@ -66,13 +66,13 @@ async function* changesBelow(
       const change = { Path: path, Kind: kindOf(now.stats(), before) };
       const isDirectory = now.stats().isDirectory();
       const leadsToMount = isDirectory && mounted.above.has(path);
-      let isTold = !leadsToMount || !isSameDirectory(now.stats(), before?.stats());
-      if (isTold) yield change;
+      let isReported = !leadsToMount || !isSameDirectory(now.stats(), before?.stats());
+      if (isReported) yield change;
       if (!isDirectory) continue;
       const both = before?.stats().isDirectory() ? before : undefined;
       for await (const below of changesBelow(path, now, both, mounted)) {
-        if (!isTold) yield change;
-        isTold = true;
+        if (!isReported) yield change;
+        isReported = true;
         yield below;
       }
     } finally {

@@ -30,8 +30,8 @@ export function baseImages(dockerfile: string, init: DockerfileInit): BaseImage[
   const target = init.target.toLowerCase();
   let count = 0;
   const add = (word: string, reference: string, platform = '') => {
-    const isHere = reference === 'scratch' || stages.has(reference.toLowerCase());
-    if (!isHere && !found.has(word)) found.set(word, { word, reference, platform });
+    const isInternal = reference === 'scratch' || stages.has(reference.toLowerCase());
+    if (!isInternal && !found.has(word)) found.set(word, { word, reference, platform });
   };
   for (const line of instructions(dockerfile)) {
     const [, name = '', rest = ''] = /^(\w+)\s+(.*)$/s.exec(line) ?? [];

@@ -2,7 +2,7 @@ import { capabilities, capabilitiesIn } from '../../runtime/oci/capabilities.ts'
 import type { BuildLimits, BuildOptions } from '../types.ts';
 
 /** Where the parts of one build are; absolute paths. */
-export interface BuildPlaces {
+export interface BuildPaths {
   readonly context: string;
   readonly dockerfile: string;
   /** Gets the image's id. */
@@ -41,7 +41,7 @@ const STEP_CAPABILITIES = capabilities({
  */
 export function buildArguments(
   options: BuildOptions,
-  places: BuildPlaces,
+  places: BuildPaths,
   { bases, network }: StepSources,
 ): string[] {
   const { args, extraHosts, labels, limits, noCache, platform, target } = options;

@@ -29,7 +29,7 @@ import type {
 import { type BaseImage, baseImages } from './base-images.ts';
 import { checkBuildLimits } from './build-limits.ts';
 import { Buildah } from './buildah.ts';
-import { type BuildPlaces, buildArguments } from './buildah-arguments.ts';
+import { type BuildPaths, buildArguments } from './buildah-arguments.ts';
 import type { StepNetworks } from './step-networks.ts';
 
 export interface BuilderComponents {
@@ -103,7 +103,7 @@ export class Builder implements BuilderApi {
     try {
       // Fails where the program is missing, before a large context is sent.
       await this.#buildah.run(['--version'], { ...init, tmpDir });
-      const dockerfile = await unpack(context, placesIn(tmpDir), options.dockerfile);
+      const dockerfile = await unpack(context, pathsIn(tmpDir), options.dockerfile);
       return await this.#turns.run(async () => {
         init.signal?.throwIfAborted();
         const id = await this.#build(options, { ...init, dockerfile, tmpDir }).finally(() =>
@@ -150,7 +150,7 @@ export class Builder implements BuilderApi {
     const bases = baseImages(dockerfile, { args, target, host: this.#init.platform, platform });
     const ids: Record<string, string> = {};
     for (const base of bases) ids[base.word] = await this.#provide(base, options, init);
-    const places = placesIn(tmpDir);
+    const paths = pathsIn(tmpDir);
     // It prints the ids that it gets in the place of names.
     const withNames = (text: string) =>
       Object.entries(ids).reduce((named, [word, id]) => named.replaceAll(id, word), text);
@@ -158,7 +158,7 @@ export class Builder implements BuilderApi {
     const network = await this.#networks.open(options.network);
     try {
       const sources = { bases: ids, network: network.arguments };
-      await this.#buildah.run(buildArguments({ ...options, noCache }, places, sources), {
+      await this.#buildah.run(buildArguments({ ...options, noCache }, paths, sources), {
         output: (text) => init.progress({ stream: withNames(text) }),
         signal,
         tmpDir,
@@ -166,7 +166,7 @@ export class Builder implements BuilderApi {
     } finally {
       await network.close();
     }
-    return this.#takeOver((await readFile(places.idFile, 'utf8')).trim(), init);
+    return this.#takeOver((await readFile(paths.idFile, 'utf8')).trim(), init);
   }
 
   /** Resolves with the id under which the builder has the image. */
@@ -189,8 +189,8 @@ export class Builder implements BuilderApi {
   ): Promise<ImageDetail> {
     const wanted = platform || options.platform;
     const local = options.pull ? undefined : await this.#local(reference);
-    const isRight = !wanted || this.#parse(wanted).architecture === local?.architecture;
-    if (local && isRight) return local;
+    const matchesPlatform = !wanted || this.#parse(wanted).architecture === local?.architecture;
+    if (local && matchesPlatform) return local;
     const auth = options.auth[parseReference(reference).domain];
     return this.#images.pull(reference, {
       progress,
@@ -227,7 +227,7 @@ export class Builder implements BuilderApi {
   }
 }
 
-function placesIn(dir: string): BuildPlaces {
+function pathsIn(dir: string): BuildPaths {
   return {
     context: join(dir, 'context'),
     dockerfile: join(dir, 'Dockerfile'),
@@ -241,11 +241,11 @@ function placesIn(dir: string): BuildPlaces {
  */
 async function unpack(
   tar: AsyncIterable<Buffer>,
-  places: BuildPlaces,
+  paths: BuildPaths,
   path: string,
 ): Promise<string> {
-  await mkdir(places.context, { mode: 0o700 });
-  const root = RootedFs.at(places.context);
+  await mkdir(paths.context, { mode: 0o700 });
+  const root = RootedFs.at(paths.context);
   try {
     await writeTree(root, '/', tar, { noOverwriteDirNonDir: false });
     const dockerfile = await root.readText(path, BUILD_LIMITS.dockerfile.max);
@@ -253,7 +253,7 @@ async function unpack(
       const message = `Dockerfile "${path}" is missing from the build context or is empty`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
-    await writeFile(places.dockerfile, dockerfile);
+    await writeFile(paths.dockerfile, dockerfile);
     await removeIgnored(root, ['.dockerignore', path]);
     return dockerfile;
   } finally {
@@ -276,11 +276,11 @@ async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<
     inside.filter((path) => dockerignore.default().add(patterns).ignores(path)),
   );
   for (const path of ignored) {
-    const folder = root.directory(posix.dirname(path));
+    const directory = root.directory(posix.dirname(path));
     try {
-      await rm(folder.child(posix.basename(path)), { force: true });
+      await rm(directory.child(posix.basename(path)), { force: true });
     } finally {
-      folder.close();
+      directory.close();
     }
   }
 }

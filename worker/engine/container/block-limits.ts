@@ -8,7 +8,7 @@ const WEIGHT_MIN = 10;
 const WEIGHT_MAX = 1000;
 
 /** What the kernel must have for each limit. */
-const NEEDS = {
+const REQUIRED_FEATURE = {
   BlkioWeight: 'weight',
   BlkioWeightDevice: 'weightDevice',
   BlkioDeviceReadBps: 'throttle',
@@ -17,7 +17,7 @@ const NEEDS = {
   BlkioDeviceWriteIOps: 'throttle',
 } as const;
 
-type BlockLimit = keyof typeof NEEDS;
+type BlockLimit = keyof typeof REQUIRED_FEATURE;
 
 /** Throws SWM_INVALID_ARGUMENT. */
 export function checkBlockLimits(host: HostConfig): void {
@@ -42,10 +42,12 @@ export function withoutUnsupported(
   host: HostConfig,
   features: BlockIoFeatures,
 ): { host: HostConfig; warnings: string[] } {
-  const isUnkept = (key: BlockLimit) => isGiven(host[key]) && !features[NEEDS[key]];
-  const unkept: string[] = (Object.keys(NEEDS) as BlockLimit[]).filter(isUnkept);
-  const kept = Object.entries(host).filter(([key]) => !unkept.includes(key));
-  const warnings = unkept.map(
+  const isUnsupported = (key: BlockLimit) => isGiven(host[key]) && !features[REQUIRED_FEATURE[key]];
+  const unsupported: string[] = (Object.keys(REQUIRED_FEATURE) as BlockLimit[]).filter(
+    isUnsupported,
+  );
+  const kept = Object.entries(host).filter(([key]) => !unsupported.includes(key));
+  const warnings = unsupported.map(
     (key) => `This node's kernel does not support the cgroup setting ${key}: it was discarded.`,
   );
   return { host: Object.fromEntries(kept), warnings };

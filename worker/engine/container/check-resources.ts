@@ -19,7 +19,7 @@ export interface Machine {
 /** Throws SWM_INVALID_ARGUMENT, with Docker's words, for limits that this machine cannot keep. */
 export function checkResources(host: HostConfig, machine: Machine): void {
   checkMemory(host);
-  checkProcessors(host, machine.cpus);
+  checkCpus(host, machine.cpus);
   const { cpus = '', mems = '' } = machine.cpuset ?? {};
   checkSet(host.CpusetCpus ?? '', cpus, { name: 'cpus', what: 'CPUs' });
   checkSet(host.CpusetMems ?? '', mems, { name: 'mems', what: 'memory nodes' });
@@ -53,7 +53,7 @@ function checkMemory(host: HostConfig): void {
   if (ShmSize < 0) throw invalid('SHM size can not be less than 0');
 }
 
-function checkProcessors({ CpuPeriod = 0, CpuQuota = 0, NanoCpus = 0 }: HostConfig, cpus: number) {
+function checkCpus({ CpuPeriod = 0, CpuQuota = 0, NanoCpus = 0 }: HostConfig, cpus: number) {
   const wanted = NanoCpus / 1e9;
   if (NanoCpus < 0 || wanted > cpus || (NanoCpus > 0 && wanted < CPU_MIN)) {
     throw invalid(
@@ -77,10 +77,10 @@ function checkSet(wanted: string, available: string, of: { name: string; what: s
   }
   if (available === '') return;
   const there = rangesOf(available);
-  const isThere = rangesOf(wanted).every(([first, last]) =>
+  const isAvailable = rangesOf(wanted).every(([first, last]) =>
     there.some(([from, to]) => first >= from && last <= to),
   );
-  if (isThere) return;
+  if (isAvailable) return;
   throw invalid(
     `Requested ${of.what} are not available - requested ${wanted}, available: ${available}`,
   );

@@ -132,7 +132,7 @@ export class ExitHandler {
       : shouldRestart(entry.record, exit.exitCode);
     await this.#release(entry, restarts || entry.restartsAtOnce);
     // Else it would run again after a reboot. Before its end it might have taken the room itself.
-    if (entry.record.stoppedByUser) await this.#parts.reserve.makeRoom();
+    if (entry.record.stoppedByUser) await this.#parts.reserve.freeSpace();
     const { sandbox: _, ...record } = entry.record;
     const ranForMs = Math.max(0, exit.exitedAt - record.state.startedAt);
     entry.record = record;

@@ -6,13 +6,13 @@ export interface ExpectedServer {
   /** Of TCP; one of them is enough. */
   readonly ports: readonly number[];
   /** For so long it gets no connections of its services while it does not listen. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /** Somebody said that this service answers on the port. */
-const PUBLISHED_PATIENCE_MS = 10_000;
+const PUBLISHED_TIMEOUT_MS = 10_000;
 /** Images expose ports also where a container of them does something else. */
-const EXPOSED_PATIENCE_MS = 2_000;
+const EXPOSED_TIMEOUT_MS = 2_000;
 
 /** Undefined for what is behind no balancer, or names no port of TCP. */
 export function expectedServer(
@@ -24,9 +24,9 @@ export function expectedServer(
     .flatMap(({ ingressPorts }) => ingressPorts)
     .filter(({ protocol }) => protocol === Protocol.TCP)
     .map(({ targetPort }) => targetPort);
-  if (published.length > 0) return { ports: published, patienceMs: PUBLISHED_PATIENCE_MS };
+  if (published.length > 0) return { ports: published, timeoutMs: PUBLISHED_TIMEOUT_MS };
   const exposed = Object.keys(record.config.ExposedPorts ?? {})
     .filter((spec) => spec.endsWith('/tcp'))
     .map((spec) => Number.parseInt(spec, 10));
-  return exposed.length > 0 ? { ports: exposed, patienceMs: EXPOSED_PATIENCE_MS } : undefined;
+  return exposed.length > 0 ? { ports: exposed, timeoutMs: EXPOSED_TIMEOUT_MS } : undefined;
 }

@@ -46,7 +46,7 @@ export class HealthChecks {
 
   /** For a container that was just started. */
   async begin(entry: ContainerEntry): Promise<void> {
-    if (!healthPlan(entry.record.config)) return this.#welcome(entry);
+    if (!healthPlan(entry.record.config)) return this.#enableWhenReady(entry);
     const state = { ...entry.record.state, health: 'starting' as const };
     await this.#parts.table.note(entry, { state });
     this.start(entry);
@@ -86,7 +86,7 @@ export class HealthChecks {
   }
 
   /** At once, or when its server listens: its start does not wait for that. */
-  async #welcome(entry: ContainerEntry): Promise<void> {
+  async #enableWhenReady(entry: ContainerEntry): Promise<void> {
     const server = expectedServer(entry.record);
     if (!server) return this.#enable(entry);
     const opening = this.#whenListening(entry, server)
@@ -111,7 +111,7 @@ export class HealthChecks {
     const began = clock.monotonic();
     let pause = LISTENING_FIRST_MS;
     while (!netdriver.listens(entry.id, server.ports)) {
-      if (clock.monotonic() - began >= server.patienceMs) {
+      if (clock.monotonic() - began >= server.timeoutMs) {
         const { name } = entry.record;
         logger.info(
           { id: entry.id, name, ports: server.ports },

@@ -129,6 +129,6 @@ function portBindingsView(bindings: NonNullable<HostConfig['PortBindings']>) {
 
 /** Without the fields that the engine leaves out when they say nothing. */
 export function withoutEmpty<T extends object>(fields: T): Partial<T> {
-  const said = Object.entries(fields).filter(([, value]) => !['', 0, false].includes(value));
-  return Object.fromEntries(said) as Partial<T>;
+  const nonEmpty = Object.entries(fields).filter(([, value]) => !['', 0, false].includes(value));
+  return Object.fromEntries(nonEmpty) as Partial<T>;
 }

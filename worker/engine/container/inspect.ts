@@ -8,7 +8,7 @@ import type { ContainerRecord } from './record.ts';
 
 const NEVER = '0001-01-01T00:00:00Z';
 
-export interface InspectWorld {
+export interface InspectContext {
   readonly hostname: string;
   readonly logPath: string;
   readonly filesDir: string;
@@ -23,7 +23,7 @@ export interface InspectWorld {
 /** The answer to GET /containers/{id}/json. */
 export function inspectContainer(
   record: ContainerRecord,
-  world: InspectWorld,
+  context: InspectContext,
 ): Record<string, unknown> {
   const { config } = record;
   const command = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
@@ -34,23 +34,23 @@ export function inspectContainer(
     Args: command.slice(1),
     State: stateView(record),
     Image: record.imageId,
-    ResolvConfPath: `${world.filesDir}/resolv.conf`,
-    HostnamePath: `${world.filesDir}/hostname`,
-    HostsPath: `${world.filesDir}/hosts`,
-    LogPath: world.logPath,
+    ResolvConfPath: `${context.filesDir}/resolv.conf`,
+    HostnamePath: `${context.filesDir}/hostname`,
+    HostsPath: `${context.filesDir}/hosts`,
+    LogPath: context.logPath,
     Name: `/${record.name}`,
     RestartCount: record.restartCount,
     Driver: 'overlayfs',
     Platform: 'linux',
     MountLabel: '',
     ProcessLabel: '',
-    AppArmorProfile: world.apparmorProfile,
-    ExecIDs: world.execIds.length > 0 ? world.execIds : null,
-    HostConfig: { ...hostConfigView(record.hostConfig, world.features), Links: world.links },
+    AppArmorProfile: context.apparmorProfile,
+    ExecIDs: context.execIds.length > 0 ? context.execIds : null,
+    HostConfig: { ...hostConfigView(record.hostConfig, context.features), Links: context.links },
     GraphDriver: { Name: 'overlayfs', Data: null },
     Mounts: shownMounts(record).map(mountView),
-    Config: configView(record, world.hostname),
-    NetworkSettings: networkSettings(record, world.networkIdOf),
+    Config: configView(record, context.hostname),
+    NetworkSettings: networkSettings(record, context.networkIdOf),
   };
 }
 

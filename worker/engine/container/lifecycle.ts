@@ -101,7 +101,8 @@ export class Lifecycle {
   /** The restart policy gives up. */
   async giveUp(entry: ContainerEntry): Promise<void> {
     await entry.lock.run(async () => {
-      if (!entry.removed && entry.record.state.status === 'restarting') await this.#rest(entry);
+      if (!entry.removed && entry.record.state.status === 'restarting')
+        await this.#markExited(entry);
     });
   }
 
@@ -238,8 +239,9 @@ export class Lifecycle {
     const failed = { status: after, exitCode, error: message, pid: 0 } as const;
     await this.#parts.table.note(entry, { state: { ...entry.record.state, ...failed } });
     // One that waits for the swarm tries every other second, which is nobody's news.
-    const isNews = isLast || !isWaiting(error);
-    if (isNews) this.#parts.events.container('die', entry.record, { exitCode: String(exitCode) });
+    const isWorthReporting = isLast || !isWaiting(error);
+    if (isWorthReporting)
+      this.#parts.events.container('die', entry.record, { exitCode: String(exitCode) });
     if (isLast) await this.#parts.sandboxes.release(entry);
     if (entry.record.hostConfig.AutoRemove) {
       await this.#remove(entry, true).catch((problem: unknown) => {
@@ -255,18 +257,18 @@ export class Lifecycle {
     await this.#noteStopped(entry);
     entry.cancelRestart();
     if (entry.record.state.status === 'restarting') {
-      await this.#rest(entry);
+      await this.#markExited(entry);
       return true;
     }
     const { run } = entry;
     if (!run || !entry.active) return false;
-    if (servesTraffic(entry)) await this.#keepTrafficOut(entry);
+    if (servesTraffic(entry)) await this.#drain(entry);
     await this.#parts.pauses.thaw(entry);
     await this.#signal(entry, number);
     const grace = seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1000;
     if (!(await endsWithin(clock, grace, run.over))) await this.#killAndWait(entry);
     // It had ended by itself just before.
-    if (entry.cancelRestart()) await this.#rest(entry);
+    if (entry.cancelRestart()) await this.#markExited(entry);
     events.container('stop', entry.record);
     return true;
   }
@@ -277,14 +279,14 @@ export class Lifecycle {
   }
 
   /** It was to be started again, and is not. */
-  async #rest(entry: ContainerEntry): Promise<void> {
+  async #markExited(entry: ContainerEntry): Promise<void> {
     await this.#parts.table.updateState(entry, { status: 'exited' });
     await this.#parts.sandboxes.release(entry);
     entry.notifyExit();
   }
 
   /** Resolves when the nodes that balance onto it have had time to follow. */
-  async #keepTrafficOut(entry: ContainerEntry): Promise<void> {
+  async #drain(entry: ContainerEntry): Promise<void> {
     const { logger, netdriver, table } = this.#parts;
     try {
       await netdriver.disableService(entry.id);
@@ -327,7 +329,7 @@ export class Lifecycle {
   async #remove(entry: ContainerEntry, volumes: boolean): Promise<void> {
     const { events, files, runtime, sandboxes, starter, table } = this.#parts;
     const { id } = entry;
-    await this.#parts.reserve.makeRoom();
+    await this.#parts.reserve.freeSpace();
     await table.note(entry, { state: { ...entry.record.state, status: 'removing' } });
     await entry.run?.over;
     await starter.clear(entry.record);

@@ -10,7 +10,7 @@ import type { Starter } from './starter.ts';
 import type { ContainerTable } from './table.ts';
 
 /** The shim is asked first, so that it knows; but a stop does not wait long for one that hangs. */
-const THAW_PATIENCE_MS = 2_000;
+const THAW_TIMEOUT_MS = 2_000;
 
 export interface PausesComponents {
   readonly clock: Clock;
@@ -54,7 +54,7 @@ export class Pauses {
     if (entry.record.state.status !== 'paused') return;
     const { clock, runtime, starter } = this.#parts;
     const resumed = runtime.tasks.resume(entry.id);
-    if (await endsWithin(clock, THAW_PATIENCE_MS, resumed).catch(() => false)) return;
+    if (await endsWithin(clock, THAW_TIMEOUT_MS, resumed).catch(() => false)) return;
     await thawCgroup(starter.cgroupOf(entry.record));
   }
 

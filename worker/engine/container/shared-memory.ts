@@ -7,7 +7,7 @@ import { shmOptions } from '../../runtime/oci/mounts.ts';
 import type { ContainerRecord } from './record.ts';
 import { type RecordOf, sharedWith } from './shared-namespaces.ts';
 
-const HOSTS_OWN = '/dev/shm';
+const HOST_SHM = '/dev/shm';
 
 /**
  * /dev/shm of containers that let others into their IPC namespace. It is mounted on the host, where
@@ -23,9 +23,9 @@ export class SharedMemory {
   /** What the container is to see at /dev/shm; '' for memory that nobody else sees. */
   open({ hostConfig, id }: ContainerRecord, recordOf: RecordOf): string {
     const { IpcMode, ShmSize = 0 } = hostConfig;
-    if (IpcMode === 'host') return HOSTS_OWN;
-    const lender = sharedWith(IpcMode);
-    if (lender !== undefined) return this.#lent(lender, recordOf(lender)?.hostConfig.IpcMode);
+    if (IpcMode === 'host') return HOST_SHM;
+    const owner = sharedWith(IpcMode);
+    if (owner !== undefined) return this.#lent(owner, recordOf(owner)?.hostConfig.IpcMode);
     if (IpcMode !== 'shareable') return '';
     const path = join(this.#dir, id);
     mkdirSync(this.#dir, { recursive: true, mode: 0o700 });
@@ -45,7 +45,7 @@ export class SharedMemory {
   }
 
   #lent(id: string, mode: string | undefined): string {
-    if (mode === 'host') return HOSTS_OWN;
+    if (mode === 'host') return HOST_SHM;
     const path = join(this.#dir, id);
     if (isMounted(path)) return path;
     throw new SwarmError('SWM_CONFLICT', `cannot join IPC namespace of container ${id}`, {

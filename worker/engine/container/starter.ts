@@ -200,11 +200,11 @@ function logSink(log: LogFile) {
 async function bothOrNeither<A, B>(
   first: Promise<A>,
   second: Promise<B>,
-  takeBack: (value: A) => Promise<void>,
+  undoFirst: (value: A) => Promise<void>,
 ): Promise<[A, B]> {
   const [a, b] = await Promise.allSettled([first, second]);
   if (a.status === 'fulfilled' && b.status === 'fulfilled') return [a.value, b.value];
-  if (a.status === 'fulfilled') await takeBack(a.value);
+  if (a.status === 'fulfilled') await undoFirst(a.value);
   throw a.status === 'rejected' ? a.reason : (b as PromiseRejectedResult).reason;
 }
 
@@ -212,8 +212,8 @@ async function bothOrNeither<A, B>(
 function startError(error: unknown): unknown {
   if (error instanceof SwarmError) return error;
   const message = `failed to create task for container: ${callMessage(error)}`;
-  const usersFault =
+  const userError =
     /executable file not found|no such file or directory|permission denied|is a directory|not a directory/;
-  const code = usersFault.test(message) ? 'SWM_INVALID_ARGUMENT' : 'SWM_INTERNAL';
+  const code = userError.test(message) ? 'SWM_INVALID_ARGUMENT' : 'SWM_INTERNAL';
   return new SwarmError(code, message, { cause: error });
 }

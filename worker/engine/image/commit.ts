@@ -64,7 +64,7 @@ export async function commitContainer(
       author,
       still: async (read) => {
         if (!pause || !hasStatus(entry, 'running')) return read();
-        const paused = await holdStill(pauses, entry);
+        const paused = await pauseIfRunning(pauses, entry);
         try {
           return await read();
         } finally {
@@ -77,7 +77,7 @@ export async function commitContainer(
 }
 
 /** Whether it had to be paused: one that has just ended, or was paused by its user, is still already. */
-async function holdStill(
+async function pauseIfRunning(
   pauses: CommitComponents['pauses'],
   entry: ContainerEntry,
 ): Promise<boolean> {

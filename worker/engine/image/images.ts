@@ -50,11 +50,11 @@ export class Images implements ImagesApi {
   async pull(reference: string, options: Parameters<ImagesApi['pull']>[1]): Promise<ImageDetail> {
     const { runtime } = this.#parts;
     const parsed = parseReference(reference);
-    const { auth, onArrival, progress, signal } = options;
+    const { auth, onPullState, progress, signal } = options;
     const platform = options.platform
       ? parsePlatform(options.platform, runtime.platform)
       : runtime.platform;
-    const work = { platform, auth, onArrival, progress, signal };
+    const work = { platform, auth, onPullState, progress, signal };
     const image = await runtime.puller.pull(parsed, work);
     this.#event('pull', familiarReference(parsed), familiarName(parsed));
     return this.inspect(image.id);
@@ -204,7 +204,7 @@ export class Images implements ImagesApi {
     return { layers: await this.sizes.sum(users.keys()), shared };
   }
 
-  async homemadeBytes(reference: string): Promise<number> {
+  async localOnlyBytes(reference: string): Promise<number> {
     const { content, images } = this.#parts.runtime;
     const image = await images.resolve(reference);
     const info = await content.info(image.manifestDescriptor.digest);

@@ -13,11 +13,11 @@ export function nameFor(repo: string, tag: string | undefined): string {
 export function namesToSave(names: readonly ImageName[], reference: string): string[] {
   if (isId(reference)) return [];
   const parsed = parseReference(reference);
-  const isMeant = ({ name }: ImageName) =>
+  const isSelected = ({ name }: ImageName) =>
     parsed.tag || parsed.digest
       ? name === canonicalName(parsed)
       : name.startsWith(`${parsed.domain}/${parsed.path}:`);
-  return names.filter(isMeant).map(({ name }) => name);
+  return names.filter(isSelected).map(({ name }) => name);
 }
 
 /**

@@ -60,7 +60,7 @@ export interface ImagesApi {
       auth?: RegistryAuth;
       platform?: string;
       progress?: Progress;
-      onArrival?: (arrival: PullState) => void;
+      onPullState?: (pullState: PullState) => void;
       signal?: AbortSignal;
     },
   ): Promise<ImageDetail>;
@@ -103,7 +103,7 @@ export interface ImagesApi {
   /** Bytes of all layers, each counted once, and by image id of those that other images have too. */
   diskUsage(): Promise<{ layers: number; shared: ReadonlyMap<string, number> }>;
   /** What an image takes on disk that no registry has; 0 for others. Throws SWM_NOT_FOUND. */
-  homemadeBytes(reference: string): Promise<number>;
+  localOnlyBytes(reference: string): Promise<number>;
   /** Those of the nodes that have the image of a reference with a digest, and may give it away. */
   holders(reference: string, nodeIds: readonly string[]): Promise<readonly string[]>;
   /** Tries credentials at their `serveraddress`. Throws SWM_UNAUTHENTICATED when it refuses them. */

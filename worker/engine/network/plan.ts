@@ -195,8 +195,8 @@ export function checkIpv6Ports(
 ): void {
   // Files that name each family are meant to work wherever they are started.
   const onIpv4 = new Set(ports.filter(({ hostIp }) => isIP(hostIp) !== 6).map(portKey));
-  const isHalfOfBoth = (one: PortBinding) => one.hostIp === '::' && onIpv4.has(portKey(one));
-  const port = ports.find((one) => isIP(one.hostIp) === 6 && !isHalfOfBoth(one));
+  const isDualStackPair = (one: PortBinding) => one.hostIp === '::' && onIpv4.has(portKey(one));
+  const port = ports.find((one) => isIP(one.hostIp) === 6 && !isDualStackPair(one));
   const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
   const [first] = bridges;
   if (!port || !first || bridges.some(({ subnets }) => subnets.some(({ ipv6 }) => ipv6))) return;

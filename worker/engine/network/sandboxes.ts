@@ -234,7 +234,7 @@ export class Sandboxes {
     const addresses = wantedAddresses(settings);
     const endpointId = newHexId(this.#random);
     const { MacAddress: macAddress } = settings;
-    const wishes = {
+    const requested = {
       ...linksOn(settings, local),
       ...deviceSettings(settings.DriverOpts ?? {}),
       ...(settings.GwPriority ? { gatewayPriority: settings.GwPriority } : {}),
@@ -243,10 +243,10 @@ export class Sandboxes {
       checkLimit(ENGINE_LIMITS.overlayAliases, 'Aliases', aliases.length - 1);
       if (macAddress) throw noMacAddress(network, macAddress);
       const endpoint = await this.#attachments.take(entry, { network, aliases, addresses });
-      return { ...endpoint, endpointId, ...wishes };
+      return { ...endpoint, endpointId, ...requested };
     }
     const own = macAddress ? { macAddress } : {};
-    return { endpointId, network: local, addresses, aliases, ...own, ...wishes };
+    return { endpointId, network: local, addresses, aliases, ...own, ...requested };
   }
 
   #config(record: ContainerRecord, mode: SandboxConfig['mode']): SandboxConfig {

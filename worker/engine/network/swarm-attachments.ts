@@ -54,10 +54,10 @@ export class SwarmAttachments {
 
   /** Gives back everything, or what the container has on one network. */
   async release(entry: ContainerEntry, networkId?: string): Promise<void> {
-    const isMeant = (one: SwarmAttachment) => !networkId || one.networkId === networkId;
-    const released = entry.record.attachments.filter(isMeant);
+    const isSelected = (one: SwarmAttachment) => !networkId || one.networkId === networkId;
+    const released = entry.record.attachments.filter(isSelected);
     if (released.length === 0) return;
-    const attachments = entry.record.attachments.filter((one) => !isMeant(one));
+    const attachments = entry.record.attachments.filter((one) => !isSelected(one));
     await this.#table.note(entry, { attachments });
     await Promise.all(released.map(({ id }) => this.attacher?.detach(id)));
   }

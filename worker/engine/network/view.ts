@@ -36,14 +36,14 @@ export function networksOf(
   const endpoints = record.sandbox?.info.endpoints ?? [];
   const networks: Record<string, NetworkEndpoint> = {};
   for (const endpoint of endpoints) {
-    networks[endpoint.networkName] = activePlace(endpoint, settingsFor(record, endpoint));
+    networks[endpoint.networkName] = activeEndpoint(endpoint, settingsFor(record, endpoint));
   }
   for (const [network, settings] of Object.entries(record.networks)) {
     const known = endpoints.some((one) => one.networkName === network || one.networkId === network);
-    if (!known) networks[network] = idlePlace(settings, networkIdOf(network));
+    if (!known) networks[network] = idleEndpoint(settings, networkIdOf(network));
   }
   const mode = sandboxMode(record.hostConfig);
-  if (mode === 'host' || mode === 'none') networks[mode] = idlePlace({}, networkIdOf(mode));
+  if (mode === 'host' || mode === 'none') networks[mode] = idleEndpoint({}, networkIdOf(mode));
   return networks;
 }
 
@@ -51,7 +51,7 @@ function settingsFor(record: ContainerRecord, endpoint: EndpointInfo): EndpointS
   return record.networks[endpoint.networkName] ?? record.networks[endpoint.networkId] ?? {};
 }
 
-function activePlace(endpoint: EndpointInfo, settings: EndpointSettings): NetworkEndpoint {
+function activeEndpoint(endpoint: EndpointInfo, settings: EndpointSettings): NetworkEndpoint {
   const split = (cidr = '') => {
     const [address = '', prefix = '0'] = cidr.split('/');
     return { address, prefix: Number(prefix) };
@@ -59,7 +59,7 @@ function activePlace(endpoint: EndpointInfo, settings: EndpointSettings): Networ
   const four = split(endpoint.addresses.find((cidr) => !cidr.includes(':')));
   const six = split(endpoint.addresses.find((cidr) => cidr.includes(':')));
   return {
-    ...idlePlace(settings, endpoint.networkId),
+    ...idleEndpoint(settings, endpoint.networkId),
     Aliases: endpoint.aliases.length > 0 ? endpoint.aliases : null,
     MacAddress: endpoint.macAddress,
     EndpointID: endpoint.endpointId,
@@ -73,7 +73,7 @@ function activePlace(endpoint: EndpointInfo, settings: EndpointSettings): Networ
   };
 }
 
-function idlePlace(settings: EndpointSettings, networkId: string): NetworkEndpoint {
+function idleEndpoint(settings: EndpointSettings, networkId: string): NetworkEndpoint {
   return {
     IPAMConfig: settings.IPAMConfig ?? null,
     Links: settings.Links ?? null,
@@ -94,7 +94,7 @@ function idlePlace(settings: EndpointSettings, networkId: string): NetworkEndpoi
 }
 
 /** What older clients read of the default network. */
-function addressesOf(bridge: NetworkEndpoint = idlePlace({}, '')): Partial<NetworkEndpoint> {
+function addressesOf(bridge: NetworkEndpoint = idleEndpoint({}, '')): Partial<NetworkEndpoint> {
   const { IPAMConfig, Links, Aliases, DriverOpts, GwPriority, NetworkID, DNSNames, ...addresses } =
     bridge;
   return addresses;

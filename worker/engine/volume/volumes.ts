@@ -95,7 +95,7 @@ export class Volumes implements VolumesApi {
   }
 
   async remove(name: string, force: boolean): Promise<void> {
-    await this.#components.reserve.makeRoom({ spared: 0 });
+    await this.#components.reserve.freeSpace({ spared: 0 });
     if (force && !this.#volumes.has(name)) return;
     const volume = this.inspect(name);
     const { driver, mountpoint } = volume;

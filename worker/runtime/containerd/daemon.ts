@@ -12,7 +12,7 @@ import { atNormalPriority } from '../../../common/process/priority.ts';
 import { type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
 
 /** An administrator wants to know then what the daemon waits for. */
-const SILENCE_MS = 15_000;
+const SLOW_START_WARNING_MS = 15_000;
 const STOP_TIMEOUT_MS = 10_000;
 const POLL_MS = 10;
 
@@ -50,7 +50,7 @@ export class PrivateContainerd {
       await this.kill();
     }
     await this.#spawn();
-    await this.#untilItAnswers();
+    await this.#untilResponsive();
   }
 
   /** Its containers go on, and the next one takes them over. */
@@ -104,7 +104,7 @@ export class PrivateContainerd {
   }
 
   /** For as long as it lives: on a slow machine, or with much to recover, it takes minutes. */
-  async #untilItAnswers(): Promise<void> {
+  async #untilResponsive(): Promise<void> {
     const { logFile } = this.paths;
     if (await this.#answersInTime()) return;
     if ((await this.#runningPid()) !== undefined) {
@@ -118,7 +118,7 @@ export class PrivateContainerd {
   }
 
   /** False also when it has ended. */
-  async #answersInTime(ms = SILENCE_MS): Promise<boolean> {
+  async #answersInTime(ms = SLOW_START_WARNING_MS): Promise<boolean> {
     const deadline = this.#clock.monotonic() + ms;
     for (;;) {
       const start = this.#clock.monotonic();

@@ -58,8 +58,8 @@ export class Watchdog {
     const { clock } = this.#components;
     this.#timer = clock.setTimer(untilNextTick(clock, ROUND_MS), () => {
       this.start();
-      this.#lookAtContainerd();
-      for (const [id, watched] of this.#watched) this.#lookAtShim(id, watched);
+      this.#checkContainerd();
+      for (const [id, watched] of this.#watched) this.#checkShim(id, watched);
     });
   }
 
@@ -79,10 +79,10 @@ export class Watchdog {
     return watched.exitCode;
   }
 
-  #lookAtContainerd(): void {
+  #checkContainerd(): void {
     const { containerd, logger } = this.#components;
     if (this.#silentRounds === undefined) {
-      if (!containerd.isAwaited() && !this.#isExitUntold()) return;
+      if (!containerd.isAwaited() && !this.#isExitUnreported()) return;
       this.#silentRounds = 0;
       whenAnswered(containerd.ask(), () => {
         this.#silentRounds = undefined;
@@ -96,12 +96,12 @@ export class Watchdog {
     }
   }
 
-  #isExitUntold(): boolean {
+  #isExitUnreported(): boolean {
     return [...this.#watched.values()].some(({ pid }) => this.#components.shims.isGone(pid));
   }
 
   /** A process may take long to end, as with much memory; then its shim answers. */
-  #lookAtShim(id: string, watched: Watched): void {
+  #checkShim(id: string, watched: Watched): void {
     const { logger, shims } = this.#components;
     const ended = shims.unreaped(id, watched.pid);
     if (!ended) return;

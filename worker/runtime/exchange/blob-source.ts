@@ -11,7 +11,7 @@ import { keyOf } from './proof.ts';
 
 const PIECE_BYTES = 256 * 1024;
 /** Who waits for more has found another source long before. */
-const SILENCE_MS = 20_000;
+const STALL_TIMEOUT_MS = 20_000;
 /** On a manifest or index that a registry gave to somebody who logged in. */
 export const PRIVATE_LABEL = 'swarm/private';
 /** On one that no registry gave: it was built, loaded or imported on a node of the swarm. */
@@ -105,7 +105,7 @@ export class BlobSource {
       for (let at = start; at < download.size; ) {
         if (download.end <= at) {
           if (download.isOver) return;
-          if (!(await endsWithin(clock, SILENCE_MS, download.change()))) return;
+          if (!(await endsWithin(clock, STALL_TIMEOUT_MS, download.change()))) return;
           continue;
         }
         file ??= await this.#openPart(download.digest);
@@ -126,10 +126,10 @@ export class BlobSource {
   /** An unfinished write has a folder with its data and its name. The data keep their file when it ends. */
   async #openPart(digest: string): Promise<FileHandle> {
     const ingest = join(await this.#contentRoot(), 'ingest');
-    for (const folder of await readdir(ingest)) {
-      const name = await readFile(join(ingest, folder, 'ref'), 'utf8').catch(() => '');
+    for (const directory of await readdir(ingest)) {
+      const name = await readFile(join(ingest, directory, 'ref'), 'utf8').catch(() => '');
       if (!name.endsWith(`/layer-${digest}`)) continue;
-      const file = await open(join(ingest, folder, 'data')).catch(() => undefined);
+      const file = await open(join(ingest, directory, 'data')).catch(() => undefined);
       if (file) return file;
     }
     return this.#openWhole(digest);

@@ -22,8 +22,8 @@ import { REGISTRY, Tracker } from './tracker.ts';
 
 /** Sooner had from the registry than found elsewhere. */
 const SMALL_BYTES = 256 * 1024;
-const ASKED_AT_ONCE = 20;
-const ANSWER_MS = 4_000;
+const PARALLEL_QUERIES = 20;
+const RESPONSE_TIMEOUT_MS = 4_000;
 
 export interface ExchangeComponents {
   readonly members: Members;
@@ -50,15 +50,15 @@ export class Exchange {
   readonly #downloads = new Downloads();
   readonly #client: MemberClient;
   readonly #tracker: Tracker;
-  readonly #shelf: BlobSource;
+  readonly #blobSource: BlobSource;
 
   constructor(components: ExchangeComponents) {
     const { members } = components;
     this.#parts = components;
     this.#client = new MemberClient({ members });
     this.#tracker = new Tracker(components);
-    this.#shelf = new BlobSource({ ...components, downloads: this.#downloads });
-    new MemberServer({ ...components, shelf: this.#shelf, tracker: this.#tracker });
+    this.#blobSource = new BlobSource({ ...components, downloads: this.#downloads });
+    new MemberServer({ ...components, blobSource: this.#blobSource, tracker: this.#tracker });
   }
 
   async close(): Promise<void> {
@@ -75,7 +75,7 @@ export class Exchange {
   }
 
   end(download: Download, { isWhole }: { isWhole: boolean }): void {
-    if (isWhole) this.#shelf.add(download.digest);
+    if (isWhole) this.#blobSource.add(download.digest);
     this.#downloads.end(download);
   }
 
@@ -85,8 +85,10 @@ export class Exchange {
     const keys = [keyOf(digest)];
     const late = () => new Error('no response');
     const answers = nodeIds.map(async (nodeId) => {
-      if (nodeId === members.nodeId) return this.#shelf.has(keys);
-      return within(clock, { ms: ANSWER_MS, late }, () => this.#client.holdings(nodeId, keys));
+      if (nodeId === members.nodeId) return this.#blobSource.has(keys);
+      return within(clock, { ms: RESPONSE_TIMEOUT_MS, late }, () =>
+        this.#client.holdings(nodeId, keys),
+      );
     });
     const held = await Promise.allSettled(answers);
     return nodeIds.filter((_, i) => {
@@ -111,7 +113,7 @@ export class Exchange {
     for (let at = start; at < size; ) {
       signal?.throwIfAborted();
       const from = await route.choose(at);
-      if (from === undefined) throw failure ?? nobodyHas(digest);
+      if (from === undefined) throw failure ?? notAvailable(digest);
       onSource?.(from === REGISTRY ? undefined : from);
       const isRegistry = from === REGISTRY && repository !== undefined;
       const leaving = new AbortController();
@@ -187,8 +189,8 @@ export class Exchange {
   async document(digest: string): Promise<{ data: Buffer; nodeId: string } | undefined> {
     const { members, random } = this.#parts;
     const others = shuffled(random, members.others());
-    for (let at = 0; at < others.length; at += ASKED_AT_ONCE) {
-      const asked = others.slice(at, at + ASKED_AT_ONCE).map(async (nodeId) => {
+    for (let at = 0; at < others.length; at += PARALLEL_QUERIES) {
+      const asked = others.slice(at, at + PARALLEL_QUERIES).map(async (nodeId) => {
         const data = await readDocument(this.#client.blob(nodeId, digest, 0), digest);
         if (sha256(data) !== digest)
           throw new Error(`node ${nodeId} returned content that does not match the digest`);
@@ -201,7 +203,7 @@ export class Exchange {
   }
 }
 
-function nobodyHas(digest: string): SwarmError {
+function notAvailable(digest: string): SwarmError {
   const message = `this image is not in a registry, and no reachable node has a complete copy (${digest} is missing)`;
   return new SwarmError('SWM_UNAVAILABLE', message);
 }

@@ -4,10 +4,10 @@ import type { Members } from './members.ts';
 import { keyOf, proofOf } from './proof.ts';
 import type { DownloadReport } from './tracker.ts';
 
-const ANSWER_MS = 4_000;
+const RESPONSE_TIMEOUT_MS = 4_000;
 /** What does not come is looked for elsewhere long before. */
-const SILENCE_MS = 30_000;
-const ANSWER_BYTES_MAX = 256 * 1024;
+const IDLE_TIMEOUT_MS = 30_000;
+const RESPONSE_BYTES_MAX = 256 * 1024;
 
 type Init = Pick<Dispatcher.RequestOptions, 'body' | 'headers' | 'signal'> & { method?: 'POST' };
 
@@ -26,10 +26,10 @@ export class MemberClient {
   async #newAgent(): Promise<Agent> {
     const { Agent } = await http();
     return new Agent({
-      headersTimeout: ANSWER_MS,
-      bodyTimeout: SILENCE_MS,
+      headersTimeout: RESPONSE_TIMEOUT_MS,
+      bodyTimeout: IDLE_TIMEOUT_MS,
       connect: ({ hostname }, callback) => {
-        const late = AbortSignal.timeout(ANSWER_MS);
+        const late = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
         this.#members.dial(nodeIdOf(hostname), late).then(
           (connection) => callback(null, connection),
           (error: Error) => callback(error, null),
@@ -74,7 +74,7 @@ export class MemberClient {
     const init = { method: 'POST', body: JSON.stringify(message) } as const;
     const { body, statusCode } = await this.#request(nodeId, path, init);
     const tooLong = () => new Error(`the response from node ${nodeId} is too large`);
-    const answer = await readAtMost(body, ANSWER_BYTES_MAX, tooLong);
+    const answer = await readAtMost(body, RESPONSE_BYTES_MAX, tooLong);
     if (statusCode !== 200) throw new Error(`node ${nodeId} returned HTTP ${statusCode}`);
     return JSON.parse(answer.toString('utf8'));
   }

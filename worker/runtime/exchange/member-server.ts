@@ -16,7 +16,7 @@ const REQUEST_BYTES_MAX = 256 * 1024;
 
 export interface MemberServerComponents {
   readonly members: Members;
-  readonly shelf: BlobSource;
+  readonly blobSource: BlobSource;
   readonly tracker: Tracker;
   readonly logger: Logger;
 }
@@ -59,7 +59,7 @@ export class MemberServer {
       return reply(response, { from: this.#parts.tracker.turn(client, turnOf(json)) });
     }
     if (method === 'POST' && url === '/holdings') {
-      return reply(response, { keys: await this.#parts.shelf.has(json.strings('keys')) });
+      return reply(response, { keys: await this.#parts.blobSource.has(json.strings('keys')) });
     }
     response.writeHead(404).end();
   }
@@ -70,8 +70,8 @@ export class MemberServer {
     { headers }: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
-    const { members, shelf } = this.#parts;
-    const item = await shelf.find(key);
+    const { members, blobSource } = this.#parts;
+    const item = await blobSource.find(key);
     const ends = { client, server: members.nodeId ?? '' };
     // The same answer for both: who does not know the digest does not learn whether it is here.
     if (!item || !isProof(`${headers['x-proof']}`, item.digest, ends)) {

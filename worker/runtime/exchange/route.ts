@@ -6,8 +6,8 @@ import { keyOf, trackersOf } from './proof.ts';
 import type { Survey } from './survey.ts';
 import { REGISTRY, type Tracker } from './tracker.ts';
 
-const TRACKERS_ASKED = 3;
-const TRACKER_PATIENCE_MS = 1_500;
+const TRACKERS_QUERIED = 3;
+const TRACKER_TIMEOUT_MS = 1_500;
 export const REPORT_INTERVAL_MS = 1_000;
 /** After so long one can say what a source gives: it may take its time to begin. */
 const TRIAL_MS = 500;
@@ -127,10 +127,12 @@ export class Route {
     const turn = { key: this.#key, ...progress, registry: this.#hasRegistry, holders, failed };
     const trackers = trackersOf(this.#key, [self, ...members.others()]);
     const late = () => new Error('no response');
-    for (const nodeId of trackers.filter((one) => !this.#deaf.has(one)).slice(0, TRACKERS_ASKED)) {
+    for (const nodeId of trackers
+      .filter((one) => !this.#deaf.has(one))
+      .slice(0, TRACKERS_QUERIED)) {
       if (nodeId === self) return tracker.turn(self, turn);
       try {
-        const limit = { ms: TRACKER_PATIENCE_MS, late };
+        const limit = { ms: TRACKER_TIMEOUT_MS, late };
         return await within(clock, limit, () => client.turn(nodeId, turn));
       } catch {
         this.#deaf.add(nodeId);

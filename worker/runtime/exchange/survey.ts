@@ -5,8 +5,8 @@ import type { MemberClient } from './member-client.ts';
 import type { Members } from './members.ts';
 import { keyOf } from './proof.ts';
 
-const ASKED_MAX = 20;
-const PATIENCE_MS = 2_000;
+const QUERIED_NODES_MAX = 20;
+const QUERY_TIMEOUT_MS = 2_000;
 
 export interface SurveyComponents {
   readonly members: Members;
@@ -43,11 +43,11 @@ export class Survey {
     const keys = digests.map(keyOf);
     const holders = new Map<string, string[]>(keys.map((key) => [key, []]));
     const late = () => new Error('no response');
-    const others = shuffled(random, members.others()).slice(0, ASKED_MAX);
+    const others = shuffled(random, members.others()).slice(0, QUERIED_NODES_MAX);
     const asked = new Set(origin ? [origin, ...others] : others);
     await Promise.all(
       [...asked].map(async (nodeId) => {
-        const answer = within(clock, { ms: PATIENCE_MS, late }, () =>
+        const answer = within(clock, { ms: QUERY_TIMEOUT_MS, late }, () =>
           client.holdings(nodeId, keys),
         );
         for (const key of await answer.catch(() => [])) holders.get(key)?.push(nodeId);

@@ -39,12 +39,12 @@ interface Loader {
 type Loaders = ReadonlyMap<string, Loader>;
 
 /** Downloads tell of themselves every second. */
-const SILENT_MS = 5_000;
+const REPORT_TIMEOUT_MS = 5_000;
 /** After this long without a byte from the registry another node tries it as well. */
 const STUCK_MS = 2_000;
 const MOMENT_MS = 1_000;
 /** A node that has the next byte and does not send it for so long does not send it at all. */
-const MUTE_MS = 4_000;
+const SEND_TIMEOUT_MS = 4_000;
 /** A node that has a blob may have removed it: then the one that asks it says so. */
 const KEPT_MS = 24 * 3600 * 1000;
 /** A registry that needs no longer for the rest is not slower than a way through other nodes. */
@@ -94,7 +94,7 @@ export class Tracker {
     const choices = [...loaders].flatMap(([id, loader]) => {
       if (id === nodeId || turn.failed.includes(id)) return [];
       const hasNext = loader.whole || loader.at > turn.at;
-      if (id === before && hasNext && turn.idleMs > MUTE_MS) return [];
+      if (id === before && hasNext && turn.idleMs > SEND_TIMEOUT_MS) return [];
       // Who reads from the registry, slowly or not, goes on until somebody has as much.
       const ahead = before === REGISTRY ? 0 : MOMENT_MS;
       const willHaveNext = id === before || positionOf(loader, now + ahead) >= turn.at;
@@ -115,7 +115,7 @@ export class Tracker {
   #loadersOf(key: string, now: number): Map<string, Loader> {
     const loaders = this.#blobs.get(key) ?? new Map<string, Loader>();
     for (const [id, { heardAt, whole }] of loaders) {
-      if (now - heardAt > (whole ? KEPT_MS : SILENT_MS)) loaders.delete(id);
+      if (now - heardAt > (whole ? KEPT_MS : REPORT_TIMEOUT_MS)) loaders.delete(id);
     }
     // The one that was asked for last is the last to be forgotten.
     this.#blobs.delete(key);

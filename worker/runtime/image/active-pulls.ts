@@ -3,18 +3,18 @@ import type { Descriptor, PullState } from './types.ts';
 /** Adds up how far the layers of an image are. */
 export class ActivePulls {
   readonly #total: number;
-  readonly #tell: (arrival: PullState) => void;
+  readonly #notify: (pullState: PullState) => void;
   readonly #current = new Map<string, number>();
 
-  constructor(layers: readonly Descriptor[], tell: (arrival: PullState) => void) {
+  constructor(layers: readonly Descriptor[], notify: (pullState: PullState) => void) {
     this.#total = layers.reduce((sum, { size }) => sum + size, 0);
-    this.#tell = tell;
+    this.#notify = notify;
   }
 
   /** `from` is a member of the swarm, or undefined for the registry. */
   moved(digest: string, end: number, from: string | undefined): void {
     this.#current.set(digest, end);
     const current = [...this.#current.values()].reduce((sum, one) => sum + one, 0);
-    this.#tell({ current, total: this.#total, from });
+    this.#notify({ current, total: this.#total, from });
   }
 }

@@ -26,7 +26,7 @@ export interface FetchInit {
   readonly survey?: Survey | undefined;
   readonly lease: string;
   readonly line?: LayerProgress;
-  readonly arrivals?: ActivePulls;
+  readonly activePulls?: ActivePulls;
   readonly signal?: AbortSignal;
 }
 
@@ -71,7 +71,7 @@ export class BlobFetcher {
       const onWritten = (end: number) => {
         download.moveTo(end);
         // Not before it is known who has the rest.
-        if (from ?? repository) init.arrivals?.moved(blob.digest, end, from);
+        if (from ?? repository) init.activePulls?.moved(blob.digest, end, from);
       };
       await this.#write(blob, { ...init, onWritten }, (offset) => {
         return exchange.blob(blob, offset, { ...init, survey, onSource });

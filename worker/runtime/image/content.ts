@@ -105,14 +105,14 @@ export class ContentStore {
     return this.#write(source, options, typeof source === 'function');
   }
 
-  async #write(source: Source, options: WriteOptions, goesOn: boolean): Promise<Written> {
+  async #write(source: Source, options: WriteOptions, resumes: boolean): Promise<Written> {
     const { expected, labels, ref } = options;
     const writer = new Writer(this.#client, options);
     let result = expected;
     let start = 0;
     try {
       start = await writer.open();
-      const isUsable = goesOn && start <= (expected?.size ?? start);
+      const isUsable = resumes && start <= (expected?.size ?? start);
       if (start > 0 && !isUsable) start = await writer.restart();
       result = await fill(writer, source, { start, options });
       await writer.commit(result);

@@ -6,7 +6,7 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 /** What containerd says of it names a file of its own, and not what to do. */
-export function diskFullFor(image: string, error: unknown): unknown {
+export function explainDiskFull(image: string, error: unknown): unknown {
   if (!isDiskFull(error)) return error;
   const message = `no disk space left on this node for ${image}: free up space, for example with "image prune -a"`;
   return new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { cause: error });

@@ -10,7 +10,7 @@ import { documentType, type FetchedManifest, type Repository } from './registry.
 import { isIndexType } from './types.ts';
 
 /** After this, members are asked too. */
-const REGISTRY_PATIENCE_MS = 1_000;
+const REGISTRY_TIMEOUT_MS = 1_000;
 
 export interface ImageSourceComponents {
   readonly clock: Clock;
@@ -52,11 +52,11 @@ export class ImageSource {
     }
     const asked = this.#repository.manifest(digest ?? tag ?? 'latest');
     if (!digest) return asked;
-    const answered = endsWithin(this.#parts.clock, REGISTRY_PATIENCE_MS, asked);
+    const answered = endsWithin(this.#parts.clock, REGISTRY_TIMEOUT_MS, asked);
     if (await answered.catch(() => false)) return asked;
     const held = await this.#held(digest);
     if (held) this.#repository = undefined;
-    return held ?? asked.catch((error) => alsoNotHeld(error, this.#whyNotHeld));
+    return held ?? asked.catch((error) => withExchangeReason(error, this.#exchangeReason));
   }
 
   /** One that the index names. */
@@ -64,10 +64,13 @@ export class ImageSource {
     if (this.#repository) return this.#repository.manifest(digest);
     const held = await this.#held(digest);
     if (held) return held;
-    throw new SwarmError('SWM_NOT_FOUND', `manifest ${digest} is missing, and ${this.#whyNotHeld}`);
+    throw new SwarmError(
+      'SWM_NOT_FOUND',
+      `manifest ${digest} is missing, and ${this.#exchangeReason}`,
+    );
   }
 
-  get #whyNotHeld(): string {
+  get #exchangeReason(): string {
     return this.#parts.exchange
       ? 'no other node could provide the image'
       : 'this node does not fetch images from other nodes because image-exchange is false';
@@ -96,7 +99,7 @@ export class ImageSource {
 }
 
 /** The image may have been made on a node that is away: the registry alone is not to blame. */
-function alsoNotHeld(error: unknown, why: string): never {
+function withExchangeReason(error: unknown, why: string): never {
   const { code, hint = '' } = isSwarmError(error) ? error : { code: 'SWM_UNAVAILABLE' as const };
   const message = `${errorMessage(error)}, and ${why}`;
   throw new SwarmError(code, message, { cause: error, ...(hint ? { hint } : {}) });

@@ -7,7 +7,7 @@ import { withLease } from '../containerd/lease.ts';
 import { type ArchiveContent, readArchive } from './archive-reader.ts';
 import type { Assembler } from './assemble.ts';
 import type { ContentStore } from './content.ts';
-import { diskFullFor } from './disk-full.ts';
+import { explainDiskFull } from './disk-full.ts';
 import { parseDocument, parseIndex } from './documents.ts';
 import { selectManifest } from './platform.ts';
 import { canonicalName, familiarReference, parseReference } from './reference.ts';
@@ -60,7 +60,7 @@ export async function loadArchive(
       hint: 'Create the archive with docker save. For a tar of a root filesystem, use import.',
     });
   });
-  return loading.catch((error: unknown) => Promise.reject(diskFullFor('the archive', error)));
+  return loading.catch((error: unknown) => Promise.reject(explainDiskFull('the archive', error)));
 }
 
 class Loader {

@@ -10,7 +10,7 @@ import { ActivePulls } from './active-pulls.ts';
 import type { Assembler } from './assemble.ts';
 import { BlobFetcher } from './blob-fetcher.ts';
 import { type ContentStore, sha256 } from './content.ts';
-import { diskFullFor } from './disk-full.ts';
+import { explainDiskFull } from './disk-full.ts';
 import { parseIndex, parseManifest } from './documents.ts';
 import { CONTENT_REFERENCE } from './gc-labels.ts';
 import { checkDocumentLimits, checkManifestLimits } from './image-limits.ts';
@@ -63,11 +63,11 @@ export interface PullOptions {
   readonly platform: Platform;
   readonly auth?: RegistryAuth | undefined;
   readonly progress?: Progress | undefined;
-  readonly onArrival?: ((arrival: PullState) => void) | undefined;
+  readonly onPullState?: ((pullState: PullState) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-type News = ProgressMessage | { readonly arrival: PullState };
+type PullEvent = ProgressMessage | { readonly pullState: PullState };
 
 /** Brings images from registries. Pulls of the same image at the same time are one. */
 export class Puller {
@@ -75,8 +75,8 @@ export class Puller {
   readonly #hosts: RegistryHostInit;
   readonly #fetcher: BlobFetcher;
   readonly #leases: PullLeases;
-  readonly #shared = new SharedWork<News, StoredImage>({
-    replayed: (news) => !('arrival' in news) && news.progress === undefined,
+  readonly #shared = new SharedWork<PullEvent, StoredImage>({
+    replayed: (event) => !('pullState' in event) && event.progress === undefined,
   });
 
   constructor(components: PullerComponents, init: RegistryHostInit) {
@@ -87,17 +87,17 @@ export class Puller {
   }
 
   pull(reference: Reference, options: PullOptions): Promise<StoredImage> {
-    const { auth, onArrival, platform, progress, signal } = options;
-    const listener = (news: News) =>
-      'arrival' in news ? onArrival?.(news.arrival) : progress?.(news);
+    const { auth, onPullState, platform, progress, signal } = options;
+    const listener = (event: PullEvent) =>
+      'pullState' in event ? onPullState?.(event.pullState) : progress?.(event);
     // Credentials are part of the key: nobody gets an image through somebody else's.
     const identity = auth ? sha256(Buffer.from(JSON.stringify(auth))) : '';
     const key = [canonicalName(reference), platformText(platform), identity].join(' ');
     return this.#shared.join(
       key,
-      (tell, shared) => {
-        const onArrival = (arrival: PullState) => tell({ arrival });
-        const work = { auth, platform, progress: tell, onArrival, signal: shared };
+      (notify, shared) => {
+        const onPullState = (pullState: PullState) => notify({ pullState });
+        const work = { auth, platform, progress: notify, onPullState, signal: shared };
         return this.#pull(reference, work);
       },
       { listener, ...(signal ? { signal } : {}) },
@@ -144,10 +144,10 @@ export class Puller {
 
   async #pull(
     reference: Reference,
-    options: PullOptions & Pick<FetchContext, 'onArrival' | 'progress' | 'signal'>,
+    options: PullOptions & Pick<FetchContext, 'onPullState' | 'progress' | 'signal'>,
   ): Promise<StoredImage> {
     const { images } = this.#parts;
-    const { auth, onArrival, platform, progress, signal } = options;
+    const { auth, onPullState, platform, progress, signal } = options;
     const repository = isIdAsName(reference)
       ? undefined
       : new Repository(reference, { ...this.#hosts, auth, signal });
@@ -161,14 +161,14 @@ export class Puller {
     const pulled = this.#leases.run(top.descriptor.digest, async (lease) => {
       const manifest = await this.#selectManifest(source, top, platform);
       const labels = originLabels(source, auth);
-      const context = { source, labels, lease, onArrival, progress, signal };
+      const context = { source, labels, lease, onPullState, progress, signal };
       const stored = await this.#fetchImage(manifest, context);
       if (top !== manifest) await this.#keepIndex(top, manifest, { labels, lease });
       await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
       return stored;
     });
     const image = await pulled.catch((error: unknown) => {
-      throw diskFullFor(familiarName(reference), error);
+      throw explainDiskFull(familiarName(reference), error);
     });
     const same = before?.target.digest === image.manifestDescriptor.digest;
     const familiar = familiarReference(reference);
@@ -215,7 +215,7 @@ export class Puller {
     checkDocumentLimits(fetched.data, 'manifest');
     const manifest = parseManifest(fetched.data);
     checkManifestLimits(manifest);
-    const arrivals = new ActivePulls(manifest.layers, context.onArrival);
+    const activePulls = new ActivePulls(manifest.layers, context.onPullState);
     const digests = [manifest.config, ...manifest.layers].map(({ digest }) => digest);
     const init = { lease, repository, signal, survey: exchange?.survey(digests, origin) };
     const lines = manifest.layers.map(
@@ -234,7 +234,7 @@ export class Puller {
         signal.throwIfAborted();
         const known = await unpacker.has(chain[index] as string);
         const before = known && (await content.has(layer.digest));
-        await this.#fetcher.fetch(layer, { ...init, line, arrivals });
+        await this.#fetcher.fetch(layer, { ...init, line, activePulls });
         line.status(before ? 'Already exists' : 'Download complete');
         return before;
       }),
@@ -258,7 +258,7 @@ interface FetchContext {
   readonly labels: Record<string, string>;
   readonly lease: string;
   readonly progress: Progress;
-  readonly onArrival: (arrival: PullState) => void;
+  readonly onPullState: (pullState: PullState) => void;
   readonly signal: AbortSignal;
 }
 

@@ -15,7 +15,7 @@ export class SharedWork<Message, Result> {
 
   join(
     key: string,
-    work: (tell: (message: Message) => void, signal: AbortSignal) => Promise<Result>,
+    work: (notify: (message: Message) => void, signal: AbortSignal) => Promise<Result>,
     caller: { listener?: (message: Message) => void; signal?: AbortSignal },
   ): Promise<Result> {
     let shared = this.#running.get(key);
@@ -35,19 +35,19 @@ class Shared<Message, Result> {
   #callers = 0;
 
   constructor(
-    work: (tell: (message: Message) => void, signal: AbortSignal) => Promise<Result>,
+    work: (notify: (message: Message) => void, signal: AbortSignal) => Promise<Result>,
     replayed: (message: Message) => boolean,
     done: () => void,
   ) {
     // Each request of a download listens. Not 0, of which Node 20 says that the signal is none.
     setMaxListeners(Number.POSITIVE_INFINITY, this.#abort.signal);
-    const tell = (message: Message) => {
+    const notify = (message: Message) => {
       if (replayed(message)) this.#told.push(message);
       for (const listener of this.#listeners) listener(message);
     };
     // Not before the first caller listens.
     this.#result = Promise.resolve()
-      .then(() => work(tell, this.#abort.signal))
+      .then(() => work(notify, this.#abort.signal))
       .finally(done);
     // Each caller gets the failure; one that nobody waits for any more is none.
     this.#result.catch(() => {});

@@ -14,9 +14,9 @@ const BLOCK_BYTES = 512;
  * SWM_INVALID_ARGUMENT when it is no tar or ends too early.
  */
 export async function* tarEntries(tar: AsyncIterable<Uint8Array>): AsyncGenerator<Entry> {
-  let filledUp = 0;
+  let padding = 0;
   const whole = inBlocks(await decompressed(tar), (missing) => {
-    filledUp = missing;
+    padding = missing;
   });
   const source = Readable.from(whole, { objectMode: false });
   const entries = extract();
@@ -31,7 +31,7 @@ export async function* tarEntries(tar: AsyncIterable<Uint8Array>): AsyncGenerato
       lastSize = entry.header.size ?? 0;
       yield entry;
     }
-    if (filledUp > toBlock(lastSize)) throw new Error('Unexpected end of data');
+    if (padding > toBlock(lastSize)) throw new Error('Unexpected end of data');
   } catch (error) {
     if (isSwarmError(error)) throw error;
     // Whoever sends it may be gone, which says nothing of the archive.

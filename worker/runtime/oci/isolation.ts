@@ -24,10 +24,10 @@ export function checkIsolation(host: HostConfig): void {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid user namespace mode: ${UsernsMode}`);
   }
   if (DeviceRequests && DeviceRequests.length > 0) {
-    throw notDone(
+    throw notImplemented(
       'devices can only be specified by path (--device), not by driver or capability (--gpus)',
     );
   }
 }
 
-const notDone = (message: string) => new SwarmError('SWM_NOT_IMPLEMENTED', message);
+const notImplemented = (message: string) => new SwarmError('SWM_NOT_IMPLEMENTED', message);

@@ -10,7 +10,7 @@ export function defaultSeccompProfile(): SeccompProfile {
     defaultAction: 'SCMP_ACT_ERRNO',
     defaultErrnoRet: 1, // EPERM
     archMap: architectures(),
-    syscalls: [...forEverybody(), ...forArchitectures(), ...forCapabilities(), ...cloning()],
+    syscalls: [...unconditionalRules(), ...forArchitectures(), ...forCapabilities(), ...cloning()],
   };
 }
 
@@ -33,7 +33,7 @@ function architectures(): NonNullable<SeccompProfile['archMap']> {
   }));
 }
 
-function forEverybody(): SeccompRule[] {
+function unconditionalRules(): SeccompRule[] {
   const personalities = [0, 0x8, 0x20000, 0x20008, 0xffffffff]; // Linux, its variants, and "which?"
   return [
     ...Object.values(HARMLESS).map((names) => allow(names)),

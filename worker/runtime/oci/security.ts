@@ -16,7 +16,7 @@ export interface SecurityFeatures extends SeccompMachine {
   readonly seccomp: boolean;
   readonly apparmor: AppArmorState;
   /** Files of this machine's processors that tell what other programs do. */
-  readonly processorPaths: readonly string[];
+  readonly cpuThrottlePaths: readonly string[];
 }
 
 /** How far a container gets. */
@@ -77,9 +77,9 @@ export function containerSecurity(host: HostConfig, features: SecurityFeatures):
 /** What a container cannot see, or not change, of /proc and /sys. */
 export function systemPaths(
   { MaskedPaths, Privileged, ReadonlyPaths }: HostConfig,
-  { processorPaths }: Pick<SecurityFeatures, 'processorPaths'>,
+  { cpuThrottlePaths }: Pick<SecurityFeatures, 'cpuThrottlePaths'>,
 ): Pick<ContainerSecurity, 'maskedPaths' | 'readonlyPaths'> {
-  const masked = Privileged ? [] : [...MASKED_PATHS, ...processorPaths];
+  const masked = Privileged ? [] : [...MASKED_PATHS, ...cpuThrottlePaths];
   // A client that shows everything to a container gives empty lists.
   return {
     maskedPaths: MaskedPaths ?? masked,

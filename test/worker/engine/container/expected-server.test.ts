@@ -18,11 +18,11 @@ test('a task is waited for at its published ports, or for a moment at those of i
   ];
   assert.deepEqual(expectedServer(record(['8080/tcp'], published)), {
     ports: [80],
-    patienceMs: 10_000,
+    timeoutMs: 10_000,
   });
   assert.deepEqual(expectedServer(record(['8080/tcp', '53/udp'], [])), {
     ports: [8080],
-    patienceMs: 2_000,
+    timeoutMs: 2_000,
   });
 });
 

@@ -41,7 +41,7 @@ test('a containerd that starts slowly is waited for while it lives, and named on
   assert.equal(warnings.length, 2);
 });
 
-test('where each look at it takes long, it is left the processor', async (t) => {
+test('slow readiness checks back off, leaving it the CPU', async (t) => {
   const dir = await tempDir(t);
   let looks = 0;
   const clock = Object.assign(new VirtualClock(), { monotonic: () => 100 * looks++ });

@@ -99,7 +99,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     const first = a.puller.pull(parseReference(registry.reference), {
       platform: a.platform,
       signal: cut.signal,
-      onArrival: ({ current }) => current >= SIZE / 2 && cut.abort(),
+      onPullState: ({ current }) => current >= SIZE / 2 && cut.abort(),
     });
     await assert.rejects(first);
     await eventually(() => assert.equal(registry.readers, 0));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
-import { diskFullFor } from '../../../worker/runtime/image/disk-full.ts';
+import { explainDiskFull } from '../../../worker/runtime/image/disk-full.ts';
 import { type LoadComponents, loadArchive } from '../../../worker/runtime/image/load.ts';
 import { withRetries } from '../../../worker/runtime/image/retries.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
@@ -17,10 +17,10 @@ test('a full disk ends a download at once, and the reason says what to do', asyn
   });
   await assert.rejects(download, full);
   assert.equal(attempts, 1);
-  const { message } = diskFullFor('app:v1', full) as Error;
+  const { message } = explainDiskFull('app:v1', full) as Error;
   assert.match(message, /^no disk space left on this node for app:v1: free up space/);
   const other = new Error('reset');
-  assert.equal(diskFullFor('app:v1', other), other);
+  assert.equal(explainDiskFull('app:v1', other), other);
 });
 
 test('so does that of a load', async () => {
