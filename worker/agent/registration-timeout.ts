@@ -5,14 +5,13 @@ const MIN_MS = 5_000;
 const MAX_MS = 20_000;
 
 /**
- * How long a manager may take to register a node, in milliseconds: twice as long after each time that was too short.
- * Who gives up and asks again adds to what a slow or busy manager has to do: with the same patience each time, a node
- * might never get a session.
+ * The timeout for registering with a manager, in ms. It doubles after each expiry: retries add load
+ * to a slow or busy manager, so with a fixed timeout a node might never get a session.
  */
 export class RegistrationTimeout {
   #ms = MIN_MS;
 
-  /** Rejects as `ask` does, which is to reject with SWM_TIMEOUT after the time that it is given. */
+  /** Runs `ask`, which must reject with SWM_TIMEOUT after the timeout that it is passed. */
   async wait<T>(clock: Clock, ask: (ms: number) => Promise<T>): Promise<T> {
     const start = clock.monotonic();
     try {

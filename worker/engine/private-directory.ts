@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { SwarmError } from '../../common/errors.ts';
 
 /**
- * Makes a folder whose content is for this user alone, or makes one so that was there before: `mode`
- * (0710, say) is its own, and what is in it is closed to others, but for sockets. Throws
- * SWM_FAILED_PRECONDITION when the folder or something in it belongs to another user, who could change
+ * Creates a directory that is private to this user, or makes an existing one private. The directory
+ * gets `mode` (such as 0710); its entries, except sockets, are closed to other users. Throws
+ * SWM_FAILED_PRECONDITION if the directory or an entry is owned by another user, who could modify
  * it at any time.
  */
 export async function makePrivateDirectory(path: string, mode: number): Promise<void> {
@@ -15,14 +15,14 @@ export async function makePrivateDirectory(path: string, mode: number): Promise<
   for (const name of await readdir(path)) {
     const entry = join(path, name);
     await checkOwner(entry);
-    // It may be elsewhere, behind a link, where the mode of `path` does not protect it.
+    // A symlink's target may be outside `path`, whose mode then does not protect it.
     const target = await stat(entry).catch(() => undefined);
     if (target?.isDirectory()) await chmod(entry, 0o700);
     else if (target?.isFile()) await chmod(entry, target.mode & 0o700);
   }
 }
 
-/** The link, and what it leads to. */
+/** Checks the owner of both a symlink and its target. */
 async function checkOwner(path: string): Promise<void> {
   const own = process.getuid?.();
   const found = await lstat(path);

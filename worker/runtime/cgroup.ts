@@ -5,15 +5,15 @@ import { type Clock, sleep } from '../../common/async/clock.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
-/** What is written where, in version 1 and in version 2. */
+/** The file and value that thaw a cgroup, in v1 and in v2. */
 const THAWED = { 'freezer.state': 'THAWED', 'cgroup.freeze': '0' };
 const POLL_MS = 20;
-/** After SIGKILL only the kernel can be in the way. */
+/** After SIGKILL, only the kernel can delay the exit. */
 const KILL_TIMEOUT_MS = 10_000;
 
 /**
- * Kills all processes of a control group until it, and all below it, can be removed, in every
- * hierarchy. `path` begins with a slash. Throws EBUSY when that takes more than 10 s.
+ * Kills a cgroup's processes until it and its descendants can be removed, in every hierarchy.
+ * `path` starts with a slash. Throws EBUSY after 10 s.
  */
 export async function killCgroup(clock: Clock, path: string): Promise<void> {
   for (const root of [CGROUP_ROOT, ...(await hierarchies())]) {
@@ -22,19 +22,19 @@ export async function killCgroup(clock: Clock, path: string): Promise<void> {
   }
 }
 
-/** Without the help of runc. Nothing happens where there is no such group. */
+/** Thaws a cgroup without runc. Does nothing if the cgroup does not exist. */
 export async function thawCgroup(path: string): Promise<void> {
   for (const root of [CGROUP_ROOT, ...(await hierarchies())]) await thaw(join(root, path));
 }
 
-/** False when `pid` is not, or no longer, a process of the control group, or of one below it. */
+/** Returns false if `pid` is not in the cgroup or one of its descendants. */
 export async function signalMember(path: string, pid: number, signal: number): Promise<boolean> {
   const groups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => '');
   if (!groups.includes(`:${path}\n`) && !groups.includes(`:${path}/`)) return false;
   return kill(pid, signal);
 }
 
-/** Version 1 has one tree for each controller. */
+/** cgroup v1 has one hierarchy per controller. */
 async function hierarchies(): Promise<string[]> {
   const entries = await readdir(CGROUP_ROOT, { withFileTypes: true });
   return entries.flatMap((entry) => (entry.isFile() ? [] : [join(CGROUP_ROOT, entry.name)]));
@@ -58,7 +58,7 @@ async function removeGroup(group: string): Promise<void> {
   }
   const processes = await readFile(join(group, 'cgroup.procs'), 'utf8').catch(() => '');
   for (const pid of processes.split('\n').map(Number)) if (pid > 0) kill(pid);
-  // In version 1 a frozen process dies only when it is thawed.
+  // In cgroup v1, a frozen process dies only after it is thawed.
   await thaw(group);
   await rmdir(group).catch((error) => {
     if (errorCode(error) !== 'ENOENT') throw error;
@@ -71,7 +71,7 @@ async function thaw(group: string): Promise<void> {
   }
 }
 
-/** False when it has ended. */
+/** Returns false if the process has already exited. */
 export function kill(pid: number, signal: number | 'SIGKILL' = 'SIGKILL'): boolean {
   try {
     return process.kill(pid, signal);

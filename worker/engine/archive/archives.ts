@@ -36,7 +36,7 @@ export interface ArchivesComponents {
   readonly volumes: Volumes;
 }
 
-/** Files in and out of containers, running or not. */
+/** Copies files into and out of containers, running or not. */
 export class Archives {
   readonly #parts: ArchivesComponents;
   readonly #dir: string;
@@ -50,10 +50,10 @@ export class Archives {
     return this.#use(entry, path, async (root) => statPath(root, path));
   }
 
-  /** Fails before the first byte when there is nothing at `path`. The result has to be consumed. */
+  /** Fails before the first byte if `path` does not exist. The caller must consume the result. */
   async read(entry: ContainerEntry, path: string): Promise<AsyncIterable<Buffer>> {
     const tar = Readable.from(this.#read(entry, path), { objectMode: false });
-    // Who reads is told as well; when nobody does, the error is that they have left.
+    // The reader gets the error too; without a reader, the error only says that it has closed.
     tar.on('error', () => {});
     await once(tar, 'readable').catch((error) => {
       throw pathError(error, entry, path);
@@ -74,7 +74,7 @@ export class Archives {
     this.#parts.events.container('extract-to-dir', entry.record);
   }
 
-  /** The container's file system without what is mounted into it. */
+  /** The container's filesystem without its mounts. */
   async *export(entry: ContainerEntry): AsyncGenerator<Buffer> {
     const { events, random, runtime } = this.#parts;
     const mounts = readOnlyMounts(await runtime.snapshots.mounts(entry.id));
@@ -112,7 +112,7 @@ export class Archives {
     }
   }
 
-  /** A running container's own view, or its file system mounted for us. */
+  /** Opens a running container's mount namespace view, or mounts a stopped container's rootfs. */
   #open(entry: ContainerEntry): Promise<OpenRoot> {
     return entry.active ? this.#running(entry) : this.#mount(entry);
   }
@@ -122,7 +122,7 @@ export class Archives {
     return { root, close: async () => root.close() };
   }
 
-  /** Under the container's lock until it is closed: mounted twice, it could be damaged. */
+  /** Holds the container's lock until closed: mounting the rootfs twice could corrupt it. */
   #mount(entry: ContainerEntry): Promise<OpenRoot> {
     return new Promise((resolve, reject) => {
       const held = entry.lock.run(async () => {
@@ -159,7 +159,7 @@ export class Archives {
       const etc = etcFiles(join(this.#dir, id)).map((file) => ({ ...file, readWrite: true }));
       const kept = record.mounts.filter(({ type }) => type !== 'tmpfs');
       for (const one of parentsFirst([...etc, ...kept])) this.#show(root, one);
-      // Before the first start nobody knows what will be in them.
+      // These files have no content before the first start.
       for (const { destination } of etc) root.ensure(destination, 'file').close();
       if (record.hostConfig.ReadonlyRootfs) closeForWriting(root);
       await action(root);
@@ -168,7 +168,7 @@ export class Archives {
     }
   }
 
-  /** Has a file or directory of the host where the running container would have it. */
+  /** Exposes a host file or directory at the path where the running container would see it. */
   #show(root: RootedFs, { destination, readWrite, source }: Shown): void {
     const from = unlessMissing(() => this.#parts.volumes.hold(source));
     if (!from) return;
@@ -187,7 +187,7 @@ export class Archives {
   }
 }
 
-/** As the running container has it; what is mounted into it may be writable all the same. */
+/** Makes the rootfs read-only, as in the running container. Its mounts may still be writable. */
 function closeForWriting(root: RootedFs): void {
   const top = root.directory('/');
   try {

@@ -7,24 +7,24 @@ import { openRootfs, parentMounts, readOnlyMounts, upperLayer } from '../../runt
 import type { ContainerRecord } from '../container/record.ts';
 import { etcFiles } from '../network/etc-files.ts';
 
-/** Docker's numbers: 0 modified, 1 added, 2 deleted. */
+/** `Kind` uses Docker's numbers: 0 modified, 1 added, 2 deleted. */
 export interface Change {
   readonly Path: string;
   readonly Kind: 0 | 1 | 2;
 }
 
-/** Of every container. */
+/** Mounted in every container. */
 const SYSTEM_MOUNTS = ['/dev', '/proc', '/sys'];
 
-/** What somebody mounts in the container, and the directories that lead there. */
+/** The container's mount points and their parent directories. */
 interface Mounted {
   readonly places: ReadonlySet<string>;
   readonly above: ReadonlySet<string>;
 }
 
 /**
- * What a container's program has changed in its image's file system: the content of its own layer
- * without what the engine needed to mount something. `mountDir` is made for a moment.
+ * The container's changes to its image: the writable layer, minus the mount points that the engine
+ * created. `mountDir` is created temporarily.
  */
 export async function containerChanges(
   record: ContainerRecord,
@@ -49,7 +49,7 @@ export async function containerChanges(
   }
 }
 
-/** `old` is the same directory in the image, if it is there. */
+/** `old` is the same directory in the image, if it exists. */
 async function* changesBelow(
   dir: string,
   own: HeldFile,
@@ -88,12 +88,12 @@ function kindOf(now: Stats, before: HeldFile | undefined): Change['Kind'] {
   return before ? 0 : 1;
 }
 
-/** Made, or copied from the image as it was there. */
+/** Whether the directory is new, or an unchanged copy-up from the image. */
 function isSameDirectory(now: Stats, before: Stats = now): boolean {
   return now.mode === before.mode && now.uid === before.uid && now.gid === before.gid;
 }
 
-/** `whole` is the container's file system, mounted at no place. */
+/** `whole` is the container's filesystem, as a detached mount. */
 function mountedIn(whole: RootedFs, { injected, mounts }: ContainerRecord): Mounted {
   const paths = [
     ...SYSTEM_MOUNTS,

@@ -3,19 +3,19 @@ import { SwarmError } from '../../../common/errors.ts';
 import { extentsOf, type SparseMap } from './sparse-file.ts';
 
 const ATTRIBUTE = 'SCHILY.xattr.';
-/** Others are of other systems: macOS marks what was downloaded. */
+/** Other namespaces belong to other systems, such as the macOS quarantine attribute. */
 const LINUX_ATTRIBUTE = /^SCHILY\.xattr\.(security|system|trusted|user)\./;
 
-/** A file as an archive has it, with what is not in the header proper but in records before it. */
+/** A tar entry, including the data of its PAX records. */
 export interface ArchiveEntry {
   readonly header: Header;
   /** Extended attributes. */
   readonly attributes: readonly { readonly name: string; readonly value: Buffer }[];
-  /** Undefined for a file without holes. */
+  /** Undefined unless the file is sparse. */
   readonly sparse: SparseMap | undefined;
 }
 
-/** Throws SWM_INVALID_ARGUMENT for what would come out as something else. */
+/** Throws SWM_INVALID_ARGUMENT for entries that cannot be extracted faithfully. */
 export function archiveEntry(header: Header): ArchiveEntry {
   const pax = (header.pax ?? {}) as Readonly<Record<string, string>>;
   if (!header.type) {
@@ -43,7 +43,7 @@ export function archiveEntry(header: Header): ArchiveEntry {
   };
 }
 
-/** The archive's reader takes all records for text: bytes that are none are lost by then. */
+/** The tar reader decodes all records as UTF-8, so binary values are already lost. */
 function attribute(name: string, key: string, value: string) {
   const attributeName = key.slice(ATTRIBUTE.length);
   if (!value.includes('\uFFFD')) return { name: attributeName, value: Buffer.from(value) };
@@ -54,7 +54,10 @@ function attribute(name: string, key: string, value: string) {
   );
 }
 
-/** The three forms that GNU tar has for `--format=posix`; the first cannot be told from its records. */
+/**
+ * GNU tar has three sparse formats for `--format=posix`; the first cannot be recovered from its
+ * records.
+ */
 function sparseMap(name: string, pax: Readonly<Record<string, string>>): SparseMap | undefined {
   const version = `${pax['GNU.sparse.major'] ?? ''}.${pax['GNU.sparse.minor'] ?? ''}`;
   if (version === '1.0') return { name, size: Number(pax['GNU.sparse.realsize']) };

@@ -5,12 +5,12 @@ import { mkfifo, mknod, systemError } from '../../runtime/libc.ts';
 
 export type NewHeader = Partial<Header> & Pick<Header, 'name'>;
 
-/** The largest that fits into a tar's header proper. */
+/** The largest ID that fits in a ustar header. */
 const ID_MAX = 0o777777;
 const S_IFCHR = 0o020000;
 const S_IFBLK = 0o060000;
 
-/** What a tar says of a file. Undefined for sockets, which mean nothing to another process. */
+/** The tar header of a file. Undefined for sockets, which cannot be archived. */
 export function headerOf(file: HeldFile, name: string): NewHeader | undefined {
   const stats = file.stats();
   const { gid, mtime, rdev, size, uid } = stats;
@@ -28,7 +28,7 @@ export function headerOf(file: HeldFile, name: string): NewHeader | undefined {
   return { ...common, type, devmajor, devminor };
 }
 
-/** Makes an empty file of any type but a hard link. Throws EEXIST when there is something already. */
+/** Creates an empty file of any type except a hard link. Throws EEXIST if the name is taken. */
 export async function makeFile(
   dir: HeldFile,
   name: FileName,
@@ -45,12 +45,12 @@ export async function makeFile(
   else return dir.create(name);
   const made = dir.hold(name);
   if (headerOf(made, header.name)?.type === type) return made;
-  // Its owner and mode must not go to what somebody put there instead.
+  // The file may have been swapped: the replacement must not get this owner and mode.
   made.close();
   throw systemError('EEXIST', `make ${name}`);
 }
 
-/** The owner before the mode, since a change of owner clears set-user-id. */
+/** Sets the owner before the mode, because chown clears setuid. */
 export async function applyMetadata({ path }: HeldFile, header: NewHeader): Promise<void> {
   await chown(path, header.uid ?? 0, header.gid ?? 0);
   if (header.type !== 'symlink') await chmod(path, header.mode ?? 0o644);

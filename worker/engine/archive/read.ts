@@ -7,7 +7,7 @@ import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
 import { headerOf, type NewHeader } from './file-header.ts';
 
-/** Go's os.FileMode bits, in which Docker's clients read a file's type. */
+/** Go's os.FileMode bits, from which Docker clients read the file type. */
 const GO_MODE = {
   dir: 2 ** 31,
   symlink: 2 ** 27,
@@ -28,7 +28,7 @@ export interface PathStat {
   readonly linkTarget: string;
 }
 
-/** What a path in a container is; a link is not followed, but its target told. */
+/** Stats a path in a container. A symlink is not followed, but its target is reported. */
 export function statPath(root: RootedFs, path: string): PathStat {
   const file = root.hold(path);
   try {
@@ -47,14 +47,14 @@ export function statPath(root: RootedFs, path: string): PathStat {
   }
 }
 
-/** A tar of `path` and all below it, named as `docker cp` expects. */
+/** A recursive tar of `path`, with entry names as `docker cp` expects. */
 export async function* readTree(root: RootedFs, path: string): AsyncGenerator<Buffer> {
   const file = root.hold(path);
   const name = path.endsWith('/.') ? '.' : posix.basename(posix.normalize(`/${path}`)) || '.';
   yield* written(file, (tar) => writeEntry(tar, file, name, new Map()));
 }
 
-/** A tar of everything, with names that begin at the root. */
+/** A tar of the whole filesystem, with names relative to the root. */
 export async function* readWhole(root: RootedFs): AsyncGenerator<Buffer> {
   const top = root.hold('/');
   yield* written(top, (tar) => writeChildren(tar, top, '', new Map()));
@@ -65,7 +65,7 @@ async function* written(
   write: (tar: Pack) => Promise<void>,
 ): AsyncGenerator<Buffer> {
   const tar = pack();
-  // As its reader is told.
+  // The reader gets the error.
   tar.on('error', () => {});
   const writing = write(tar)
     .then(() => tar.finalize())
@@ -79,7 +79,7 @@ async function* written(
   }
 }
 
-/** `seen` has the first name of each file with several: the others become hard links. */
+/** `seen` holds the first name of each multiply linked file; later names become hard links. */
 async function writeEntry(
   tar: Pack,
   file: HeldFile,
@@ -119,7 +119,7 @@ function add(tar: Pack, header: NewHeader): Promise<void> {
   return withEntry(tar, header, async (entry) => void entry.end());
 }
 
-/** A file that shrinks meanwhile is filled up with zeros; what it grows by is left out. */
+/** A file that shrinks during the read is zero-padded; one that grows is truncated. */
 async function addFile(tar: Pack, file: HeldFile, header: NewHeader): Promise<void> {
   const { size = 0 } = header;
   if (size === 0) return add(tar, header);
@@ -131,7 +131,7 @@ async function addFile(tar: Pack, file: HeldFile, header: NewHeader): Promise<vo
   }
 }
 
-/** Resolves when the entry that `write` ends is in the archive. */
+/** Resolves when the entry that `write` ends has been written to the archive. */
 function withEntry(
   tar: Pack,
   header: NewHeader,
@@ -140,7 +140,7 @@ function withEntry(
   return new Promise((resolve, reject) => {
     const done = (error?: Error | null) => (error ? reject(error) : resolve());
     const entry = tar.entry(header, done) as unknown as Writable;
-    // `done` is told too.
+    // `done` gets the error too.
     entry.on('error', () => {});
     write(entry).catch((error: Error) => entry.destroy(error));
   });
@@ -158,7 +158,7 @@ async function copyExactly(source: FileHandle, size: number, entry: Writable): P
   entry.end();
 }
 
-/** Rejects when the reader has left. */
+/** Rejects if the reader has closed. */
 function drained(entry: Writable): Promise<void> {
   return new Promise((resolve, reject) => {
     const finish = (action: () => void) => {

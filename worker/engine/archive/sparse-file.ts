@@ -4,22 +4,22 @@ import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
 
 const BLOCK = 512;
 
-/** A piece that has data; between them are holes. Bytes. */
+/** A data region between holes, in bytes. */
 export interface Extent {
   readonly offset: number;
   readonly length: number;
 }
 
 export interface SparseMap {
-  /** For messages. */
+  /** For error messages. */
   readonly name: string;
-  /** Bytes, with the holes. */
+  /** In bytes, including holes. */
   readonly size: number;
-  /** Without them the data begin with the map, as lines of text. */
+  /** If absent, the data starts with the sparse map as lines of text. */
   readonly extents?: readonly Extent[];
 }
 
-/** Writes the pieces of an archive's sparse file to their places in the empty file `path`. */
+/** Writes the extents of a sparse entry at their offsets in the empty file `path`. */
 export async function writeSparse(
   path: string,
   bytes: AsyncIterable<Buffer>,
@@ -45,7 +45,7 @@ async function copy(data: Data, file: FileHandle, { offset, length }: Extent): P
   }
 }
 
-/** How many pieces, and the offset and length of each; filled up to whole blocks. */
+/** The map is the extent count, then each offset and length, padded to whole blocks. */
 async function readMap(data: Data, name: string): Promise<Extent[]> {
   const blocks: Buffer[] = [];
   let lines = 0;
@@ -62,7 +62,7 @@ async function readMap(data: Data, name: string): Promise<Extent[]> {
   return extentsOf(text.slice(1, wanted).map(Number));
 }
 
-/** From offset, length, offset, length, … */
+/** Parses a flat list of offset and length pairs. */
 export function extentsOf(numbers: readonly number[]): Extent[] {
   return numbers.flatMap((offset, i) =>
     i % 2 === 0 ? [{ offset, length: numbers[i + 1] ?? Number.NaN }] : [],
@@ -83,7 +83,7 @@ function damaged(name: string): SwarmError {
   return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
-/** Bytes that come in pieces of any size. */
+/** A reader over chunks of arbitrary size. */
 class Data {
   readonly #source: AsyncIterator<Buffer>;
   readonly #name: string;
@@ -94,7 +94,7 @@ class Data {
     this.#name = name;
   }
 
-  /** From one byte to `max`. */
+  /** Returns between 1 and `max` bytes. */
   async take(max: number): Promise<Buffer> {
     while (this.#left.length === 0) {
       const { done, value } = await this.#source.next();

@@ -14,14 +14,14 @@ import { type ArchiveEntry, archiveEntry } from './entry.ts';
 import { applyMetadata, makeFile } from './file-header.ts';
 import { writeSparse } from './sparse-file.ts';
 
-/** The memory that a remembered directory takes beside its path, about. */
+/** Approximate memory per tracked directory, excluding its path. */
 const DIRECTORY_OVERHEAD = 64;
 
 export interface WriteTreeOptions {
   readonly noOverwriteDirNonDir: boolean;
 }
 
-/** The directory that is unpacked into, and where it is: links below it begin there. */
+/** The extraction directory and its path, from which symlinks under it are resolved. */
 interface Target {
   readonly root: RootedFs;
   readonly path: string;
@@ -37,7 +37,7 @@ export async function writeTree(
 ): Promise<void> {
   const target = { root, path: posix.normalize(`/${path}`), dir: extractionPoint(root, path) };
   try {
-    // A directory's time is set last: its children change it.
+    // Directory mtimes are set last, because creating children changes them.
     const directories: { path: string; mtime: Date }[] = [];
     let kept = 0;
     for await (const part of tarEntries(tar)) {
@@ -90,14 +90,14 @@ async function writeEntry(
 
 const isRegular = ({ type }: Header): boolean => type === 'file' || type === 'contiguous-file';
 
-/** To an entry of the same archive, so below the same directory. */
+/** A hard link's target is an entry of the same archive, so it is under the same directory. */
 async function makeLink(target: Target, { linkname }: Header, path: Buffer): Promise<void> {
   const names = namesOf(linkname ?? '');
   const name = names.at(-1) ?? '.';
   await within(target, names.slice(0, -1), (dir) => link(dir.child(name), path));
 }
 
-/** Runs `action` on a directory below the target, which is made where it is missing. */
+/** Runs `action` on a directory under the target, creating it if needed. */
 async function within<T>(
   target: Target,
   names: readonly string[],
@@ -118,7 +118,7 @@ async function within<T>(
   }
 }
 
-/** A link that is there already leads on inside of the container. */
+/** Existing symlinks are resolved inside the container. */
 async function enter(
   root: RootedFs,
   parent: HeldFile,
@@ -156,7 +156,7 @@ function checkOverwrite(
   throw new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
-/** The parts of an entry's path; ".." cannot lead above the first. */
+/** The components of an entry's path; ".." cannot escape the target. */
 function namesOf(path: string): string[] {
   const names = posix.normalize(`/${path}`).split('/').filter(Boolean);
   checkLimit(ARCHIVE_LIMITS.depth, 'archive entry', names.length);

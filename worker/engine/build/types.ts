@@ -1,7 +1,7 @@
 import type { HostConfig } from '../../runtime/config-types.ts';
 import type { Progress, RegistryAuth } from '../../runtime/image/types.ts';
 
-/** What the steps of a build may use. */
+/** Resource limits for build steps. */
 export type BuildLimits = Pick<
   HostConfig,
   | 'CgroupParent'
@@ -17,53 +17,53 @@ export type BuildLimits = Pick<
 >;
 
 export interface BuildOptions {
-  /** Where the Dockerfile is in the context. */
+  /** Path of the Dockerfile within the context. */
   readonly dockerfile: string;
-  /** Names for the image. */
+  /** Tags for the built image. */
   readonly tags: readonly string[];
   readonly args: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
-  /** The stage to stop after; '' is the last. */
+  /** The stage to stop after; '' means the last. */
   readonly target: string;
   readonly noCache: boolean;
-  /** Images whose steps need not be repeated; none: those of every earlier build here. */
+  /** Images to use as cache sources; if empty, all earlier builds on this node. */
   readonly cacheFrom: readonly string[];
-  /** Asks the registries for base images that are here, too. */
+  /** Pulls base images even if they are present locally. */
   readonly pull: boolean;
-  /** Of the steps, as `HostConfig.NetworkMode`: '' is that of containers without a choice. */
+  /** Network of the build steps, as in `HostConfig.NetworkMode`; '' means the default network. */
   readonly network: string;
-  /** '' is the node's own. */
+  /** '' means the node's platform. */
   readonly platform: string;
   /** `NAME:ADDRESS`. */
   readonly extraHosts: readonly string[];
   readonly limits: BuildLimits;
-  /** Credentials for base images, by the domain of their registry. */
+  /** Credentials for base images, by registry domain. */
   readonly auth: Readonly<Record<string, RegistryAuth>>;
 }
 
 export interface BuiltImage {
   readonly id: string;
-  /** As users write them, with tags. */
+  /** Familiar names, with tags. */
   readonly names: readonly string[];
 }
 
-/** Images out of Dockerfiles. Builds run one after the other. */
+/** Builds images from Dockerfiles, one at a time. */
 export interface BuilderApi {
-  /** `context` is a tar, plain or gzip. Throws SWM_FAILED_PRECONDITION where the program is missing. */
+  /** `context` is a tar, plain or gzip. Throws SWM_FAILED_PRECONDITION if buildah is missing. */
   build(
     context: AsyncIterable<Buffer>,
     options: BuildOptions,
     init: { progress: Progress; signal?: AbortSignal },
   ): Promise<BuiltImage>;
-  /** Removes what earlier builds left to make later ones faster. Resolves with its bytes. */
+  /** Removes the build cache. Resolves with the bytes reclaimed. */
   prune(): Promise<number>;
   cache(): Promise<BuildCache>;
 }
 
-/** What earlier builds left. Times are in ms since 1970. */
+/** The build cache. Times are in ms since the epoch. */
 export interface BuildCache {
   readonly bytes: number;
   readonly createdAt: number;
-  /** By the last build. */
+  /** When the last build used it. */
   readonly usedAt: number;
 }

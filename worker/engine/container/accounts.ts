@@ -13,14 +13,14 @@ const IMAGES_MAX = 100;
 const TEXT_MAX = 64 * 1024;
 
 /**
- * The users and groups that containers name. To look into a root file system it has to be mounted, which
- * takes longer than all else that a start needs to know; an image's are therefore read once.
+ * Reads containers' passwd and group files. That requires mounting the rootfs, the slowest part of
+ * preparing a start, so the files are cached per image.
  */
 export class Accounts {
-  /** By the directories of the layers: containerd gives none of them a second time. */
+  /** Keyed by the layer directories, which containerd never reuses. */
   readonly #ofImages = new Map<string, AccountFiles>();
 
-  /** Those of a container that does not run. `mountDir` is made for the moment that it takes. */
+  /** Reads the files of a stopped container. `mountDir` is created temporarily. */
   async read(rootfs: readonly Mount[], mountDir: string): Promise<AccountFiles> {
     const image = (await isUnchanged(rootfs)) ? layersBelow(rootfs) : '';
     const known = this.#ofImages.get(image);
@@ -43,7 +43,7 @@ export class Accounts {
   }
 }
 
-/** Whether the container's own layer is empty, as before its first start. */
+/** Whether the writable layer is empty, as it is before the first start. */
 async function isUnchanged(rootfs: readonly Mount[]): Promise<boolean> {
   const layer = upperLayer(rootfs);
   return layer !== undefined && (await readdir(layer)).length === 0;

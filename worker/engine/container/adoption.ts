@@ -16,7 +16,7 @@ import { shouldStartAtBoot } from './restart-policy.ts';
 import type { Starter } from './starter.ts';
 import type { ContainerTable } from './table.ts';
 
-/** What Docker reports for a process that ended with its host. */
+/** The exit code that Docker reports for a process lost in a host shutdown. */
 const LOST_EXIT_CODE = 255;
 
 export interface AdoptionComponents {
@@ -35,14 +35,14 @@ export interface AdoptionComponents {
 export interface AdoptionInit {
   readonly containersDir: string;
   readonly ioDir: string;
-  /** On containers that are ours. */
+  /** The labels that identify this engine's containers. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
 /**
- * Takes over what an earlier daemon left: running containers go on being served, ended ones get
- * their exit code, and what was only half made is removed. Resolves with the containers that their
- * restart policy wants started.
+ * Adopts the containers of a previous daemon run: reconnects to running ones, records the exit
+ * codes of exited ones, and removes partially created ones. Resolves with the containers to start
+ * under their restart policy.
  */
 export async function adopt(
   components: AdoptionComponents,
@@ -87,7 +87,7 @@ async function resume(
   const log = starter.openLog(entry.record);
   starter.connect(entry, io, log, { fresh: false });
   starter.connectInput(entry, io);
-  // containerd has none from a shim that does not answer.
+  // containerd reports no PID for an unresponsive shim.
   const pid = task.pid || entry.record.state.pid;
   const run = exits.watch(entry, { io, log, spec, pid });
   entry.run = run;
@@ -97,7 +97,7 @@ async function resume(
   run.announce();
 }
 
-/** Records the end of a container that ran when it was last seen. */
+/** Records the exit of a container that was last seen running. */
 async function settle(
   components: AdoptionComponents,
   entry: ContainerEntry,
@@ -109,7 +109,7 @@ async function settle(
     const ended = task?.status === 'stopped' ? await runtime.tasks.wait(entry.id) : undefined;
     const io = starter.io(entry.record);
     const log = starter.openLog(entry.record);
-    // They go with a reboot.
+    // The FIFOs do not survive a reboot.
     const isSameBoot = io.exist();
     if (isSameBoot) starter.connect(entry, io, log, { fresh: false });
     const exitCode = isSameBoot ? KILLED_EXIT_CODE : LOST_EXIT_CODE;
@@ -120,9 +120,9 @@ async function settle(
   }
   if (task) await starter.clear(entry.record);
   if (!shouldStartAtBoot(entry.record)) {
-    // Of a start that was cut short; the next session gives them back.
+    // Left by an interrupted start; the next session releases them.
     if (entry.record.attachments.length > 0) await table.update(entry, { attachments: [] });
-    // Its daemon may have died between the end and the removal.
+    // The previous daemon may have died between the exit and the removal.
     if (entry.record.state.status !== 'created') exits.autoRemove(entry);
     return;
   }
@@ -131,8 +131,8 @@ async function settle(
 }
 
 /**
- * After containerd was away: removes the tasks of starts that failed meanwhile. Those that run are
- * waited for all the time, so their ends are known without it.
+ * After a containerd outage, removes the tasks of starts that failed during it. Running tasks are
+ * waited on continuously, so their exits are detected anyway.
  */
 export async function removeFailedStarts({
   runtime,
@@ -148,7 +148,7 @@ export async function removeFailedStarts({
   }
 }
 
-/** Containers, snapshots and files whose record was never written, or is gone. */
+/** Removes containers, snapshots and files that have no record. */
 async function removeStrays(
   components: AdoptionComponents,
   init: AdoptionInit,

@@ -7,7 +7,7 @@ import { deviceAt } from './devices.ts';
 const WEIGHT_MIN = 10;
 const WEIGHT_MAX = 1000;
 
-/** What the kernel must have for each limit. */
+/** The kernel feature that each limit requires. */
 const REQUIRED_FEATURE = {
   BlkioWeight: 'weight',
   BlkioWeightDevice: 'weightDevice',
@@ -37,7 +37,7 @@ export function checkBlockLimits(host: HostConfig): void {
   }
 }
 
-/** Leaves out the limits that the kernel cannot keep, with a warning for each, as the engine does. */
+/** Drops the limits that the kernel does not support, with a warning for each, as Docker does. */
 export function withoutUnsupported(
   host: HostConfig,
   features: BlockIoFeatures,
@@ -53,7 +53,10 @@ export function withoutUnsupported(
   return { host: Object.fromEntries(kept), warnings };
 }
 
-/** With the numbers that the devices have now. Throws SWM_INVALID_ARGUMENT for what is no device. */
+/**
+ * Resolves the devices' current numbers. Throws SWM_INVALID_ARGUMENT for a path that is not a
+ * device.
+ */
 export async function blockLimits(host: HostConfig): Promise<OciBlockIo> {
   const weights = (host.BlkioWeightDevice ?? []).filter(({ Weight }) => Weight > 0);
   const [weightDevice, readBps, readIops, writeBps, writeIops] = await Promise.all([
@@ -74,7 +77,7 @@ export async function blockLimits(host: HostConfig): Promise<OciBlockIo> {
   return Object.fromEntries(Object.entries(limits).filter(([, value]) => isGiven(value)));
 }
 
-/** 0 is no limit. */
+/** A rate of 0 means unlimited. */
 function rates(list: DeviceRate[] | null | undefined): Promise<OciBlockRate[]> {
   const limited = (list ?? []).filter(({ Rate }) => Rate > 0);
   return Promise.all(limited.map(async (one) => ({ ...(await numbers(one)), rate: one.Rate })));

@@ -30,7 +30,7 @@ const ENTRY_LIMITS: EntryLimits = {
   'NetworkingConfig.EndpointsConfig': LIMITS.networks,
 };
 
-/** A request to create or update a container, before any other work is done on it. */
+/** Checks a create or update request, before any other work is done on it. */
 export function checkRequestLimits(body: Partial<ContainerCreateBody>): void {
   checkConfigSize('container', body, ENTRY_LIMITS);
   const { ConsoleSize, LogConfig } = body.HostConfig ?? {};
@@ -39,7 +39,7 @@ export function checkRequestLimits(body: Partial<ContainerCreateBody>): void {
   checkLimit(LIMITS.logFiles, 'HostConfig.LogConfig.Config.max-file', logFiles);
 }
 
-/** A container's configuration with the defaults of its image. */
+/** Checks a container's configuration after merging in its image's defaults. */
 export function checkMergedLimits(config: ContainerConfig, host: HostConfig): void {
   checkConfigSize('container with its image', config, CONFIG_ENTRY_LIMITS);
   checkLimit(LIMITS.portBindings, 'HostConfig.PortBindings', portBindings(config, host).length);

@@ -6,17 +6,17 @@ const CPU_MIN = 0.01;
 const QUOTA_MIN_US = 1_000;
 const PERIOD_US = { min: 1_000, max: 1_000_000 } as const;
 const OOM_SCORE_MAX = 1_000;
-/** `0-2,7` */
+/** A cpuset list, such as `0-2,7`. */
 const SET = /^\d{1,5}(-\d{1,5})?(,\d{1,5}(-\d{1,5})?)*$/;
 
-/** What there is to be shared out. */
+/** The host's resources. */
 export interface Machine {
   readonly cpus: number;
-  /** The numbers that containers can be bound to, as `0-3`; '' where the kernel does not say. */
+  /** The CPUs and memory nodes available to containers, such as `0-3`; '' if unknown. */
   readonly cpuset?: { readonly cpus: string; readonly mems: string };
 }
 
-/** Throws SWM_INVALID_ARGUMENT, with Docker's words, for limits that this machine cannot keep. */
+/** Throws SWM_INVALID_ARGUMENT, with Docker's wording, for limits that this host cannot enforce. */
 export function checkResources(host: HostConfig, machine: Machine): void {
   checkMemory(host);
   checkCpus(host, machine.cpus);

@@ -6,16 +6,16 @@ import type { ContainerConfig, HealthcheckConfig } from '../types.ts';
 const PORT_MAX = 65_535;
 
 /**
- * A container's configuration on top of its image's. A command given without entry point keeps the
- * image's entry point; an entry point of one's own drops the image's command. Throws
- * SWM_INVALID_ARGUMENT when nothing is left to run.
+ * Merges a container's configuration over its image's. A command alone keeps the image's
+ * entrypoint; a custom entrypoint drops the image's command. Throws SWM_INVALID_ARGUMENT if no
+ * command remains.
  */
 export function mergeConfig(
   own: ContainerConfig,
   image: Partial<ContainerConfig>,
 ): ContainerConfig {
   const ownEntrypoint = own.Entrypoint ?? [];
-  // `--entrypoint ""` comes as one empty string and clears the image's.
+  // `--entrypoint ""` arrives as one empty string and clears the image's entrypoint.
   const cleared = ownEntrypoint.length === 1 && ownEntrypoint[0] === '';
   const keepsEntrypoint = ownEntrypoint.length === 0;
   const ownCommand = own.Cmd ?? [];
@@ -41,7 +41,7 @@ export function mergeConfig(
   };
 }
 
-/** Images that were not built by Docker may expose `7000-7002/tcp` in one. */
+/** Expands ranges: images not built by Docker may expose `7000-7002/tcp` as one entry. */
 function eachPort(exposed: Record<string, object>): Record<string, object> {
   let total = 0;
   const specs = Object.keys(exposed).flatMap((spec) => {
@@ -56,7 +56,7 @@ function eachPort(exposed: Record<string, object>): Record<string, object> {
   return Object.fromEntries(specs.map((spec) => [spec, {}]));
 }
 
-/** The image's variables that the container does not set, after the container's own. */
+/** The container's variables, followed by the image's that it does not override. */
 function mergeEnvironment(image: readonly string[], own: readonly string[]): string[] {
   const name = (entry: string) => entry.split('=', 1)[0] as string;
   const set = new Set(own.map(name));

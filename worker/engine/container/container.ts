@@ -11,13 +11,13 @@ import type { Container } from '../types.ts';
 import { shownMounts } from '../volume/mounts.ts';
 import { type ContainerRecord, isActive } from './record.ts';
 
-/** One life of a container's process, from its start to the end of its clean-up. */
+/** One run of a container's process, from its start to the end of its cleanup. */
 export interface Run {
   readonly io: ProcessIo;
   readonly log: LogFile | undefined;
-  /** For further processes in the same container. */
+  /** The base for exec processes. */
   readonly spec: OciSpec;
-  /** Resolves when the exit has been dealt with; never rejects. */
+  /** Resolves when the exit has been handled; never rejects. */
   readonly over: Promise<void>;
 }
 
@@ -26,30 +26,30 @@ export interface ExitResult {
   readonly error?: string;
 }
 
-/** A container as the engine holds it: its record, and what exists only while the daemon runs. */
+/** A container's stored record plus its in-memory state. */
 export class ContainerEntry {
-  /** Start, stop, remove and networks of one container happen one after the other. */
+  /** Serializes start, stop, remove and network changes. */
   readonly lock = new Mutex();
   /**
-   * No further process starts while the container is paused: its start would not end before the pause,
-   * and what ends the pause would wait for it.
+   * Keeps execs from starting while the container is paused: such a start would block until the
+   * unpause, which in turn would wait for the start.
    */
   readonly execStarts = new Mutex();
-  /** Attached clients; they may be there before the process is. */
+  /** Attached clients, which may attach before the process starts. */
   readonly output = new OutputHub();
   record: ContainerRecord;
   run: Run | undefined;
   stdin = new StdinGate();
   restartTimer: Timer | undefined;
-  /** While a start waits for the managers: aborted by whoever wants the container to end. */
+  /** Set while a start waits for the managers; aborted to stop the container. */
   attaching: AbortController | undefined;
-  /** Its user restarts it: between the two it keeps its addresses of the swarm. */
+  /** Set during a user's restart, across which the container keeps its swarm addresses. */
   restartsAtOnce = false;
   restartDelayMs = 0;
-  /** An "oom" event was told during this run. */
+  /** An "oom" event was emitted during this run. */
   oomReported = false;
   removed = false;
-  /** No start was tried, by this daemon or an earlier one: nothing can be left of one. */
+  /** No daemon has ever tried to start it, so there are no leftovers to clean up. */
   isUntried: boolean;
   readonly #exitWaiters = new Set<(result: ExitResult) => void>();
   readonly #removalWaiters = new Set<(result: ExitResult) => void>();
@@ -84,14 +84,14 @@ export class ContainerEntry {
     notify(this.#exitWaiters, this.lastExit());
   }
 
-  /** Whoever waits for an exit that cannot come any more is told too. */
+  /** Also wakes exit waiters, since no exit can follow. */
   notifyRemoval(): void {
     const { exitCode } = this.record.state;
     notify(this.#exitWaiters, { exitCode });
     notify(this.#removalWaiters, { exitCode });
   }
 
-  /** A start that waits for an address of the swarm fails, and lets go of the lock. */
+  /** Fails a start that is waiting for a swarm address, which releases the lock. */
   stopAttaching(): void {
     const message = `container ${this.id} was stopped while waiting for a swarm network attachment`;
     this.attaching?.abort(new SwarmError('SWM_CONFLICT', message));

@@ -45,13 +45,13 @@ export interface CreatorComponents {
 export interface CreatorInit {
   readonly dir: string;
   readonly cpus: number;
-  /** Mark our snapshots in a containerd that others use too. */
+  /** Identify this engine's snapshots in a shared containerd. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
 type CreateOptions = Parameters<EngineApi['create']>[1];
 
-/** Makes containers: everything that can be decided before they start. */
+/** Creates containers, resolving everything that can be decided before the start. */
 export class Creator {
   readonly #parts: CreatorComponents;
   readonly #dir: string;
@@ -121,7 +121,7 @@ export class Creator {
     await runtime.apparmor.check(apparmorProfile);
     const requests = mountRequests(config, hostConfig, this.#inherited(hostConfig));
     const task = options.task;
-    // Of a task that has endpoints, only the mode can say that it wants a network of this node too.
+    // A task with endpoints joins a local network only if its network mode asks for one.
     const isOnNode = !task?.endpoints.length || Boolean(hostConfig.NetworkMode);
     const networks = isOnNode
       ? requestedNetworks(hostConfig, NetworkingConfig?.EndpointsConfig ?? {})
@@ -161,7 +161,7 @@ export class Creator {
     };
   }
 
-  /** With the volumes mounted meanwhile, should they be mounts. */
+  /** Mounts volumes that have a device for the duration of the call. */
   async #prepareVolumes(
     id: string,
     requests: readonly MountRequest[],
@@ -190,7 +190,7 @@ export class Creator {
     });
   }
 
-  /** Not as SWM_NOT_FOUND, on which the Docker CLI pulls the image and tries again. */
+  /** Avoids SWM_NOT_FOUND, which makes the Docker CLI pull the image and retry. */
   #other(name: string): ContainerRecord {
     try {
       return this.#parts.table.get(name).record;
@@ -207,7 +207,7 @@ export class Creator {
     if (platform) {
       const wanted = parsePlatform(platform, runtime.platform);
       const { architecture, os } = image.config;
-      // A 404 makes the CLI pull the image for the platform that was asked for.
+      // A 404 makes the CLI pull the image for the requested platform.
       if (architecture !== wanted.architecture || os !== wanted.os) {
         const message =
           `image with reference ${reference} was found but its platform (${platformText({ os, architecture })}) ` +
@@ -229,7 +229,7 @@ export class Creator {
   }
 }
 
-/** Relative ones begin at the top, as where Docker runs in no group of its own. */
+/** Relative paths start at the root, as they do when Docker runs in the root cgroup. */
 function cgroupParentOf({ CgroupParent }: HostConfig = {}): Pick<HostConfig, 'CgroupParent'> {
   return CgroupParent ? { CgroupParent: CgroupParent.replace(/^\/*/, '/') } : {};
 }

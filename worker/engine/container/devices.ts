@@ -4,7 +4,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { OciDevice } from '../../runtime/oci/types.ts';
 import type { HostConfig } from '../types.ts';
 
-/** What a container has of its own. */
+/** Entries of /dev that each container has its own instance of. */
 const OWN = ['pts', 'shm', 'fd', 'mqueue', 'console', 'ptmx', '.udev', 'hugepages'];
 
 interface GrantedDevice {
@@ -13,8 +13,8 @@ interface GrantedDevice {
 }
 
 /**
- * The devices of this machine that a container asks for: all when it is privileged, else those it names.
- * A directory stands for all below it, as /dev/dri does. Throws SWM_INVALID_ARGUMENT for what is none.
+ * The host devices for a container: all if it is privileged, else the listed ones. A directory such
+ * as /dev/dri is expanded recursively. Throws SWM_INVALID_ARGUMENT for a path that is not a device.
  */
 export async function devicesOf({ Devices, Privileged }: HostConfig): Promise<GrantedDevice[]> {
   if (Privileged) {
@@ -57,7 +57,7 @@ async function devicesBelow(top: string, skipped: readonly string[] = []): Promi
   return found;
 }
 
-/** `hostPath` as a container has it at `path`; undefined for what is no device. */
+/** Maps the device `hostPath` to `path` in the container; undefined if it is not a device. */
 export async function deviceAt(hostPath: string, path: string): Promise<OciDevice | undefined> {
   const stats = await stat(hostPath).catch(() => undefined);
   if (!stats || !(stats.isCharacterDevice() || stats.isBlockDevice())) return undefined;

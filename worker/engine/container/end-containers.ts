@@ -6,12 +6,12 @@ import { unmountBelow } from '../../runtime/rootfs.ts';
 import { Runtime, type RuntimeComponents, type RuntimeInit } from '../../runtime/runtime.ts';
 
 const SIGTERM = 15;
-/** As `docker stop` gives them. */
+/** The default grace period of `docker stop`. */
 const GRACE_MS = 10_000;
 
 /**
- * Ends all containers, a private containerd, their mounts and their AppArmor profile, as a shutdown of the
- * machine would: the next daemon finds its containers as after a reboot. No daemon may run meanwhile.
+ * Stops all containers and the private containerd, and removes their mounts and AppArmor profile.
+ * The next daemon finds its containers as after a reboot. No daemon may be running.
  */
 export async function endContainers(
   components: RuntimeComponents,

@@ -1,6 +1,6 @@
 /**
- * The exit code that a shell would give for a program that could not be started; `otherwise` when the
- * program is not the reason.
+ * The shell's exit code for a program that could not be started, or `otherwise` if the failure has
+ * another cause.
  */
 export function startFailureCode(message: string, otherwise: number): number {
   if (/executable file not found|no such file or directory/.test(message)) return 127;

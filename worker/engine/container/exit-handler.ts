@@ -25,9 +25,9 @@ import {
 import type { Starter } from './starter.ts';
 import type { ContainerTable } from './table.ts';
 
-/** As by SIGKILL: containerd ends what has lost its shim. */
+/** 128 + SIGKILL: containerd kills a process whose shim has died. */
 export const KILLED_EXIT_CODE = 137;
-/** For a program's last output, when a stray process holds the pipe open. */
+/** How long to wait for final output if a stray process holds the pipe open. */
 const DRAIN_TIMEOUT_MS = 2_000;
 
 export interface ExitHandlerComponents {
@@ -43,9 +43,9 @@ export interface ExitHandlerComponents {
   readonly reserve: DiskReserve;
 }
 
-/** What happens next is decided elsewhere: both act under the container's lock. */
+/** Actions after an exit, implemented by the lifecycle. They run under the container's lock. */
 export interface AfterExit {
-  /** Only a container whose status is `restarting`. */
+  /** Applies only to a container whose status is `restarting`. */
   startAgain(entry: ContainerEntry): Promise<void>;
   giveUp(entry: ContainerEntry): Promise<void>;
   autoRemove(entry: ContainerEntry): Promise<void>;
@@ -53,7 +53,7 @@ export interface AfterExit {
 
 type RunParts = Pick<Run, 'io' | 'log' | 'spec'> & { readonly pid: number };
 
-/** Watches running processes, and cleans up after them when they end. */
+/** Watches running processes and cleans up after they exit. */
 export class ExitHandler {
   readonly #parts: ExitHandlerComponents;
   readonly #stopping = new AbortController();
@@ -61,18 +61,18 @@ export class ExitHandler {
 
   constructor(components: ExitHandlerComponents) {
     this.#parts = components;
-    // Every running container listens.
+    // Every running container adds a listener.
     setMaxListeners(0, this.#stopping.signal);
   }
 
-  /** From now on exits are the next daemon's. */
+  /** Stops watching; later exits are handled by the next daemon run. */
   stop(): void {
     this.#stopping.abort();
   }
 
   /**
-   * Waits for the process's end. It is dealt with no sooner than `announce` is called, so that
-   * nobody hears of an exit before the start.
+   * Waits for the process to exit. The exit is handled only after `announce` is called, so that no
+   * client sees it before the start.
    */
   watch(entry: ContainerEntry, parts: RunParts): Run & { announce(): void } {
     let announce = () => {};
@@ -93,7 +93,7 @@ export class ExitHandler {
       await announced;
       await this.finish(entry, { exitCode: seen ?? exitCode, exitedAt }, parts);
     } catch (error) {
-      // The daemon stops: the container goes on without being watched.
+      // The daemon is stopping; the container keeps running unwatched.
       if (signal.aborted) return;
       this.#parts.logger.error(
         { err: error, id: entry.id },
@@ -103,8 +103,8 @@ export class ExitHandler {
   }
 
   /**
-   * Records an exit and releases what the process had. `atBoot`: nobody saw it end, and whether the
-   * container runs again or is removed is the caller's to see to.
+   * Records an exit and releases the process's resources. With `atBoot`, the exit was not observed,
+   * and the caller is responsible for restarting or removing the container.
    */
   async finish(
     entry: ContainerEntry,
@@ -117,7 +117,7 @@ export class ExitHandler {
     const endpoints = entry.record.sandbox?.info.endpoints ?? [];
     const oomKilled = await this.#wasOutOfMemory(entry);
     await starter.clear(entry.record).catch((error: unknown) => {
-      // It has ended all the same. The next start, or its removal, tries again.
+      // The process has exited regardless. The next start or the removal retries the cleanup.
       logger.error({ err: error, id: entry.id }, 'failed to clean up exited container process');
     });
     if (parts) {
@@ -131,7 +131,8 @@ export class ExitHandler {
       ? shouldStartAtBoot(entry.record, exit.exitCode)
       : shouldRestart(entry.record, exit.exitCode);
     await this.#release(entry, restarts || entry.restartsAtOnce);
-    // Else it would run again after a reboot. Before its end it might have taken the room itself.
+    // The stop must be stored, or it would restart after a reboot. It may have filled the disk
+    // itself.
     if (entry.record.stoppedByUser) await this.#parts.reserve.freeSpace();
     const { sandbox: _, ...record } = entry.record;
     const ranForMs = Math.max(0, exit.exitedAt - record.state.startedAt);
@@ -166,7 +167,7 @@ export class ExitHandler {
     }
   }
 
-  /** The runtime's event may come later than the exit; the control group knows by now. */
+  /** The runtime's OOM event may arrive after the exit, but the cgroup counter is already set. */
   async #wasOutOfMemory(entry: ContainerEntry): Promise<boolean> {
     const { events, runtime, starter } = this.#parts;
     const { cgroupVersion } = runtime.features;
@@ -177,7 +178,7 @@ export class ExitHandler {
     return isFound || wasReported;
   }
 
-  /** What runs again keeps its addresses of the swarm: then it needs no manager for that. */
+  /** A container that will restart keeps its swarm addresses, so the restart needs no manager. */
   async #release(entry: ContainerEntry, runsAgain: boolean): Promise<void> {
     const { logger, sandboxes, volumes } = this.#parts;
     const results = await Promise.allSettled([
@@ -191,8 +192,8 @@ export class ExitHandler {
   }
 
   /**
-   * Starts a container whose status is `restarting`, again and again while its policy says so. What it
-   * waits for, such as the managers of its network, costs no attempt.
+   * Starts a `restarting` container, retrying as long as its policy allows. Waiting for a
+   * dependency, such as the managers of its network, does not count as an attempt.
    */
   startLater(entry: ContainerEntry, ranForMs = 0, maxMs = Infinity): void {
     entry.restartDelayMs = Math.min(restartDelay(entry.restartDelayMs, ranForMs), maxMs);
@@ -211,7 +212,7 @@ export class ExitHandler {
   async #startFailed(entry: ContainerEntry, error: unknown): Promise<void> {
     const { logger, table } = this.#parts;
     const facts = { id: entry.id, reason: errorMessage(error) };
-    // After each boot some wait for a moment, and without managers they ask every other second.
+    // Short waits are normal after boot, and without managers the retry comes every 2 s.
     if (isWaiting(error)) logger.debug(facts, 'container is waiting to restart');
     else logger.warn(facts, 'failed to restart container');
     const { restartCount, state } = entry.record;
@@ -222,7 +223,7 @@ export class ExitHandler {
     this.startLater(entry);
   }
 
-  /** Removes a container that has ended, if it was run with --rm. */
+  /** Removes an exited container if it was run with --rm. */
   autoRemove(entry: ContainerEntry): void {
     if (!entry.record.hostConfig.AutoRemove) return;
     this.after?.autoRemove(entry).catch((error: unknown) => {

@@ -1,20 +1,20 @@
 import { PortConfig_Protocol as Protocol } from '../../../proto/gen/swarm/types.ts';
 import type { ContainerRecord } from './record.ts';
 
-/** Where a task will probably take connections, a moment after its process has started. */
+/** The ports on which a task is expected to listen shortly after it starts. */
 export interface ExpectedServer {
-  /** Of TCP; one of them is enough. */
+  /** TCP ports; listening on any one is enough. */
   readonly ports: readonly number[];
-  /** For so long it gets no connections of its services while it does not listen. */
+  /** How long to withhold service traffic while the task is not listening. */
   readonly timeoutMs: number;
 }
 
-/** Somebody said that this service answers on the port. */
+/** A published port is an explicit statement that the service listens there. */
 const PUBLISHED_TIMEOUT_MS = 10_000;
-/** Images expose ports also where a container of them does something else. */
+/** An exposed port is only a hint: the container may run something else. */
 const EXPOSED_TIMEOUT_MS = 2_000;
 
-/** Undefined for what is behind no balancer, or names no port of TCP. */
+/** Undefined if the container is not behind a load balancer or has no TCP port. */
 export function expectedServer(
   record: Pick<ContainerRecord, 'config' | 'taskEndpoints'>,
 ): ExpectedServer | undefined {

@@ -32,7 +32,7 @@ export function healthPlan(config: ContainerConfig): HealthPlan | undefined {
   };
 }
 
-/** How long to wait before the next probe. */
+/** The delay before the next probe. */
 export function probeDelay(
   plan: HealthPlan,
   now: { health: ContainerState['health']; runningForMs: number },
@@ -41,7 +41,7 @@ export function probeDelay(
   return starting ? plan.startIntervalMs : plan.intervalMs;
 }
 
-/** What a probe's result makes of a container: failures in the start period do not count. */
+/** The health state after a probe. Failures in the start period do not count. */
 export function evaluateProbe(
   plan: HealthPlan,
   probe: {

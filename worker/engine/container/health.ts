@@ -12,7 +12,7 @@ import type { ContainerTable } from './table.ts';
 
 const OUTPUT_BYTES_MAX = 4096;
 const RESULTS_KEPT = 5;
-/** Between two looks at whether a server listens: the first pause, and the longest. */
+/** Initial and maximum interval between checks for a listening socket. */
 const LISTENING_FIRST_MS = 10;
 const LISTENING_LAST_MS = 250;
 
@@ -26,13 +26,13 @@ export interface HealthChecksComponents {
 }
 
 interface Schedule extends HealthPlan {
-  /** By the monotonic clock: the other one is often set soon after a boot, while containers start. */
+  /** Monotonic: the wall clock is often stepped soon after boot, while containers start. */
   readonly startedAt: number;
 }
 
 /**
- * Probes containers that ask for it, and lets services' traffic in: with the first success of a health
- * check, and without one when the container's server listens.
+ * Runs health checks and enables service traffic: after the first successful probe or, without a
+ * health check, once the container listens.
  */
 export class HealthChecks {
   readonly #parts: HealthChecksComponents;
@@ -44,7 +44,7 @@ export class HealthChecks {
     this.#parts = components;
   }
 
-  /** For a container that was just started. */
+  /** Begins checks for a newly started container. */
   async begin(entry: ContainerEntry): Promise<void> {
     if (!healthPlan(entry.record.config)) return this.#enableWhenReady(entry);
     const state = { ...entry.record.state, health: 'starting' as const };
@@ -57,14 +57,14 @@ export class HealthChecks {
     return this.#opening.get(entry) ?? Promise.resolve();
   }
 
-  /** For a container that an earlier daemon left running. */
+  /** Resumes checks for a container adopted from a previous daemon run. */
   async resume(entry: ContainerEntry): Promise<void> {
     const { health } = entry.record.state;
     if (!healthPlan(entry.record.config) || health === 'healthy') await this.#enable(entry);
     this.start(entry);
   }
 
-  /** Goes on where a pause left off. */
+  /** Also resumes probing after an unpause. */
   start(entry: ContainerEntry): void {
     const plan = healthPlan(entry.record.config);
     if (!plan || this.#running.has(entry)) return;
@@ -85,7 +85,9 @@ export class HealthChecks {
     this.#stopped.abort(new Error('the engine is stopping'));
   }
 
-  /** At once, or when its server listens: its start does not wait for that. */
+  /**
+   * Enables traffic immediately or once the container listens; the start does not wait for that.
+   */
   async #enableWhenReady(entry: ContainerEntry): Promise<void> {
     const server = expectedServer(entry.record);
     if (!server) return this.#enable(entry);
@@ -161,7 +163,7 @@ export class HealthChecks {
       if (signal.aborted) return;
       result = { start, end: clock.now(), exitCode: -1, output: String(error) };
     }
-    // It stopped meanwhile: the probe says nothing.
+    // Discard the result if the container stopped during the probe.
     if (!signal.aborted && entry.active) await this.#record(entry, plan, result, sinceStartMs);
   }
 
@@ -190,7 +192,7 @@ export class HealthChecks {
     if (next.health === 'healthy') await this.#enable(entry);
   }
 
-  /** Remembered with the sandbox, so that a daemon that takes over knows it too. */
+  /** Stored with the sandbox, so that it survives a daemon restart. */
   async #enable(entry: ContainerEntry): Promise<void> {
     const { netdriver, table } = this.#parts;
     if (!servesTraffic(entry)) return;
@@ -200,7 +202,7 @@ export class HealthChecks {
   }
 }
 
-/** It stands for a service's task behind some load balancer. */
+/** Whether the container is a service task behind a load balancer. */
 export function servesTraffic(entry: ContainerEntry): boolean {
   return entry.record.taskEndpoints.some(({ service }) => service !== undefined);
 }

@@ -2,10 +2,10 @@ import { systemPaths } from '../../runtime/oci/security.ts';
 import type { HostFeatures } from '../../runtime/oci/spec.ts';
 import type { HostConfig } from '../types.ts';
 
-/** Left out when nobody gave them. */
+/** Fields that are omitted unless set. */
 type Optional = 'Annotations' | 'Init' | 'Mounts' | 'StorageOpt' | 'Sysctls' | 'Tmpfs';
 
-/** What a container has that was created with nothing: templates of scripts must find each field. */
+/** Defaults for unset fields: users' format templates expect every field to exist. */
 const DEFAULTS: Required<Omit<HostConfig, Optional>> = {
   Binds: null,
   ContainerIDFile: '',
@@ -72,9 +72,9 @@ const DEFAULTS: Required<Omit<HostConfig, Optional>> = {
   ReadonlyPaths: null,
 };
 
-/** `HostConfig` of GET /containers/{id}/json: what was given, and what holds where nothing was. */
+/** `HostConfig` of GET /containers/{id}/json: the given values, completed with defaults. */
 export function hostConfigView(host: HostConfig, features: HostFeatures): Record<string, unknown> {
-  // The CLI sends empty words and null for what was not given.
+  // The CLI sends empty strings and null for unset fields.
   const given = Object.entries(host).filter(([, value]) => value !== '' && value !== null);
   const { LogConfig, NetworkMode = '', RestartPolicy } = host;
   return {
@@ -100,7 +100,7 @@ function limitsView(host: HostConfig, features: HostFeatures): Partial<HostConfi
   return {
     MemorySwap: host.MemorySwap || swap,
     MemorySwappiness: (MemorySwappiness ?? -1) < 0 ? null : MemorySwappiness!,
-    // Control groups of version 2 have no such switch.
+    // cgroup v2 cannot disable the OOM killer.
     OomKillDisable: features.cgroupVersion === 2 ? null : (host.OomKillDisable ?? false),
     PidsLimit: (PidsLimit ?? 0) > 0 ? PidsLimit! : null,
     ShmSize: host.ShmSize || DEFAULTS.ShmSize,
@@ -127,7 +127,7 @@ function portBindingsView(bindings: NonNullable<HostConfig['PortBindings']>) {
   return Object.fromEntries(entries) as NonNullable<HostConfig['PortBindings']>;
 }
 
-/** Without the fields that the engine leaves out when they say nothing. */
+/** Drops empty fields, as Docker's `omitempty` does. */
 export function withoutEmpty<T extends object>(fields: T): Partial<T> {
   const nonEmpty = Object.entries(fields).filter(([, value]) => !['', 0, false].includes(value));
   return Object.fromEntries(nonEmpty) as Partial<T>;

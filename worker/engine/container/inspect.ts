@@ -13,14 +13,14 @@ export interface InspectContext {
   readonly logPath: string;
   readonly filesDir: string;
   readonly execIds: readonly string[];
-  /** That its process has; '' when there is none. */
+  /** The profile of the container's process; '' if none. */
   readonly apparmorProfile: string;
   readonly links: readonly string[] | null;
   readonly networkIdOf: (network: string) => string;
   readonly features: HostFeatures;
 }
 
-/** The answer to GET /containers/{id}/json. */
+/** The response of GET /containers/{id}/json. */
 export function inspectContainer(
   record: ContainerRecord,
   context: InspectContext,
@@ -87,7 +87,7 @@ function configView(record: ContainerRecord, hostname: string): Record<string, u
   const noPorts = Object.keys(config.ExposedPorts ?? {}).length === 0;
   const noVolumes = Object.keys(config.Volumes ?? {}).length === 0;
   const { ArgsEscaped, ExposedPorts, Healthcheck, StopSignal, ...rest } = config;
-  // Of the first network, as clients know it that ask for no other.
+  // The first network's MAC address, for clients that read only this field.
   const [{ MacAddress } = {}] = Object.values(networks);
   return {
     Domainname: '',

@@ -23,11 +23,11 @@ import { isWaiting } from './restart-policy.ts';
 import type { Started, Starter } from './starter.ts';
 import type { ContainerTable } from './table.ts';
 
-/** The exit code when the reason is not the program. */
+/** The exit code of a failed start that the program did not cause. */
 const CANNOT_START = 128;
 const SIGKILL = 9;
 const STOP_TIMEOUT_S = 10;
-/** After SIGKILL only the kernel can be in the way. */
+/** After SIGKILL, only the kernel can delay the exit. */
 const KILL_TIMEOUT_MS = 10_000;
 
 export interface LifecycleComponents {
@@ -57,7 +57,7 @@ export interface StopOptions {
   readonly signal?: string;
 }
 
-/** Starts, stops and removes containers. Each acts on one container under its lock. */
+/** Starts, stops and removes containers. Each operation holds the container's lock. */
 export class Lifecycle {
   readonly #parts: LifecycleComponents;
   readonly #init: LifecycleInit;
@@ -67,7 +67,7 @@ export class Lifecycle {
     this.#init = init;
   }
 
-  /** False when it ran already. */
+  /** Returns false if the container was already running. */
   start(entry: ContainerEntry): Promise<boolean> {
     return entry.lock.run(async () => {
       const { status } = entry.record.state;
@@ -79,7 +79,7 @@ export class Lifecycle {
       if (status === 'removing' || status === 'dead') {
         throw conflict('container is marked for removal and cannot be started');
       }
-      // Should it fail, the caller is told, and it is not tried again.
+      // A failure is reported to the caller and not retried.
       if (entry.cancelRestart()) await this.#parts.table.updateState(entry, { status: 'exited' });
       entry.restartDelayMs = 0;
       const { restartCount, stoppedByUser } = entry.record;
@@ -91,14 +91,14 @@ export class Lifecycle {
     });
   }
 
-  /** After an exit or at boot, when the restart policy's delay is over. */
+  /** Restarts a container after an exit or at boot, once the restart delay has passed. */
   async startAgain(entry: ContainerEntry): Promise<void> {
     await entry.lock.run(async () => {
       if (!entry.removed && entry.record.state.status === 'restarting') await this.#start(entry);
     });
   }
 
-  /** The restart policy gives up. */
+  /** Called when the restart policy stops retrying. */
   async giveUp(entry: ContainerEntry): Promise<void> {
     await entry.lock.run(async () => {
       if (!entry.removed && entry.record.state.status === 'restarting')
@@ -106,7 +106,7 @@ export class Lifecycle {
     });
   }
 
-  /** False when it did not run. */
+  /** Returns false if the container was not running. */
   stop(entry: ContainerEntry, options: StopOptions = {}): Promise<boolean> {
     entry.stopAttaching();
     return entry.lock.run(async () => {
@@ -131,8 +131,8 @@ export class Lifecycle {
   }
 
   /**
-   * Not under the lock: a stop that takes long can be cut short. After SIGKILL it resolves when the
-   * container is dead, so that it can be removed.
+   * Does not take the lock, so it can cut a slow stop short. With SIGKILL it resolves once the
+   * container has exited and can be removed.
    */
   async kill(entry: ContainerEntry, signal = 'SIGKILL'): Promise<void> {
     const number = signalNumber(signal || 'SIGKILL');
@@ -144,7 +144,7 @@ export class Lifecycle {
     if (!entry.active) {
       throw conflict(`cannot kill container: ${entry.id}: container ${entry.id} is not running`);
     }
-    // Killed by its user: the restart policy leaves it alone.
+    // The restart policy does not apply to a container that a user killed.
     if (stops) await this.#noteStopped(entry);
     if (number === SIGKILL) await this.#killAndWait(entry);
     else await this.#signal(entry, number);
@@ -179,7 +179,7 @@ export class Lifecycle {
     });
   }
 
-  /** A container with --rm has ended. */
+  /** Removes an exited container that was run with --rm. */
   async autoRemove(entry: ContainerEntry): Promise<void> {
     await entry.lock.run(async () => {
       if (!entry.removed && !entry.active) await this.#remove(entry, true);
@@ -238,7 +238,7 @@ export class Lifecycle {
     const after = isLast && status !== 'created' ? 'exited' : status;
     const failed = { status: after, exitCode, error: message, pid: 0 } as const;
     await this.#parts.table.note(entry, { state: { ...entry.record.state, ...failed } });
-    // One that waits for the swarm tries every other second, which is nobody's news.
+    // A container waiting for the swarm retries every 2 s; do not report each attempt.
     const isWorthReporting = isLast || !isWaiting(error);
     if (isWorthReporting)
       this.#parts.events.container('die', entry.record, { exitCode: String(exitCode) });
@@ -267,25 +267,27 @@ export class Lifecycle {
     await this.#signal(entry, number);
     const grace = seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1000;
     if (!(await endsWithin(clock, grace, run.over))) await this.#killAndWait(entry);
-    // It had ended by itself just before.
+    // The container had just exited by itself.
     if (entry.cancelRestart()) await this.#markExited(entry);
     events.container('stop', entry.record);
     return true;
   }
 
-  /** A full disk keeps no container from its end: it may be the one that fills it. */
+  /** A full disk must not prevent a stop: this container may be the one filling it. */
   #noteStopped(entry: ContainerEntry): Promise<void> {
     return this.#parts.table.note(entry, { stoppedByUser: true });
   }
 
-  /** It was to be started again, and is not. */
+  /** Marks a container as exited after its pending restart was cancelled. */
   async #markExited(entry: ContainerEntry): Promise<void> {
     await this.#parts.table.updateState(entry, { status: 'exited' });
     await this.#parts.sandboxes.release(entry);
     entry.notifyExit();
   }
 
-  /** Resolves when the nodes that balance onto it have had time to follow. */
+  /**
+   * Removes the container from load balancing; resolves when other nodes have had time to update.
+   */
   async #drain(entry: ContainerEntry): Promise<void> {
     const { logger, netdriver, table } = this.#parts;
     try {
@@ -293,7 +295,7 @@ export class Lifecycle {
       const sandbox = netdriver.sandbox(entry.id);
       if (sandbox && entry.active) await table.update(entry, { sandbox });
     } catch (error) {
-      // A stop that was asked for happens, drained or not.
+      // A requested stop proceeds even if draining fails.
       logger.warn({ err: error, id: entry.id }, 'failed to remove container from load balancing');
     }
   }
@@ -313,15 +315,16 @@ export class Lifecycle {
   async #signal(entry: ContainerEntry, number: number): Promise<void> {
     const { runtime, starter } = this.#parts;
     const { pid } = entry.record.state;
-    // Neither containerd nor the shim nor runc has to work for that, where this daemon sees the process.
+    // Signal directly if the process is visible: that works even if containerd, the shim or runc
+    // hangs.
     if (!(await signalMember(starter.cgroupOf(entry.record), pid, number))) {
       await runtime.tasks.kill(entry.id, number).catch((error: unknown) => {
-        // Its exit is on the way.
+        // The exit event will follow.
         if (/process already finished/.test(callMessage(error))) return;
         throw new SwarmError('SWM_INTERNAL', callMessage(error), { cause: error });
       });
     }
-    // A frozen process dies only when it is thawed.
+    // A frozen process dies only after it is thawed.
     if (number === SIGKILL) await this.#parts.pauses.thaw(entry);
     this.#parts.events.container('kill', entry.record, { signal: String(number) });
   }

@@ -7,16 +7,16 @@ import type { ContainerRecord } from './record.ts';
 import { type RecordOf, runningContainer } from './shared-namespaces.ts';
 
 const SHORT_ID = 12;
-/** Variables of a container that others have no use for. */
+/** Variables that are not passed on to linking containers. */
 const PRIVATE_VARIABLE = /^(HOME|PATH)=/;
 
-/** Another container, and what the one that is linked to it calls it. */
+/** A linked container and its alias. */
 interface Link {
   readonly container: string;
   readonly alias: string;
 }
 
-/** `web:www`, or as inspect shows it `/web:/own-name/www`. Throws SWM_INVALID_ARGUMENT. */
+/** Parses `web:www`, or inspect's form `/web:/own-name/www`. Throws SWM_INVALID_ARGUMENT. */
 export function parseLink(text: string): Link {
   const [container = '', alias = container, ...more] = text
     .split(':')
@@ -29,7 +29,7 @@ export function parseLink(text: string): Link {
   return { container, alias };
 }
 
-/** The links of the default bridge lead to containers by their ids: names change. */
+/** Links on the default bridge are stored by container ID, because names can change. */
 export function withLinkedIds(
   host: HostConfig,
   idOf: (name: string) => string,
@@ -39,7 +39,7 @@ export function withLinkedIds(
   return { Links: links.map(({ alias, container }) => `${idOf(container)}:${alias}`) };
 }
 
-/** Lines for /etc/hosts. A container that does not run now has none. */
+/** The /etc/hosts entries of linked containers; stopped ones have none. */
 export function linkedHosts(record: ContainerRecord, recordOf: RecordOf): string {
   const lines = linksOf(record.hostConfig).flatMap(({ alias, container }) => {
     const other = recordOf(container);
@@ -52,7 +52,7 @@ export function linkedHosts(record: ContainerRecord, recordOf: RecordOf): string
 }
 
 /**
- * The variables that tell a program where the containers are that it is linked to. All of them must run:
+ * The environment variables that describe linked containers. All of them must be running, or this
  * throws SWM_CONFLICT or SWM_UNAVAILABLE.
  */
 export function linkVariables(record: ContainerRecord, recordOf: RecordOf): string[] {
@@ -95,7 +95,7 @@ export function isLinkedTo(record: ContainerRecord, id: string): boolean {
   return linksOf(record.hostConfig).some(({ container }) => container === id);
 }
 
-/** The links that are left without one. Throws SWM_NOT_FOUND. */
+/** The links that remain after removing one. Throws SWM_NOT_FOUND. */
 export function withoutLink({ hostConfig, name }: ContainerRecord, alias: string): string[] {
   const links = linksOf(hostConfig);
   const others = links.filter((link) => link.alias !== alias);
@@ -103,7 +103,7 @@ export function withoutLink({ hostConfig, name }: ContainerRecord, alias: string
   throw new SwarmError('SWM_NOT_FOUND', `No such link: /${name}/${alias}`);
 }
 
-/** As inspect shows them, with the names that the containers have now. */
+/** The links as inspect shows them, with current container names. */
 export function shownLinks(record: ContainerRecord, recordOf: RecordOf): string[] | null {
   const links = linksOf(record.hostConfig).map(({ alias, container }) => {
     return `/${recordOf(container)?.name ?? container}:/${record.name}/${alias}`;
@@ -111,7 +111,7 @@ export function shownLinks(record: ContainerRecord, recordOf: RecordOf): string[
   return links.length > 0 ? links : null;
 }
 
-/** Those of the default bridge, which has no names; on other networks the resolver knows them. */
+/** Links on the default bridge, which has no DNS; on other networks the resolver handles them. */
 function linksOf({ Links, NetworkMode = '' }: HostConfig): Link[] {
   return ['', 'default', 'bridge'].includes(NetworkMode) ? (Links ?? []).map(parseLink) : [];
 }

@@ -9,7 +9,7 @@ import type { HealthChecks } from './health.ts';
 import type { Starter } from './starter.ts';
 import type { ContainerTable } from './table.ts';
 
-/** The shim is asked first, so that it knows; but a stop does not wait long for one that hangs. */
+/** Thawing goes through the shim to keep its state right, but a stop does not wait long for it. */
 const THAW_TIMEOUT_MS = 2_000;
 
 export interface PausesComponents {
@@ -22,8 +22,8 @@ export interface PausesComponents {
 }
 
 /**
- * Freezes and thaws containers. A shim that hangs does not keep the container's lock, which its stop needs.
- * If it wakes up and does as it was told, that is recorded then.
+ * Freezes and thaws containers. A hung shim does not hold the container's lock, which a stop needs.
+ * If the shim completes the call later, the result is recorded then.
  */
 export class Pauses {
   readonly #parts: PausesComponents;
@@ -49,7 +49,7 @@ export class Pauses {
     });
   }
 
-  /** Lets a container that may be paused take the signal that is to end it. */
+  /** Thaws a possibly paused container so that it can receive its stop signal. */
   async thaw(entry: ContainerEntry): Promise<void> {
     if (entry.record.state.status !== 'paused') return;
     const { clock, runtime, starter } = this.#parts;

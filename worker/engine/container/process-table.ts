@@ -11,7 +11,9 @@ export interface ProcessTable {
   readonly Processes: readonly (readonly string[])[];
 }
 
-/** What this machine's `ps` says of these processes with the user's options. Throws SWM_INVALID_ARGUMENT. */
+/**
+ * Runs the host's `ps` with the user's options, filtered to `pids`. Throws SWM_INVALID_ARGUMENT.
+ */
 export async function processesByPs(
   pids: readonly number[],
   options: string,
@@ -27,7 +29,7 @@ export async function processesByPs(
   return readTable(stdout, pids);
 }
 
-/** The last column has spaces. Throws SWM_INVALID_ARGUMENT when none is `PID`. */
+/** The last column may contain spaces. Throws SWM_INVALID_ARGUMENT without a `PID` column. */
 function readTable(text: string, pids: readonly number[]): ProcessTable {
   const [titles = [], ...rows] = text
     .split('\n')
@@ -44,7 +46,7 @@ function readTable(text: string, pids: readonly number[]): ProcessTable {
   };
 }
 
-/** What `ps -ef` says of these processes. */
+/** The equivalent of `ps -ef` for these processes. */
 export async function processTable(pids: readonly number[]): Promise<ProcessTable> {
   const [passwd, stat, uptime] = await Promise.all([
     readFile('/etc/passwd', 'utf8').catch(() => ''),
@@ -66,7 +68,7 @@ export async function processTable(pids: readonly number[]): Promise<ProcessTabl
   };
 }
 
-/** Undefined for a process that has ended meanwhile. */
+/** Undefined if the process has already exited. */
 async function processRow(
   pid: number,
   now: { bootTime: number; uptime: number; names: ReadonlyMap<string, string> },
@@ -107,7 +109,7 @@ function duration(seconds: number): string {
   return [Math.floor(whole / 3600), Math.floor(whole / 60) % 60, whole % 60].map(two).join(':');
 }
 
-/** The terminals of containers are pseudo-terminals: majors 136 to 143. */
+/** Container terminals are pseudo-terminals: majors 136 to 143. */
 function terminalName(device: number): string {
   if (device === 0) return '?';
   const major = (device >> 8) & 0xfff;

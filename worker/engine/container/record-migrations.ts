@@ -12,7 +12,7 @@ export function migrateFirstRelease(record: ContainerV1): ContainerRecord {
   return {
     ...record,
     hostConfig: withoutIgnoredSettings(record.hostConfig),
-    // A client's `null` was stored as it came.
+    // A client's `null` was stored verbatim.
     mounts: record.mounts.map((mount) => ({
       ...mount,
       propagation: mount.propagation ?? '',

@@ -7,7 +7,7 @@ import type {
   MountPoint,
 } from '../types.ts';
 
-/** One probe of a health check. */
+/** The result of one health check probe. */
 export interface HealthResult {
   readonly start: number; // milliseconds since the epoch
   readonly end: number;
@@ -15,30 +15,30 @@ export interface HealthResult {
   readonly output: string;
 }
 
-/** A secret or config that the engine put into a file for this container. */
+/** A secret or config file that the engine wrote for this container. */
 export interface InjectedPath {
   readonly source: string;
   readonly target: string;
 }
 
-/** An address that a manager gave to this container. */
+/** An address that a manager allocated to this container. */
 export interface SwarmAttachment {
   readonly id: string;
   readonly networkId: string;
-  /** Its key in `networks`. */
+  /** The key in `networks`. */
   readonly network: string;
-  /** Without prefix; '' when it is not known. */
+  /** Without prefix length; '' if unknown. */
   readonly address: string;
 }
 
-/** All that the engine knows of a container; what its database holds. Replaced, never changed. */
+/** A container's persistent state, as stored in the database. Immutable: updates replace it. */
 export interface ContainerRecord {
   readonly id: string;
   readonly name: string;
   readonly createdAt: number;
   readonly config: ContainerConfig;
   readonly hostConfig: HostConfig;
-  /** By network name or id, as the user gave them. */
+  /** By network name or ID, as the user specified them. */
   readonly networks: Readonly<Record<string, EndpointSettings>>;
   readonly imageId: string;
   readonly mounts: readonly MountPoint[];
@@ -49,11 +49,11 @@ export interface ContainerRecord {
   readonly healthLog: readonly HealthResult[];
   readonly failingStreak: number;
   readonly restartCount: number;
-  /** Stopped by a user: `unless-stopped` and `always` leave it alone until it is started. */
+  /** `unless-stopped` and `always` do not restart a container that a user stopped. */
   readonly stoppedByUser: boolean;
-  /** While it runs; what the network driver needs to take over after a restart. */
+  /** Set while running; the network driver needs it to adopt the sandbox after a daemon restart. */
   readonly sandbox?: SandboxState;
-  /** Kept while it is to run again; given back when it stops or leaves the network. */
+  /** Kept across restarts; released when the container stops or leaves the network. */
   readonly attachments: readonly SwarmAttachment[];
 }
 
@@ -68,10 +68,10 @@ export const newState: ContainerState = {
   health: 'none',
 };
 
-/** Its process exists. */
+/** Whether the container has a process. */
 export const isActive = ({ state }: ContainerRecord): boolean =>
   state.status === 'running' || state.status === 'paused';
 
-/** The names of the volumes that it mounts. */
+/** The names of the volumes that the container mounts. */
 export const volumesOf = ({ mounts }: ContainerRecord): string[] =>
   mounts.flatMap(({ name, type }) => (type === 'volume' ? [name] : []));

@@ -3,9 +3,9 @@ import type { ContainerRecord } from './record.ts';
 
 const DELAY_MIN_MS = 100;
 const DELAY_MAX_MS = 60_000;
-/** A run this long shows that the container works: the delay begins anew. */
+/** A run at least this long resets the restart backoff. */
 const STABLE_MS = 10_000;
-/** Between attempts that failed for what a container has no part in. */
+/** The maximum delay between starts that fail on an external dependency. */
 export const WAIT_MAX_MS = 2_000;
 const WAITING: readonly ErrorCode[] = [
   'SWM_LEADER_LOST',
@@ -16,7 +16,7 @@ const WAITING: readonly ErrorCode[] = [
   'SWM_UNAVAILABLE',
 ];
 
-/** Whether the engine starts a container again that ended by itself. Tasks are the agent's matter. */
+/** Whether the engine restarts a container that exited by itself. Tasks are left to the agent. */
 export function shouldRestart(record: ContainerRecord, exitCode: number): boolean {
   if (record.taskId || record.stoppedByUser) return false;
   const { Name = '', MaximumRetryCount = 0 } = record.hostConfig.RestartPolicy ?? {};
@@ -26,26 +26,26 @@ export function shouldRestart(record: ContainerRecord, exitCode: number): boolea
 }
 
 /**
- * Whether a daemon that comes up starts a container that does not run: `always` does so even when a
- * user stopped it, the others as after an exit.
+ * Whether to start a stopped container when the daemon starts. `always` does so even if a user
+ * stopped it; other policies decide as after an exit.
  */
 export function shouldStartAtBoot(
   record: ContainerRecord,
   exitCode = record.state.exitCode,
 ): boolean {
   const { status } = record.state;
-  // Never started, or half removed.
+  // Never started, or partially removed.
   if (status === 'created' || status === 'dead') return false;
   const isAlways = record.hostConfig.RestartPolicy?.Name === 'always';
   return shouldRestart(isAlways ? { ...record, stoppedByUser: false } : record, exitCode);
 }
 
-/** Whether a start failed for want of something that may yet come: managers, or their network. */
+/** Whether a start failed on a dependency that may yet appear: the managers or a swarm network. */
 export function isWaiting(error: unknown): boolean {
   return isSwarmError(error, ...WAITING);
 }
 
-/** Exponential: doubles with each short run. `previous` is 0 for the first. */
+/** Exponential backoff: doubles after each short run. `previousMs` is 0 for the first restart. */
 export function restartDelay(previousMs: number, ranForMs: number): number {
   if (previousMs === 0 || ranForMs >= STABLE_MS) return DELAY_MIN_MS;
   return Math.min(previousMs * 2, DELAY_MAX_MS);

@@ -36,7 +36,7 @@ export interface SettingsComponents {
   readonly events: EventBus;
 }
 
-/** What of a container may be changed after its creation: name, limits, restart policy. */
+/** Changes an existing container's name, limits and restart policy. */
 export class Settings {
   readonly #parts: SettingsComponents;
   readonly #cpus: number;
@@ -73,7 +73,7 @@ export class Settings {
     });
   }
 
-  /** Limits take effect at once, a restart policy with the next exit. Resolves with warnings. */
+  /** Limits apply immediately, a restart policy at the next exit. Resolves with warnings. */
   async update(entry: ContainerEntry, wanted: Partial<HostConfig>): Promise<string[]> {
     const { events, runtime, table } = this.#parts;
     checkRequestLimits({ HostConfig: wanted });
@@ -109,7 +109,7 @@ function explainRefusal(error: unknown): never {
   });
 }
 
-/** The CLI sends zeros and empty words for what was not given. */
+/** The CLI sends zeros and empty strings for unset fields. */
 function isGiven(value: unknown): boolean {
   const { Name } = (value ?? {}) as { Name?: unknown };
   return Boolean(value) && Name !== '';

@@ -10,8 +10,8 @@ import { type RecordOf, sharedWith } from './shared-namespaces.ts';
 const HOST_SHM = '/dev/shm';
 
 /**
- * /dev/shm of containers that let others into their IPC namespace. It is mounted on the host, where
- * those others find it, and stays there while the daemon is away.
+ * The /dev/shm of containers with a shareable IPC namespace. It is mounted on the host, so that
+ * other containers can bind it and it survives a daemon restart.
  */
 export class SharedMemory {
   readonly #dir: string;
@@ -20,7 +20,7 @@ export class SharedMemory {
     this.#dir = init.dir;
   }
 
-  /** What the container is to see at /dev/shm; '' for memory that nobody else sees. */
+  /** Returns the host path to mount at /dev/shm; '' for a private one. */
   open({ hostConfig, id }: ContainerRecord, recordOf: RecordOf): string {
     const { IpcMode, ShmSize = 0 } = hostConfig;
     if (IpcMode === 'host') return HOST_SHM;
@@ -35,7 +35,7 @@ export class SharedMemory {
     return path;
   }
 
-  /** Idempotent. Containers that have it keep it. */
+  /** Idempotent. Containers that have it mounted keep it. */
   close({ hostConfig, id }: ContainerRecord): void {
     if (hostConfig.IpcMode !== 'shareable') return;
     const path = join(this.#dir, id);

@@ -4,7 +4,7 @@ import { type ContainerRecord, isActive } from './record.ts';
 
 const PREFIX = 'container:';
 
-/** The modes that may name another container, with the kernel's name of the namespace. */
+/** The modes that may reference another container, with the kernel's name for each namespace. */
 const NAMESPACES = {
   IpcMode: { file: 'ipc', text: 'IPC namespace' },
   NetworkMode: { file: 'net', text: 'network' },
@@ -13,12 +13,12 @@ const NAMESPACES = {
 
 type SharedMode = keyof typeof NAMESPACES;
 
-/** The container that a mode such as `container:web` names; undefined for every other mode. */
+/** The container that a mode such as `container:web` references; undefined for other modes. */
 export function sharedWith(mode: string | undefined): string | undefined {
   return mode?.startsWith(PREFIX) ? mode.slice(PREFIX.length) : undefined;
 }
 
-/** The modes that name a container, with its id: names change. */
+/** Replaces container names in these modes with IDs, because names can change. */
 export function withIds(host: HostConfig, idOf: (name: string) => string): Partial<HostConfig> {
   const modes = (Object.keys(NAMESPACES) as SharedMode[]).flatMap((key) => {
     const name = sharedWith(host[key]);
@@ -30,7 +30,9 @@ export function withIds(host: HostConfig, idOf: (name: string) => string): Parti
 /** Finds a container by its id. */
 export type RecordOf = (id: string) => ContainerRecord | undefined;
 
-/** Where the namespace is that a container has from another one, which must run; '' for its own. */
+/**
+ * The path of a namespace shared from another container, which must be running; '' if not shared.
+ */
 export function sharedNamespace(
   user: ContainerRecord,
   key: SharedMode,
@@ -44,8 +46,8 @@ export function sharedNamespace(
 }
 
 /**
- * The container that another one needs. Throws SWM_CONFLICT when it does not run, or SWM_UNAVAILABLE
- * to a user that is started by itself, and waits then.
+ * Returns a container that `user` depends on. If it is not running, throws SWM_CONFLICT, or
+ * SWM_UNAVAILABLE during an automatic restart, which then waits.
  */
 export function runningContainer(
   id: string,

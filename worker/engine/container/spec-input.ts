@@ -10,7 +10,7 @@ import { blockLimits } from './block-limits.ts';
 import { devicesOf } from './devices.ts';
 import type { ContainerRecord } from './record.ts';
 
-/** Linked statically: an image may have no libraries, or others. */
+/** Statically linked, because an image may lack compatible libraries. */
 const INIT_PROGRAMS = [
   '/usr/libexec/docker/docker-init',
   '/usr/bin/docker-init',
@@ -19,7 +19,7 @@ const INIT_PROGRAMS = [
   '/sbin/tini-static',
 ];
 
-/** Asks the machine everything that a container's specification needs. */
+/** Gathers from the host everything that a container's OCI spec needs. */
 export async function specInput(
   record: ContainerRecord,
   world: {
@@ -29,7 +29,7 @@ export async function specInput(
     readonly pidnsPath: string;
     readonly ipcnsPath: string;
     readonly shmSource: string;
-    /** Has what is mounted at /etc/hosts and its like. */
+    /** Holds the files mounted at /etc/hosts, /etc/hostname and /etc/resolv.conf. */
     readonly filesDir: string;
     readonly cgroupsPath: string;
     readonly features: HostFeatures;
@@ -65,7 +65,7 @@ async function mountsOf(record: ContainerRecord, filesDir: string): Promise<OciM
   const init = record.hostConfig.Init
     ? [bindMount(await findInit(), INIT_PATH, { readOnly: true })]
     : [];
-  // Later ones win: a user's own /etc/hosts replaces ours.
+  // Later mounts win, so a user's /etc/hosts replaces the engine's.
   return [...init, ...etc, ...user, ...injected];
 }
 

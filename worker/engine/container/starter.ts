@@ -38,11 +38,11 @@ export interface StarterInit {
   readonly containersDir: string;
   readonly ioDir: string;
   readonly cgroupParent: string;
-  /** Marks our containers in a containerd that others use too. */
+  /** Identify this engine's containers in a shared containerd. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** A process that runs, and all that belongs to it. */
+/** A running process and its resources. */
 export interface Started {
   readonly pid: number;
   readonly startedAt: number; // milliseconds since the epoch
@@ -69,22 +69,22 @@ export class Starter {
     return join(this.#init.containersDir, id, 'container.log');
   }
 
-  /** The control group of its processes, from the root of each hierarchy. */
+  /** The container's cgroup path, relative to the root of each hierarchy. */
   cgroupOf({ hostConfig, id }: ContainerRecord): string {
     return `${hostConfig.CgroupParent || this.#init.cgroupParent}/${id}`;
   }
 
-  /** Leaves nothing that runs of a container, whatever died before. */
+  /** Removes any leftover processes of a container, whichever component crashed before. */
   async clear(record: ContainerRecord): Promise<void> {
     await this.#parts.runtime.tasks.clear(record.id, this.cgroupOf(record));
     this.#parts.sharedMemory.close(record);
   }
 
-  /** Undoes everything when it fails, and says why in Docker's words. */
+  /** On failure, rolls everything back and throws with Docker's wording. */
   async start(entry: ContainerEntry): Promise<Started> {
     try {
       return await this.#start(entry).catch((error: unknown) => {
-        // containerd or the shim died meanwhile, which says nothing of the container.
+        // containerd or the shim died during the start, which is not the container's fault: retry.
         if (isInterrupted(error)) return this.#start(entry);
         throw error;
       });
@@ -168,7 +168,7 @@ export class Starter {
     return new LogFile({ clock, stamper: this.#stamper }, { path, ...settings });
   }
 
-  /** Lets output flow to the log and to whoever is attached. */
+  /** Connects the output to the log and to attached clients. */
   connect(
     entry: ContainerEntry,
     io: ProcessIo,
@@ -180,7 +180,7 @@ export class Starter {
     io.open((stream, chunk) => entry.output.push(stream, chunk), init);
   }
 
-  /** Lets clients' input flow, once the shim has opened its end: before, it would be lost. */
+  /** Connects clients' input once the shim has opened its end; earlier input would be lost. */
   connectInput(entry: ContainerEntry, io: ProcessIo): void {
     entry.stdin.connect(io.stdin, () => {
       void this.#parts.runtime.tasks.closeStdin(entry.id).catch(() => {});
@@ -196,7 +196,7 @@ function logSink(log: LogFile) {
   };
 }
 
-/** When one fails after the other succeeded, the success is taken back. */
+/** Awaits both. If `second` fails after `first` succeeded, `first` is undone. */
 async function bothOrNeither<A, B>(
   first: Promise<A>,
   second: Promise<B>,
@@ -208,7 +208,9 @@ async function bothOrNeither<A, B>(
   throw a.status === 'rejected' ? a.reason : (b as PromiseRejectedResult).reason;
 }
 
-/** What runc says about the user's command is the user's error; the CLI reads its exit code off it. */
+/**
+ * runc errors about the command are user errors; the CLI derives its exit code from the message.
+ */
 function startError(error: unknown): unknown {
   if (error instanceof SwarmError) return error;
   const message = `failed to create task for container: ${callMessage(error)}`;

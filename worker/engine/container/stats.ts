@@ -8,7 +8,7 @@ import { type ContainerRecord, isActive } from './record.ts';
 const NS_PER_TICK = 1e7;
 const NEVER = '0001-01-01T00:00:00Z';
 
-/** One sample of GET /containers/{id}/stats, without the previous sample's share. */
+/** One sample of GET /containers/{id}/stats, without the fields of the previous sample. */
 export async function statsSample(
   record: ContainerRecord,
   world: { readonly cgroupVersion: 1 | 2; readonly now: number },
@@ -63,11 +63,11 @@ export async function statsSample(
   };
 }
 
-/** All CPUs' time, idle included, in nanoseconds. */
+/** Total time of all CPUs, including idle, in nanoseconds. */
 async function systemCpu(): Promise<number> {
   const stat = await readFile('/proc/stat', 'utf8');
   const [first = ''] = stat.split('\n', 1);
-  // user nice system idle iowait irq softirq steal; what guests use is in user already.
+  // user nice system idle iowait irq softirq steal; guest time is already included in user.
   const ticks = first.split(/\s+/).slice(1, 9).map(Number);
   return ticks.reduce((sum, value) => sum + value, 0) * NS_PER_TICK;
 }
@@ -79,7 +79,7 @@ async function networkCounters(
   return Object.keys(counters).length > 0 ? counters : undefined;
 }
 
-/** Of a `net/dev` file, by the names of the devices. */
+/** Parses a `net/dev` file into counters by interface name. */
 export function deviceCounters(content: string): Record<string, Record<string, number>> {
   const counters: Record<string, Record<string, number>> = {};
   for (const line of content.split('\n').slice(2)) {

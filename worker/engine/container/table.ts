@@ -5,7 +5,7 @@ import type { ContainerState } from '../types.ts';
 import type { ContainerEntry } from './container.ts';
 import type { ContainerRecord } from './record.ts';
 
-/** The containers of this node, by id and by name; every change is written through. */
+/** This node's containers, by ID and by name. Every change is written through to the database. */
 export class ContainerTable {
   readonly #database: EngineDatabase;
   readonly #logger: Logger;
@@ -54,7 +54,7 @@ export class ContainerTable {
     throw new SwarmError('SWM_NOT_FOUND', `No such container: ${ref}`);
   }
 
-  /** Takes a name before anything else is done for its container. Throws SWM_CONFLICT. */
+  /** Reserves a name before the container is created. Throws SWM_CONFLICT. */
   reserve(name: string, id: string): void {
     const holder = this.#idByName.get(name);
     if (holder !== undefined) {
@@ -71,13 +71,13 @@ export class ContainerTable {
     this.#idByName.delete(name);
   }
 
-  /** Its name is reserved. */
+  /** The name must already be reserved. */
   async add(entry: ContainerEntry): Promise<void> {
     await this.#database.putContainer(entry.record, { sync: true });
     this.#byId.set(entry.id, entry);
   }
 
-  /** For records that were read from the database. */
+  /** Adds an entry that was read from the database. */
   restore(entry: ContainerEntry): void {
     this.#byId.set(entry.id, entry);
     this.#idByName.set(entry.record.name, entry.id);
@@ -89,8 +89,8 @@ export class ContainerTable {
   }
 
   /**
-   * For what has happened, whether or not there is room on the disk to write it down: the next change
-   * writes it too, and a daemon that starts before that finds it out anew.
+   * Records a change that has already happened, even if the write fails on a full disk. The next
+   * update persists it, and a daemon that restarts before then rediscovers it.
    */
   async note(entry: ContainerEntry, change: Partial<ContainerRecord>): Promise<void> {
     await this.update(entry, change).catch((error: unknown) => {

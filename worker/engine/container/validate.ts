@@ -19,7 +19,7 @@ const DEVICE_ACCESS = /^[rwm]{0,3}$/;
 const IPC_MODES = ['', 'host', 'none', 'private', 'shareable'];
 const RESTART_POLICIES = ['', 'no', 'always', 'on-failure', 'unless-stopped'];
 
-/** What Docker refuses at creation. Throws SWM_INVALID_ARGUMENT with its words. */
+/** Rejects what Docker rejects at creation. Throws SWM_INVALID_ARGUMENT with Docker's wording. */
 export function validate(config: ContainerConfig, host: HostConfig, machine: Machine): void {
   if (config.StopSignal) signalNumber(config.StopSignal);
   if (config.WorkingDir && !config.WorkingDir.startsWith('/')) {
@@ -91,7 +91,9 @@ function checkNames(config: ContainerConfig, host: HostConfig): void {
   }
 }
 
-/** An image's too, which could else keep the daemon busy with nothing but its probes. */
+/**
+ * Also applies to an image's health check, which could otherwise saturate the daemon with probes.
+ */
 function checkHealth({ Healthcheck }: ContainerConfig): void {
   for (const key of ['Interval', 'Timeout', 'StartPeriod', 'StartInterval'] as const) {
     const ns = Healthcheck?.[key] ?? 0;

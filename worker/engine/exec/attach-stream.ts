@@ -11,22 +11,22 @@ export interface AttachStreamInit {
   readonly stdin: StdinGate | undefined;
   readonly stdout: boolean;
   readonly stderr: boolean;
-  /** Output as it is, and detach keys in the input. */
+  /** Output is raw, and input is scanned for detach keys. */
   readonly terminal: boolean;
   readonly detachKeys: readonly number[];
-  /** The end of the client's input is the end of the process's. */
+  /** EOF from the client closes the process's stdin. */
   readonly closesStdin: boolean;
   readonly onDetach: () => void;
   readonly onClose: () => void;
 }
 
-/** One client's view of a process: its output to read, its input to write. */
+/** One client's connection to a process: readable output, writable input. */
 export class AttachStream extends Duplex implements OutputSink {
   readonly #init: AttachStreamInit;
   readonly #parser: DetachParser | undefined;
   readonly #waiting: (() => void)[] = [];
   #ended = false;
-  /** While the log is replayed: the live output that comes after it. */
+  /** Live output, buffered while the log is replayed. */
   #held: Buffer[] | undefined;
   #replayed: Promise<void> = Promise.resolve();
 
@@ -44,7 +44,7 @@ export class AttachStream extends Duplex implements OutputSink {
     return false;
   }
 
-  /** Sends `lines` before any live output, as fast as the client reads: a log may not fit in memory. */
+  /** Sends `lines` before any live output, with backpressure: a log may not fit in memory. */
   replay(lines: AsyncIterable<LogLine>): void {
     this.#held = [];
     this.#replayed = this.#send(lines).catch((error: Error) => void this.destroy(error));
@@ -107,7 +107,7 @@ export class AttachStream extends Duplex implements OutputSink {
     this.#ended = true;
     this.#wake();
     this.#init.onClose();
-    // A client that hangs up ends its input too.
+    // A client disconnect also ends its input.
     if (this.#init.closesStdin && !this.writableFinished) this.#init.stdin?.end();
     done(error);
   }

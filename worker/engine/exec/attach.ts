@@ -13,7 +13,7 @@ export interface AttachComponents {
   readonly logPath: (id: string) => string;
 }
 
-/** A client joins a container's streams; before its start too. */
+/** Attaches a client to a container's streams, even before it starts. */
 export async function attach(
   components: AttachComponents,
   entry: ContainerEntry,
@@ -47,7 +47,7 @@ export async function attach(
   return stream;
 }
 
-/** A container's output so far, or on and on. Throws when its driver keeps none. */
+/** Reads or follows a container's log. Throws if its log driver keeps none. */
 export async function* containerLogs(
   components: AttachComponents,
   entry: ContainerEntry,

@@ -5,7 +5,7 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 const DEFAULT_KEYS = 'ctrl-p,ctrl-q';
 const CONTROL = '@abcdefghijklmnopqrstuvwxyz[\\]^_';
 
-/** Bytes of a sequence as the CLI writes it: `ctrl-p,ctrl-q`, `a,b`, `DEL`. */
+/** Parses a key sequence in CLI syntax into bytes: `ctrl-p,ctrl-q`, `a,b`, `DEL`. */
 export function parseDetachKeys(text: string = DEFAULT_KEYS): number[] {
   const keys = (text || DEFAULT_KEYS).split(',');
   checkLimit(ENGINE_LIMITS.detachKeys, 'DetachKeys', keys.length);
@@ -19,7 +19,7 @@ export function parseDetachKeys(text: string = DEFAULT_KEYS): number[] {
   });
 }
 
-/** Finds the sequence in typed input, also when it comes in pieces; it is never passed on. */
+/** Detects the detach sequence in input, even across chunks, and strips it. */
 export class DetachParser {
   readonly #keys: readonly number[];
   #matched = 0;
@@ -28,12 +28,12 @@ export class DetachParser {
     this.#keys = keys;
   }
 
-  /** `data` is what goes to the process. */
+  /** `data` is the input to forward to the process. */
   push(chunk: Uint8Array): { data: Buffer; detached: boolean } {
     const out: number[] = [];
     for (const byte of chunk) {
       if (byte !== this.#keys[this.#matched]) {
-        // What looked like the beginning was ordinary input.
+        // The partial match was ordinary input.
         out.push(...this.#keys.slice(0, this.#matched));
         this.#matched = 0;
         if (byte !== this.#keys[0]) {

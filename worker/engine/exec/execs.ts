@@ -23,9 +23,9 @@ import { parseDetachKeys } from './detach-keys.ts';
 import { OutputHub } from './output-hub.ts';
 import { StdinGate } from './stdin-gate.ts';
 
-/** The exit code when the reason is not the program. */
+/** The exit code of a failed exec that the program did not cause. */
 const CANNOT_EXEC = 126;
-/** Ended execs can be inspected this long. */
+/** How long finished execs can still be inspected. */
 const KEEP_MS = 5 * 60 * 1000;
 const DRAIN_TIMEOUT_MS = 2_000;
 const SIGKILL = 9;
@@ -40,7 +40,7 @@ interface Exec {
   state: 'created' | 'running' | 'exited';
   exitCode: number | null;
   pid: number;
-  /** Settles when the process runs, or cannot. */
+  /** Settles when the process has started or failed to start. */
   launched: Promise<unknown>;
 }
 
@@ -52,7 +52,7 @@ export interface ExecsComponents {
   readonly events: EventBus;
 }
 
-/** Further processes in running containers. They live in memory: a restart forgets them. */
+/** Exec processes in running containers. Kept in memory only, so a daemon restart forgets them. */
 export class Execs {
   readonly #parts: ExecsComponents;
   readonly #ioDir: string;
@@ -76,10 +76,10 @@ export class Execs {
   }
 
   /**
-   * Undefined when detached, and then the command runs. Else it starts while the stream is on its way
-   * to the client: output that comes together with the answer's head is lost to some. A command that
-   * cannot be run is told on the stream; the exit code is then 126 or 127. `tty`: the output is sent as
-   * it is, not in frames; without it as the exec was made.
+   * If detached, resolves with undefined once the command runs. Otherwise the command starts while
+   * the stream is being returned, because some clients lose output that arrives with the response
+   * headers. A failure to run is reported on the stream, with exit code 126 or 127. `tty` sends raw
+   * output instead of frames, and defaults to the exec's setting.
    */
   async start(
     id: string,
@@ -136,20 +136,20 @@ export class Execs {
       OpenStderr: config.AttachStderr ?? false,
       CanRemove: state === 'exited',
       ContainerID: containerId,
-      // Bytes, which JSON has in base64.
+      // Bytes, which are base64 in JSON.
       DetachKeys: config.DetachKeys ? Buffer.from(detachKeys).toString('base64') : '',
       Pid: state === 'running' ? pid : 0,
     };
   }
 
-  /** Those of a container that were not removed yet, for its inspect answer. */
+  /** The IDs of a container's remaining execs, for inspect. */
   idsOf(containerId: string): string[] {
     return [...this.#execs.values()]
       .filter((exec) => exec.containerId === containerId && exec.state === 'running')
       .map(({ id }) => id);
   }
 
-  /** Runs a command to its end and gives its first `maxBytes` of output: a health probe. */
+  /** Runs a health check command to completion and returns its first `maxBytes` of output. */
   async probe(
     entry: ContainerEntry,
     args: readonly string[],
@@ -204,7 +204,7 @@ export class Execs {
         exec.pid = await tasks.soon(entry.id, tasks.start(entry.id, id));
       });
     } catch (error) {
-      // What was prepared and never ran would stay in the shim.
+      // An exec that was prepared but never started would leak in the shim.
       if (prepared) await tasks.soon(entry.id, tasks.delete(entry.id, id)).catch(() => {});
       const failure = execError(error);
       await io.remove();

@@ -8,9 +8,9 @@ import type { ContainerRecord } from '../container/record.ts';
 const SHORT_ID = 12;
 
 /**
- * What `--details` shows with each line of a container's log: the labels and variables that the
- * options `labels`, `env`, `labels-regex` and `env-regex` name, and the text of `tag`. Throws
- * SWM_INVALID_ARGUMENT when one of them cannot be read.
+ * The attributes that `--details` adds to each log line: the labels and variables selected by the
+ * options `labels`, `env`, `labels-regex` and `env-regex`, and the expanded `tag`. Throws
+ * SWM_INVALID_ARGUMENT for an invalid option.
  */
 export function logDetails(
   record: Pick<ContainerRecord, 'config' | 'hostConfig' | 'id' | 'imageId' | 'name'>,
@@ -51,7 +51,7 @@ function patternOf(
   }
 }
 
-/** A variable without a value is one of the client's that it does not have. */
+/** A variable without a value was unset in the client's environment. */
 function variable(text: string): Entry[] {
   const equals = text.indexOf('=');
   return equals < 0 ? [] : [[text.slice(0, equals), text.slice(equals + 1)]];
@@ -73,7 +73,7 @@ function tagOf(text: string, record: Parameters<typeof logDetails>[0]): string {
     checkLimit(ENGINE_LIMITS.logTag, 'log option tag', tag.length);
     return tag;
   } catch (error) {
-    // A function may also throw a TypeError at a value of the wrong kind.
+    // A template function may also throw a TypeError for a value of the wrong type.
     throw isSwarmError(error) ? error : invalid('tag', error);
   }
 }

@@ -6,20 +6,20 @@ export interface LogSettings {
   readonly maxFiles: number;
 }
 
-/** Docker keeps everything for ever; a node that fills its disk helps nobody. */
+/** Docker's default is unlimited, which can fill the node's disk. */
 const DEFAULT_MAX_BYTES = 20 * 1024 * 1024;
 const DEFAULT_MAX_FILES = 5;
 const KEPT_DRIVERS = new Set(['', 'json-file', 'local']);
 const OPTIONS = new Set([
   ...['max-size', 'max-file', 'labels', 'labels-regex', 'env', 'env-regex', 'tag'],
-  // How another engine writes its files: nobody sees it in a log.
+  // Accepted and ignored: they affect only how Docker writes its files, not the log's content.
   ...['compress', 'mode', 'max-buffer-size'],
 ]);
 const UNITS: Readonly<Record<string, number>> = { '': 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3 };
 
 /**
- * Size and number of a container's log files; undefined for `none`. The drivers json-file and local
- * both mean the engine's own log. Throws SWM_INVALID_ARGUMENT for others.
+ * Size and number of a container's log files; undefined for `none`. The json-file and local drivers
+ * both select the engine's own log. Throws SWM_INVALID_ARGUMENT for other drivers.
  */
 export function logSettings(host: HostConfig): LogSettings | undefined {
   const { Type = '', Config } = host.LogConfig ?? {};
@@ -36,7 +36,7 @@ export function logSettings(host: HostConfig): LogSettings | undefined {
   };
 }
 
-/** Throws SWM_INVALID_ARGUMENT for options that the engine's log does not have. */
+/** Throws SWM_INVALID_ARGUMENT for unsupported log options. */
 export function checkLogOptions({ LogConfig: { Type, Config } = {} }: HostConfig): void {
   const unknown = Object.keys(Config ?? {}).find((name) => !OPTIONS.has(name));
   if (unknown === undefined) return;

@@ -1,26 +1,26 @@
 import type { LogLine } from '../types.ts';
 
-/** Takes a process's output; false asks to be spared until `drained` resolves. */
+/** Consumes a process's output. Returning false requests backpressure until `drained` resolves. */
 export interface OutputSink {
   accept(stream: LogLine['stream'], chunk: Buffer): boolean;
   drained(): Promise<void>;
-  /** The process has ended and everything was taken. */
+  /** Called when the process has exited and all output has been delivered. */
   finish(): void;
 }
 
-/** A source that can be told to wait. */
+/** A source that can be paused. */
 export interface Flow {
   pause(): void;
   resume(): void;
 }
 
-/** Hands a process's output to the log and to every attached client; the slowest sets the pace. */
+/** Fans a process's output out to the log and all attached clients, at the pace of the slowest. */
 export class OutputHub {
   readonly #sinks = new Set<OutputSink>();
   #flow: Flow | undefined;
   #blocked = 0;
 
-  /** What to hold back while a sink is behind. */
+  /** Sets the source to pause while a sink is behind. */
   setFlow(flow: Flow): void {
     this.#flow = flow;
     this.#blocked = 0;
@@ -47,7 +47,7 @@ export class OutputHub {
     const flow = this.#flow;
     if (this.#blocked++ === 0) flow?.pause();
     void sink.drained().then(() => {
-      // Another process may have taken this one's place meanwhile.
+      // A new process may have replaced this one in the meantime.
       if (flow === this.#flow && --this.#blocked === 0) flow?.resume();
     });
   }

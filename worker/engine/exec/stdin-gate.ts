@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 
 /**
- * The way into a process's standard input. It exists before the process does, because clients attach
- * first and start afterwards: what they send meanwhile waits here.
+ * A process's stdin. Clients attach before they start the container, so the gate exists before the
+ * process and holds input until then.
  */
 export class StdinGate {
   #socket: Socket | undefined;
@@ -10,14 +10,14 @@ export class StdinGate {
   #closed = false;
   #onEnd: (() => void) | undefined;
 
-  /** The process is there; `onEnd` tells its shim that no more will come. */
+  /** Connects the started process; `onEnd` signals EOF to its shim. */
   connect(socket: Socket | undefined, onEnd: () => void): void {
     this.#socket = socket;
     this.#onEnd = onEnd;
     for (const action of this.#waiting.splice(0)) action();
   }
 
-  /** Calls back when the bytes are on their way; those for a process that has ended are dropped. */
+  /** Calls `done` once the bytes are written. Input for an exited process is dropped. */
   write(chunk: Buffer, done: () => void): void {
     this.#whenOpen(() => {
       if (!this.#socket || this.#socket.destroyed) return done();
@@ -25,13 +25,13 @@ export class StdinGate {
     });
   }
 
-  /** The process reads an end of file after all that was written. */
+  /** Sends EOF after all pending input. */
   end(): void {
     this.#whenOpen(() => {
       if (!this.#socket || this.#socket.destroyed) return;
       const socket = this.#socket;
       this.#socket = undefined;
-      // Not `end`: it would shut down the FIFO as if it were a socket, over and over.
+      // Not `end`, which would repeatedly try to shut down the FIFO as a socket.
       socket.write(Buffer.alloc(0), () => {
         socket.destroy();
         this.#onEnd?.();
@@ -39,7 +39,7 @@ export class StdinGate {
     });
   }
 
-  /** The process is gone. */
+  /** Called when the process has exited. */
   close(): void {
     this.#closed = true;
     this.#socket = undefined;

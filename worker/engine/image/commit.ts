@@ -18,7 +18,7 @@ export interface CommitComponents {
   readonly pauses: Pick<Pauses, 'pause' | 'unpause'>;
 }
 
-/** What an image says of the containers that are made of it. */
+/** The container config fields that an image stores. */
 const IMAGE_FIELDS = [
   'ArgsEscaped',
   'Cmd',
@@ -35,7 +35,7 @@ const IMAGE_FIELDS = [
   'WorkingDir',
 ] as const satisfies readonly (keyof ContainerConfig)[];
 
-/** Makes an image of a container as it is. */
+/** Creates an image from a container's current state. */
 export async function commitContainer(
   components: CommitComponents,
   entry: ContainerEntry,
@@ -68,7 +68,7 @@ export async function commitContainer(
         try {
           return await read();
         } finally {
-          // Whoever stopped it meanwhile, or let it go on, has done so already.
+          // A concurrent stop or unpause has already thawed it.
           if (paused && hasStatus(entry, 'paused')) await pauses.unpause(entry);
         }
       },
@@ -76,7 +76,7 @@ export async function commitContainer(
   );
 }
 
-/** Whether it had to be paused: one that has just ended, or was paused by its user, is still already. */
+/** Returns whether it paused the container; an exited or already paused one needs no pause. */
 async function pauseIfRunning(
   pauses: CommitComponents['pauses'],
   entry: ContainerEntry,
@@ -93,10 +93,7 @@ async function pauseIfRunning(
 const hasStatus = ({ record }: ContainerEntry, status: ContainerStatus): boolean =>
   record.state.status === status;
 
-/**
- * What the container has, where neither `given` nor `changes` say otherwise. Throws
- * SWM_INVALID_ARGUMENT.
- */
+/** The container's config, overridden by `given` and `changes`. Throws SWM_INVALID_ARGUMENT. */
 export function committedConfig(
   container: ContainerConfig,
   given: Partial<ContainerConfig> | undefined,

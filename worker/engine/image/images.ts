@@ -31,7 +31,7 @@ import { digestOf, imageDetail, imageSummary } from './view.ts';
 
 export interface ImagesComponents extends CommitComponents {
   readonly events: EventBus;
-  /** The containers that exist; they keep their images from being removed. */
+  /** Existing containers keep their images from being removed. */
   readonly table: ContainerTable;
 }
 
@@ -185,7 +185,7 @@ export class Images implements ImagesApi {
     const last = names.length === image.names.length;
     if (last && !options.force) this.#checkUnused(image, reference, 'untag');
     const removed = await this.#untag(image, names);
-    // With force the tag goes, and the image stays for the containers that have it.
+    // With force, the tag is removed but the image is kept for the containers that use it.
     if (!last || this.#users(image).length > 0) return removed;
     return [...removed, await this.#delete(image)];
   }
@@ -239,7 +239,10 @@ export class Images implements ImagesApi {
     return { deleted, reclaimed: await this.sizes.sum(gone) };
   }
 
-  /** Under which an image was pulled that has a tag there; it stays. */
+  /**
+   * Removes the digest reference of an image that also has a tag in that repository; the image
+   * stays.
+   */
   async #forgetDigest(image: NamedImage, reference: string): Promise<Removed[]> {
     const { images } = this.#parts.runtime;
     const digest = familiarReference(parseReference(reference));

@@ -1,10 +1,10 @@
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import type { Snapshots } from '../../runtime/snapshots.ts';
 
-/** containerd walks over the files of a container's layer each time that it is asked. */
+/** Bounds concurrency: containerd walks a container's layer on every usage query. */
 const WALKS_MAX = 4;
 
-/** What layers take on the disk, in bytes. Those of images never change, and are asked for once. */
+/** Disk usage of layers, in bytes. Image layers are immutable, so their sizes are cached. */
 export class LayerSizes {
   readonly #snapshots: Snapshots;
   readonly #own = new Map<string, number>();
@@ -15,7 +15,7 @@ export class LayerSizes {
     this.#snapshots = components.snapshots;
   }
 
-  /** A container's own layer, and its whole file system. */
+  /** The sizes of a container's writable layer and of its whole filesystem. */
   async ofContainer(id: string): Promise<{ SizeRw: number; SizeRootFs: number }> {
     return this.#walks.run(async () => {
       const SizeRw = await this.#snapshots.usage(id);
@@ -23,7 +23,7 @@ export class LayerSizes {
     });
   }
 
-  /** Layers of images, by chain id. */
+  /** The total size of image layers, by chain ID. */
   async sum(chainIds: Iterable<string>): Promise<number> {
     const sizes = await Promise.all([...chainIds].map((chainId) => this.of(chainId)));
     return sizes.reduce((total, size) => total + size, 0);

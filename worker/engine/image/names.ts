@@ -2,14 +2,16 @@ import { SwarmError } from '../../../common/errors.ts';
 import { canonicalName, isDigest, parseReference } from '../../runtime/image/reference.ts';
 import type { ImageName } from '../../runtime/image/store.ts';
 
-/** The name that a user gives to an image. Throws SWM_INVALID_ARGUMENT. */
+/** Builds an image name from a user's repository and tag. Throws SWM_INVALID_ARGUMENT. */
 export function nameFor(repo: string, tag: string | undefined): string {
   const reference = parseReference(tag ? `${repo}:${tag}` : repo);
   if (!reference.digest) return canonicalName(reference);
   throw new SwarmError('SWM_INVALID_ARGUMENT', 'refusing to create a tag with a digest reference');
 }
 
-/** Those of an image that `save` writes: without a tag, `reference` is a whole repository. */
+/**
+ * The names of an image that `save` writes. A `reference` without a tag means the whole repository.
+ */
 export function namesToSave(names: readonly ImageName[], reference: string): string[] {
   if (isId(reference)) return [];
   const parsed = parseReference(reference);
@@ -21,8 +23,8 @@ export function namesToSave(names: readonly ImageName[], reference: string): str
 }
 
 /**
- * Those of an image that go with `reference`; none when it is an id. With the last tag of a repository
- * go the digests under which the image was pulled from there.
+ * The names to remove along with `reference`; none if it is an ID. Removing a repository's last tag
+ * also removes the image's digest references in that repository.
  */
 export function namesToRemove(names: readonly ImageName[], reference: string): ImageName[] {
   if (isId(reference)) return [];
@@ -36,7 +38,7 @@ export function namesToRemove(names: readonly ImageName[], reference: string): I
   return isLastTag ? [meant, ...related] : [meant];
 }
 
-/** An image with more than one tag, or names of several repositories, is not removed by its id. */
+/** An image with several tags, or names in several repositories, cannot be removed by ID. */
 export function isAmbiguous(names: readonly ImageName[]): boolean {
   return names.filter(isTag).length > 1 || new Set(names.map(repositoryOf)).size > 1;
 }

@@ -11,14 +11,14 @@ export interface ImageSummary {
   readonly id: string; // sha256:<hex> of the config
   readonly repoTags: readonly string[];
   readonly repoDigests: readonly string[];
-  /** By its tags: since when each stands for this image here, in ms since 1970. */
+  /** When each tag was last set to this image on this node, in ms since the epoch. */
   readonly taggedAt: Readonly<Record<string, number>>;
-  /** Registries and other nodes give the image by its digest. */
+  /** Registries and other nodes serve the image by this manifest's digest. */
   readonly manifest: Descriptor & { readonly platform: Platform };
   readonly createdAt: number;
-  /** Bytes of its layers, unpacked. */
+  /** Unpacked size of the layers, in bytes. */
   readonly size: number;
-  /** Bytes as they are transferred: manifest, config and layers. */
+  /** Transfer size of the manifest, config and layers, in bytes. */
   readonly contentSize: number;
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -39,21 +39,24 @@ export interface ImageDetail extends ImageSummary {
 
 /** `docker commit`. */
 export interface CommitOptions {
-  /** Without it the image has no name. */
+  /** If absent, the image is untagged. */
   readonly repo?: string;
   readonly tag?: string;
   readonly comment?: string;
   readonly author?: string;
-  /** Holds the processes of the container while its files are read. */
+  /** Pauses the container while its files are read. */
   readonly pause: boolean;
-  /** Instead of what the container has. */
+  /** Overrides the container's config. */
   readonly config?: Partial<ContainerConfig>;
   /** Dockerfile instructions. */
   readonly changes?: readonly string[];
 }
 
 export interface ImagesApi {
-  /** `reference` as users write it: busybox, host:5000/a/b:tag, name@sha256:…. Throws SWM_NOT_FOUND. */
+  /**
+   * `reference` is in familiar form: busybox, host:5000/a/b:tag, name@sha256:…. Throws
+   * SWM_NOT_FOUND.
+   */
   pull(
     reference: string,
     options: {
@@ -64,14 +67,14 @@ export interface ImagesApi {
       signal?: AbortSignal;
     },
   ): Promise<ImageDetail>;
-  /** One tag, or all of a repository when `reference` has none. Throws SWM_NOT_FOUND for neither. */
+  /** Pushes one tag, or all tags if `reference` has none. Throws SWM_NOT_FOUND if none match. */
   push(
     reference: string,
     options: { auth?: RegistryAuth; progress: Progress; signal?: AbortSignal },
   ): Promise<void>;
-  /** A docker save or OCI archive. Returns the loaded references, ids for images without one. */
+  /** Loads a docker save or OCI archive. Returns the references, or IDs for untagged images. */
   load(tar: AsyncIterable<Buffer>, progress?: Progress): Promise<string[]>;
-  /** A root file system as one layer. */
+  /** Imports a root filesystem as a single layer. */
   import(
     tar: AsyncIterable<Buffer>,
     options: {
@@ -82,35 +85,35 @@ export interface ImagesApi {
       platform?: string;
     },
   ): Promise<string>;
-  /** An image of a container as it is, changes in volumes left out. Resolves with its id. */
+  /** Creates an image from a container, excluding its volumes. Resolves with the image ID. */
   commit(container: string, options: CommitOptions): Promise<string>;
-  /** An archive of images; a name without a tag stands for all that it has. Throws SWM_NOT_FOUND. */
+  /** Archives images; a name without a tag means all its tags. Throws SWM_NOT_FOUND. */
   save(references: readonly string[]): Promise<AsyncIterable<Buffer>>;
   list(): Promise<readonly ImageSummary[]>;
   /** By id, id prefix or reference. Throws SWM_NOT_FOUND `No such image: x:latest`. */
   inspect(reference: string): Promise<ImageDetail>;
   tag(reference: string, repo: string, tag: string): Promise<void>;
-  /** [{Untagged|Deleted}] as the API answers. Throws SWM_CONFLICT while a container uses it. */
+  /** Returns the API's [{Untagged|Deleted}]. Throws SWM_CONFLICT if a container uses the image. */
   remove(
     reference: string,
     options: { force: boolean; noprune: boolean },
   ): Promise<{ Untagged?: string; Deleted?: string }[]>;
-  /** Removes images that no container has: with `dangling` only those without a name. */
+  /** Removes unused images; with `dangling`, only untagged ones. */
   prune(options: {
     dangling: boolean;
     selects: (image: ImageSummary) => boolean;
   }): Promise<{ deleted: { Untagged?: string; Deleted?: string }[]; reclaimed: number }>;
-  /** Bytes of all layers, each counted once, and by image id of those that other images have too. */
+  /** Bytes of all layers, each counted once, and the bytes of shared layers by image ID. */
   diskUsage(): Promise<{ layers: number; shared: ReadonlyMap<string, number> }>;
-  /** What an image takes on disk that no registry has; 0 for others. Throws SWM_NOT_FOUND. */
+  /** The disk usage of a local-only image; 0 for other images. Throws SWM_NOT_FOUND. */
   localOnlyBytes(reference: string): Promise<number>;
-  /** Those of the nodes that have the image of a reference with a digest, and may give it away. */
+  /** The nodes among `nodeIds` that have the image of a digest reference and may share it. */
   holders(reference: string, nodeIds: readonly string[]): Promise<readonly string[]>;
-  /** Tries credentials at their `serveraddress`. Throws SWM_UNAUTHENTICATED when it refuses them. */
+  /** Verifies credentials with their `serveraddress`. Throws SWM_UNAUTHENTICATED if rejected. */
   login(auth: RegistryAuth): Promise<void>;
   /**
-   * Digest and platforms of a reference at its registry: GET /distribution/{name}/json. With `orHeld`,
-   * those of the image that this node has under the name when the registry does not tell.
+   * A reference's digest and platforms in its registry: GET /distribution/{name}/json. With
+   * `orHeld`, falls back to the local image of that name if the registry lookup fails.
    */
   distribution(
     reference: string,

@@ -2,7 +2,7 @@ import { familiarName, familiarReference, parseReference } from '../../runtime/i
 import type { ImageName, NamedImage } from '../../runtime/image/store.ts';
 import type { ImageDetail, ImageSummary } from '../types.ts';
 
-/** As `docker images` lists it. `size` is what its layers take unpacked. */
+/** An image as `docker images` lists it. `size` is the unpacked size of its layers. */
 export function imageSummary(image: NamedImage, size: number): ImageSummary {
   const { config, manifest, manifestDescriptor } = image;
   const { architecture, os, variant } = config;
@@ -25,7 +25,7 @@ export function imageSummary(image: NamedImage, size: number): ImageSummary {
   };
 }
 
-/** `sizes` are those of its layers, from the lowest. */
+/** `sizes` are the layer sizes, lowest layer first. */
 export function imageDetail(image: NamedImage, sizes: readonly number[]): ImageDetail {
   const { architecture, author, config, history, os, rootfs } = image.config;
   const layers = sizes.values();
@@ -52,7 +52,7 @@ function tagOf({ name }: ImageName): string[] {
   return name.includes('@') ? [] : [familiarReference(parseReference(name))];
 }
 
-/** As users write it: where the image was pulled from, or pushed to. */
+/** The familiar digest reference that the image was pulled from or pushed to. */
 export function digestOf({ name, repoDigest }: ImageName): string[] {
   return repoDigest ? [`${familiarName(parseReference(name))}@${repoDigest}`] : [];
 }

@@ -5,7 +5,7 @@ export interface EtcFile {
   readonly destination: string;
 }
 
-/** What the engine writes for a container with each start, and where the container has it. */
+/** The files that the engine writes on each start, and their paths in the container. */
 export function etcFiles(filesDir: string): EtcFile[] {
   return ['hostname', 'hosts', 'resolv.conf'].map((name) => ({
     source: join(filesDir, name),

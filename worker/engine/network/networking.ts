@@ -21,7 +21,7 @@ export interface NetworkingComponents {
   readonly events: EventBus;
 }
 
-/** Connects containers to networks and back, also while they run. */
+/** Connects containers to networks and disconnects them, running or not. */
 export class Networking {
   readonly #parts: NetworkingComponents;
 
@@ -84,7 +84,7 @@ export class Networking {
         );
       }
       if (endpoint) await sandboxes.disconnect(entry, endpoint.networkId);
-      // One that is to run again has its addresses of the swarm all the same.
+      // A container that is about to restart still holds its swarm addresses.
       for (const { network: name, networkId } of entry.record.attachments) {
         if (listed.includes(name)) await attachments.release(entry, networkId);
       }
@@ -116,10 +116,10 @@ export class Networking {
       const { attachments } = entry.record;
       const lost = attachments.find((one) => one.id === id);
       if (!lost) return;
-      // A `network connect` that held the lock has finished meanwhile.
+      // A `network connect` that held the lock has finished in the meantime.
       if (isUnplugged && !this.#isUnplugged(entry, lost.networkId)) return;
       try {
-        // One that does not run asks with its next start.
+        // A stopped container requests its address on the next start.
         if (entry.active) await sandboxes.reconnect(entry, lost);
         else await table.update(entry, { attachments: attachments.filter((one) => one !== lost) });
       } catch (error) {

@@ -18,7 +18,7 @@ import type { ContainerConfig, EndpointSettings, HostConfig } from '../types.ts'
 
 const MAC_ADDRESS = /^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i;
 
-/** `joined` has the network of another container. */
+/** `joined` shares another container's network namespace. */
 export type SandboxMode = 'container' | 'host' | 'none' | 'joined';
 
 export function sandboxMode(host: HostConfig): SandboxMode {
@@ -28,8 +28,8 @@ export function sandboxMode(host: HostConfig): SandboxMode {
 }
 
 /**
- * By id, name, or the beginning of an id with four digits at least. Fewer are rather the name of a network
- * of the swarm, such as `db`, which this node cannot know.
+ * Finds a network by ID, name, or ID prefix of at least four digits. A shorter string, such as
+ * `db`, is more likely the name of a swarm network unknown to this node.
  */
 export function findNetwork(
   local: readonly LocalNetwork[],
@@ -41,7 +41,7 @@ export function findNetwork(
   return matches.length === 1 ? matches[0] : undefined;
 }
 
-/** Throws SWM_PERMISSION_DENIED for a network that only holds settings for others. */
+/** Throws SWM_PERMISSION_DENIED for a config-only network. */
 export function checkAcceptsContainers(network: LocalNetwork | undefined): void {
   if (!network?.configOnly) return;
   const message = 'cannot create endpoint on configuration-only network';
@@ -50,7 +50,7 @@ export function checkAcceptsContainers(network: LocalNetwork | undefined): void 
   });
 }
 
-/** What belongs to a network is for the container that has it. Throws SWM_INVALID_ARGUMENT. */
+/** Network options are valid only on the namespace's owner. Throws SWM_INVALID_ARGUMENT. */
 export function checkNetworkMode(config: ContainerConfig, host: HostConfig): void {
   const mode = sandboxMode(host);
   if (mode !== 'container' && host.Links?.length) {
@@ -84,8 +84,8 @@ function isGiven(value: unknown): boolean {
 }
 
 /**
- * The networks of a standalone container by name or id: the one of its network mode, then those of
- * its endpoints' configuration. Throws SWM_INVALID_ARGUMENT.
+ * A standalone container's networks by name or ID: that of its network mode, then those of its
+ * endpoint configuration. Throws SWM_INVALID_ARGUMENT.
  */
 export function requestedNetworks(
   host: HostConfig,
@@ -107,7 +107,7 @@ export function requestedNetworks(
   return { ...networks, [primary]: { ...networks[primary], Links } };
 }
 
-/** Some clients send an empty one for the mode itself. */
+/** Some clients send an empty endpoint for the network mode itself. */
 function checkJoinedEndpoints(endpoints: Readonly<Record<string, EndpointSettings | null>>): void {
   for (const [name, settings] of Object.entries(endpoints)) {
     if (sharedWith(name) === undefined) throw joinedAlready(`network ${name}`);
@@ -116,7 +116,7 @@ function checkJoinedEndpoints(endpoints: Readonly<Record<string, EndpointSetting
   }
 }
 
-/** The names and addresses that a container wants on a network. Throws SWM_INVALID_ARGUMENT. */
+/** Validates an endpoint's aliases and addresses. Throws SWM_INVALID_ARGUMENT. */
 export function checkEndpoint(settings: EndpointSettings): void {
   const { Aliases, IPAMConfig, Links, MacAddress } = settings;
   checkEndpointOptions(settings.DriverOpts ?? {});
@@ -169,31 +169,34 @@ function portKey({ containerPort, protocol }: PortBinding): string {
   return `${containerPort}/${protocol}`;
 }
 
-/** The networks of a container, those first that it prefers as its way outside. */
+/** A container's networks, ordered by gateway priority, highest first. */
 export function byPriority(endpoints: readonly EndpointConfig[]): NetworkConfig[] {
   return [...endpoints]
     .sort((a, b) => (b.gatewayPriority ?? 0) - (a.gatewayPriority ?? 0))
     .map(({ network }) => network);
 }
 
-/** Ports without an address have the one that their bridge names, if it does. */
+/** Ports without a host IP get their bridge's default binding address, if it has one. */
 export function withDefaultAddress(
   ports: readonly PortBinding[],
   networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'options'>[],
 ): readonly PortBinding[] {
   const bridge = networks.find(({ driver, internal }) => driver === 'bridge' && !internal);
   const named = bridge?.options[HOST_BINDING_OPTION];
-  // As Docker takes it: its default bridge says this, and means both families.
+  // As in Docker, whose default bridge sets 0.0.0.0 to mean both IPv4 and IPv6.
   if (!named || named === '0.0.0.0') return ports;
   return ports.map((port) => ({ ...port, hostIp: port.hostIp || canonicalBindTarget(named) }));
 }
 
-/** Nothing leads clients of IPv6 to a container whose way outside has IPv4 alone. Throws SWM_INVALID_ARGUMENT. */
+/**
+ * IPv6 clients cannot reach a container whose gateway network is IPv4-only. Throws
+ * SWM_INVALID_ARGUMENT.
+ */
 export function checkIpv6Ports(
   ports: readonly PortBinding[],
   networks: readonly Pick<NetworkConfig, 'driver' | 'internal' | 'name' | 'subnets'>[],
 ): void {
-  // Files that name each family are meant to work wherever they are started.
+  // A port published on both families is accepted, so that such Compose files work on any host.
   const onIpv4 = new Set(ports.filter(({ hostIp }) => isIP(hostIp) !== 6).map(portKey));
   const isDualStackPair = (one: PortBinding) => one.hostIp === '::' && onIpv4.has(portKey(one));
   const port = ports.find((one) => isIP(one.hostIp) === 6 && !isDualStackPair(one));

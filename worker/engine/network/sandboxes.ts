@@ -37,7 +37,7 @@ import {
 import type { SwarmAttachments } from './swarm-attachments.ts';
 
 const SHORT_ID = 12;
-/** Docker's: any user may bind low ports and ping in a network of one's own. */
+/** Docker's defaults: in a private network namespace, any user may bind low ports and ping. */
 export const UNPRIVILEGED_SYSCTLS = {
   'net.ipv4.ip_unprivileged_port_start': '0',
   'net.ipv4.ping_group_range': '0 2147483647',
@@ -51,7 +51,7 @@ export interface SandboxesComponents {
   readonly logger: Logger;
 }
 
-/** Wires containers to their networks, and keeps the files under /etc that follow from it. */
+/** Connects containers to their networks and maintains the resulting files in /etc. */
 export class Sandboxes {
   readonly #netdriver: NetDriverApi;
   readonly #attachments: SwarmAttachments;
@@ -75,20 +75,20 @@ export class Sandboxes {
     return sandboxMode(hostConfig) === 'host' ? systemHostname() : id.slice(0, SHORT_ID);
   }
 
-  /** Where the container's /etc/hostname, /etc/hosts and /etc/resolv.conf are. */
+  /** The host directory of the container's /etc/hostname, /etc/hosts and /etc/resolv.conf. */
   filesDir(record: ContainerRecord): string {
     return join(this.#dir, this.#networkOwner(record).id);
   }
 
   /**
-   * Makes the namespace with all its endpoints. When it fails nothing is left behind but addresses of
-   * the swarm, which the next attempt finds in the record, or `release` gives back.
+   * Creates the network namespace and its endpoints. A failure leaves only swarm addresses behind,
+   * which the next attempt reuses from the record or `release` frees.
    */
   async open(entry: ContainerEntry): Promise<SandboxInfo> {
     const { record } = entry;
     const mode = sandboxMode(record.hostConfig);
     if (mode === 'joined') return this.#join(record);
-    // First, since it may take its time: nothing has to be undone in the kernel when it fails.
+    // This can be slow, so it goes first: a failure then needs no rollback in the kernel.
     const endpoints = await this.#endpoints(entry);
     const undo = new UndoStack({ logger: this.#logger });
     try {
@@ -108,12 +108,12 @@ export class Sandboxes {
     }
   }
 
-  /** Idempotent. The container keeps its addresses of the swarm until `release`. */
+  /** Idempotent. The container keeps its swarm addresses until `release`. */
   async close(entry: ContainerEntry): Promise<void> {
     await this.#netdriver.removeSandbox(entry.id);
   }
 
-  /** The container does not run again by itself. */
+  /** Releases the swarm addresses of a container that will not restart automatically. */
   async release(entry: ContainerEntry): Promise<void> {
     await this.#attachments.release(entry);
   }
@@ -136,19 +136,19 @@ export class Sandboxes {
     await this.refreshFiles(entry.record);
   }
 
-  /** Puts another attachment in the place of one, with the same address if it is still free. */
+  /** Replaces a lost attachment, keeping its address if that is still free. */
   async reconnect(entry: ContainerEntry, lost: SwarmAttachment): Promise<void> {
     const { networkId, network, address } = lost;
     const settings = entry.record.networks[network] ?? {};
     const same = address ? { IPAMConfig: { ...settings.IPAMConfig, IPv4Address: address } } : {};
     const taking = this.#endpoint(entry, network, { ...settings, ...same });
     const endpoint = await taking.catch((error: unknown) => {
-      // Somebody else has it by now.
+      // The address has been allocated to another container.
       if (isSwarmError(error, 'SWM_TIMEOUT')) return this.#endpoint(entry, network, settings);
       throw error;
     });
     try {
-      // It went already if the node left its swarm.
+      // The endpoint is already gone if the node left the swarm.
       const { endpoints = [] } = this.#netdriver.sandbox(entry.id) ?? {};
       const isThere = endpoints.some((one) => one.network.id === networkId);
       if (isThere) await this.#netdriver.disconnect(entry.id, networkId);
@@ -160,7 +160,7 @@ export class Sandboxes {
     }
   }
 
-  /** Others on its networks find it by its new name at once. Gives what the record is to keep, if it runs. */
+  /** Updates DNS to the new name immediately. Returns the sandbox state to store, if running. */
   rename(id: string, name: string): SandboxState | undefined {
     this.#netdriver.rename(id, name);
     return this.#netdriver.sandbox(id);
@@ -171,14 +171,14 @@ export class Sandboxes {
     if (info) await this.writeFiles(record, info);
   }
 
-  /** Those that are linked to a container are told where it is now. */
+  /** Updates the containers that link to this one with its current address. */
   async refreshLinksTo(id: string): Promise<void> {
     for (const { active, record } of this.#table.all()) {
       if (active && isLinkedTo(record, id)) await this.refreshFiles(record);
     }
   }
 
-  /** Written in place: the container sees these very files. */
+  /** Writes in place, because these files are bind-mounted into the container. */
   async writeFiles(record: ContainerRecord, info: SandboxInfo): Promise<void> {
     const dir = this.filesDir(record);
     const links = linkedHosts(record, this.#table.recordOf);
@@ -190,18 +190,18 @@ export class Sandboxes {
     ]);
   }
 
-  /** A network of this node by id, name or id prefix. */
+  /** Finds a node-local network by ID, name or ID prefix. */
   findLocal(network: string): LocalNetwork | undefined {
     return findNetwork(this.#netdriver.localNetworks(), network);
   }
 
-  /** The namespace is another container's, which also has all that belongs to it. */
+  /** Joins the namespace of another container, which owns all its resources. */
   #join(record: ContainerRecord): SandboxInfo {
     const netnsPath = sharedNamespace(record, 'NetworkMode', this.#table.recordOf);
     return { netnsPath, ports: [], resolvConf: '', hosts: '', endpoints: [] };
   }
 
-  /** Whose network a container has. It answers for itself once the other one is removed. */
+  /** The container that owns the network namespace; `record` itself if the owner was removed. */
   #networkOwner(record: ContainerRecord): ContainerRecord {
     let owner = record;
     for (let next: ContainerRecord | undefined = record; next; ) {
@@ -211,7 +211,7 @@ export class Sandboxes {
     return owner;
   }
 
-  /** What the container is to be connected with, in the order of its interfaces. */
+  /** The container's endpoints, in interface order. */
   async #endpoints(entry: ContainerEntry): Promise<EndpointConfig[]> {
     const { networks, taskEndpoints } = entry.record;
     const endpoints = [...taskEndpoints];
@@ -278,7 +278,7 @@ function mayConfigureNetwork({ CapAdd, CapDrop, Privileged = false }: HostConfig
   return capabilities(init).includes('CAP_NET_ADMIN');
 }
 
-/** On networks that users make, a container is also known by its short id. */
+/** On user-defined networks, a container's short ID is an alias too. */
 function aliasesOf(
   record: ContainerRecord,
   settings: EndpointSettings,

@@ -5,17 +5,17 @@ import type { SwarmAttachment } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { SwarmAttacher } from '../types.ts';
 
-/** How a container wants to be known on a network. */
+/** The aliases and addresses that a container requests on a network. */
 interface Wanted {
   readonly network: string;
   readonly aliases: readonly string[];
-  /** IP addresses without prefix; any will do when empty. */
+  /** IP addresses without prefix length; if empty, any address. */
   readonly addresses: readonly string[];
 }
 
 /**
- * The addresses that containers have of the swarm. The record of a container always says which: what
- * no record names is given back by the agent, see `EngineApi.attachments`.
+ * Containers' addresses on swarm networks. Each is listed in its container's record; the agent
+ * releases those that no record lists (see `EngineApi.attachments`).
  */
 export class SwarmAttachments {
   readonly #table: ContainerTable;
@@ -25,7 +25,7 @@ export class SwarmAttachments {
     this.#table = components.table;
   }
 
-  /** Takes an address: the one that the record names, while the managers count it. */
+  /** Acquires an address, reusing the recorded one while the managers still know it. */
   async take(entry: ContainerEntry, wanted: Wanted): Promise<Omit<EndpointConfig, 'endpointId'>> {
     const { network } = wanted;
     const isWaiting = entry.record.state.status === 'restarting';
@@ -43,7 +43,7 @@ export class SwarmAttachments {
       const taken = await this.attacher.attach(request, attaching.signal);
       const { attachmentId: id, endpoint } = taken;
       const networkId = endpoint.network.id;
-      // One is enough to ask for the same again: that of the other family follows from it.
+      // One address is enough to request the same again: the other family's is derived from it.
       const address = endpoint.addresses[0]?.split('/', 1)[0] ?? '';
       await this.#put(entry, { id, networkId, network, address });
       return endpoint;
@@ -52,7 +52,7 @@ export class SwarmAttachments {
     }
   }
 
-  /** Gives back everything, or what the container has on one network. */
+  /** Releases all of the container's attachments, or those on one network. */
   async release(entry: ContainerEntry, networkId?: string): Promise<void> {
     const isSelected = (one: SwarmAttachment) => !networkId || one.networkId === networkId;
     const released = entry.record.attachments.filter(isSelected);
@@ -62,14 +62,14 @@ export class SwarmAttachments {
     await Promise.all(released.map(({ id }) => this.attacher?.detach(id)));
   }
 
-  /** Gives back what the container has on other networks than these: it left them in its sleep. */
+  /** Releases attachments on other networks, which the container left while it was not running. */
   async keepOnly(entry: ContainerEntry, networkIds: readonly string[]): Promise<void> {
     for (const { networkId } of entry.record.attachments) {
       if (!networkIds.includes(networkId)) await this.release(entry, networkId);
     }
   }
 
-  /** Puts what the record had before back, so that it is noticed that the managers do not know it. */
+  /** Restores a lost attachment in the record, so that the agent detects the loss again. */
   async restore(entry: ContainerEntry, lost: SwarmAttachment): Promise<void> {
     await this.release(entry, lost.networkId);
     await this.#put(entry, lost);
@@ -82,7 +82,7 @@ export class SwarmAttachments {
   }
 }
 
-/** A node that comes up may join its swarm yet, or have to be unlocked. */
+/** A starting node may still have to rejoin its swarm or be unlocked. */
 function noSwarm(network: string, isWaiting: boolean): SwarmError {
   if (!isWaiting) return new SwarmError('SWM_NOT_FOUND', `network ${network} not found`);
   const message = `waiting for network ${network}: it is not a local network, and this node is not in a swarm yet`;

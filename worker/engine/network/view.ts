@@ -28,7 +28,7 @@ export function networkSettings(
   };
 }
 
-/** A container's place on each of its networks, also while it does not run. */
+/** A container's endpoint on each of its networks, running or not. */
 export function networksOf(
   record: ContainerRecord,
   networkIdOf: NetworkIdOf,
@@ -93,14 +93,14 @@ function idleEndpoint(settings: EndpointSettings, networkId: string): NetworkEnd
   };
 }
 
-/** What older clients read of the default network. */
+/** The default network's fields, for older clients. */
 function addressesOf(bridge: NetworkEndpoint = idleEndpoint({}, '')): Partial<NetworkEndpoint> {
   const { IPAMConfig, Links, Aliases, DriverOpts, GwPriority, NetworkID, DNSNames, ...addresses } =
     bridge;
   return addresses;
 }
 
-/** Exposed ports are null, published ones say where. */
+/** Exposed ports map to null, published ones to their host bindings. */
 function portsView(
   record: ContainerRecord,
   bindings: readonly PortBinding[],

@@ -5,8 +5,8 @@ import { copyAttributes } from '../../runtime/libc.ts';
 import { applyMetadata, headerOf, makeFile, type NewHeader } from '../archive/file-header.ts';
 
 /**
- * Copies all that is in the directory `from` with owners, modes, times, hard links and extended
- * attributes. What is in `to` already stays as it is. Links are copied and never followed.
+ * Copies the contents of `from` with owners, modes, times, hard links and extended attributes.
+ * Existing entries in `to` are kept. Symlinks are copied, never followed.
  */
 export async function copyTree(from: HeldFile, to: HeldFile): Promise<void> {
   const header = headerOf(from, '.');
@@ -15,14 +15,14 @@ export async function copyTree(from: HeldFile, to: HeldFile): Promise<void> {
 
 class TreeCopy {
   readonly #top: HeldFile;
-  /** Where the copies of files with several names are, by what they are copies of. */
+  /** The paths of copied hard-linked files, by source inode. */
   readonly #linked = new Map<string, readonly Buffer[]>();
 
   constructor(top: HeldFile) {
     this.#top = top;
   }
 
-  /** Makes the new or empty file `to` what `from` is; `path` leads to it. */
+  /** Copies the content and metadata of `from` to the new or empty file `to`, located at `path`. */
   async fill(
     from: HeldFile,
     to: HeldFile,
@@ -32,7 +32,7 @@ class TreeCopy {
     if (header.type === 'file') await copyFile(from.path, to.path);
     if (header.type === 'directory') await this.#copyChildren(from, to, path);
     await applyMetadata(to, header);
-    // Last: a change of owner clears capabilities.
+    // Last, because chown clears file capabilities.
     copyAttributes(from.path, to.path);
   }
 

@@ -8,9 +8,9 @@ import type { MountPoint } from '../types.ts';
 import type { Volumes } from './volumes.ts';
 
 /**
- * Sources of mounts that cannot be exchanged. runc looks a source up by its name; below a volume,
- * other containers could have it find something else than we did. So what we found is mounted at a
- * place of our own in `dir`, until the container has it and `release` is called.
+ * Pins mount sources against path swaps. runc resolves a source by path, and under a volume another
+ * container could redirect that path after it was checked. The checked file is therefore
+ * bind-mounted in `dir` until the container has mounted it and `release` is called.
  */
 export class HeldSources {
   readonly points: readonly MountPoint[];
@@ -33,9 +33,9 @@ export class HeldSources {
       try {
         unmount(path);
       } catch {
-        // It was the mount that had failed.
+        // The mount itself had failed.
       }
-      // Never with what is inside: should it still be mounted, that is the volume's.
+      // Never recursive: if it is still mounted, the contents are the volume's.
       if (isDirectory) rmdirSync(path);
       else unlinkSync(path);
       rmdirSync(dirname(path));

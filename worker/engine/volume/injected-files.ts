@@ -6,9 +6,9 @@ import type { InjectedPath } from '../container/record.ts';
 import type { InjectedFile } from '../types.ts';
 
 /**
- * Files that containers get from memory. Secrets are kept on one tmpfs for all containers, each with
- * a directory of its own there; configs beside the container's other files on the disk. Both are
- * mounted into the container one by one, read-only.
+ * Writes secrets and configs for containers. Secrets live on one shared tmpfs, in a directory per
+ * container; configs live on disk with the container's other files. Each file is bind-mounted
+ * read-only.
  */
 export class InjectedFiles {
   readonly #secretsDir: string;
@@ -27,7 +27,7 @@ export class InjectedFiles {
         const dir = file.secret ? join(base, containerId) : join(base, 'configs');
         await mkdir(dir, { recursive: true, mode: 0o700 });
         const source = join(dir, String(index));
-        // The mode is set apart from creation, where the umask would cut it.
+        // The mode is set separately, because the umask applies at creation.
         await writeFile(source, file.data, { mode: 0o600 });
         await setOwner(source, file);
         return { source, target: file.path };
@@ -39,7 +39,7 @@ export class InjectedFiles {
     await rm(join(this.#secretsDir, containerId), { recursive: true, force: true });
   }
 
-  /** Unmounts the tmpfs when no container has secrets any more. */
+  /** Unmounts the tmpfs once no container has secrets. */
   async release(): Promise<void> {
     if (!isMounted(this.#secretsDir)) return;
     if ((await readdir(this.#secretsDir)).length > 0) return;
@@ -49,7 +49,7 @@ export class InjectedFiles {
 
   async #mountSecrets(): Promise<void> {
     await mkdir(this.#secretsDir, { recursive: true, mode: 0o700 });
-    // No wait between the check and the mount, so that it is mounted once.
+    // No await between the check and the mount, so it is mounted only once.
     if (isMounted(this.#secretsDir)) return;
     const flags = MountFlag.noSuid | MountFlag.noDev | MountFlag.noExec;
     mount('tmpfs', this.#secretsDir, 'tmpfs', flags, 'mode=0700');

@@ -11,7 +11,7 @@ import { copyTree } from './copy-tree.ts';
 import type { MountRequest } from './mounts.ts';
 import type { Volumes } from './volumes.ts';
 
-/** Makes the volumes that `requests` name, and checks or makes the directories of binds. */
+/** Creates the requested volumes, and checks or creates bind source directories. */
 export async function makeMountPoints(
   requests: readonly MountRequest[],
   volumes: Volumes,
@@ -29,8 +29,8 @@ export async function makeMountPoints(
 }
 
 /**
- * Looks for subpaths, and fills volumes: the first container that mounts an empty one copies there
- * what the image has at that place, as Docker does. `rootfs` is the container's own.
+ * Checks subpaths and populates volumes: as in Docker, the first container to mount an empty volume
+ * copies the image's content at that path into it. `rootfs` is the container's.
  */
 export async function prepareVolumes(
   requests: readonly MountRequest[],
@@ -102,7 +102,7 @@ async function checkBindSource(request: MountRequest, volumes: Volumes): Promise
   throw invalidMount(`bind source path does not exist: ${source}`, ' for type "bind"');
 }
 
-/** With the directories above it. In a volume, a link does not lead out of it. */
+/** Also creates parent directories. Symlinks inside a volume cannot escape it. */
 async function makeSource(volumes: Volumes, path: string): Promise<void> {
   if (exists(volumes, path)) return;
   await makeSource(volumes, dirname(path));

@@ -7,7 +7,7 @@ import type { ContainerRecord } from '../container/record.ts';
 import { checkVolumeName } from '../names.ts';
 import type { ContainerConfig, HostConfig, MountConfig, MountPoint } from '../types.ts';
 
-/** A mount that was asked for; a volume without a name gets one when it is made. */
+/** A requested mount. An anonymous volume gets its name when it is created. */
 export interface MountRequest {
   readonly type: 'bind' | 'volume' | 'tmpfs';
   readonly source: string;
@@ -16,7 +16,7 @@ export interface MountRequest {
   readonly mode: string;
   readonly propagation: string;
   readonly nonRecursive: boolean;
-  /** Make a missing bind source, as -v does and --mount does not. */
+  /** Creates a missing bind source, as -v does and --mount does not. */
   readonly createSource: boolean;
   readonly noCopy: boolean;
   readonly subpath: string;
@@ -27,23 +27,23 @@ export interface MountRequest {
 }
 
 const OPTIONS = { bind: 'BindOptions', volume: 'VolumeOptions', tmpfs: 'TmpfsOptions' } as const;
-/** How Docker marks a volume that containers share; no labels of SELinux are set here. */
+/** Docker's mode for a shared volume. No SELinux labels are set here. */
 const SHARED = 'z';
 const DEFAULT_TMPFS = 'mode=1777';
 const PROPAGATIONS = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
-/** The last three are for file systems that cannot keep up with two kernels; here all is consistent. */
+/** The last three are consistency modes for VM file sharing, and have no effect on Linux. */
 const BIND_WORDS = [
   ...['ro', 'rw', 'z', 'Z', 'nocopy', 'volume-nocopy'],
   ...['consistent', 'cached', 'delegated'],
 ];
-/** Options of mount(8) that say how a tmpfs is used, and nothing of other mounts. */
+/** The mount(8) options that affect only the tmpfs itself, not other mounts. */
 const TMPFS_FLAG =
   /^(defaults|ro|rw|a?sync|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime))$/;
 const TMPFS_SETTING = /^(size|mode|uid|gid|nr_inodes|nr_blocks|mpol)=[^\s=]+$/;
 
 /**
- * All mounts of a container: binds, mounts, tmpfs, those `inherited` from other containers, and the
- * image's volumes that none of these replaces. Throws SWM_INVALID_ARGUMENT with Docker's words.
+ * All mounts of a container: binds, mounts, tmpfs, those `inherited` from other containers, and
+ * image volumes that none of these replaces. Throws SWM_INVALID_ARGUMENT with Docker's wording.
  */
 export function mountRequests(
   config: ContainerConfig,
@@ -70,7 +70,7 @@ export function mountRequests(
   return [...requests, ...missing.map((target) => request({ type: 'volume', target }))];
 }
 
-/** The mounts that the API lists: memory that `HostConfig.Tmpfs` names is told there alone. */
+/** The mounts that the API lists; those of `HostConfig.Tmpfs` appear only in that field. */
 export function shownMounts({ hostConfig, mounts }: ContainerRecord): MountPoint[] {
   const named = new Set(Object.keys(hostConfig.Tmpfs ?? {}).map(cleanPath));
   return mounts.filter(({ destination, type }) => type !== 'tmpfs' || !named.has(destination));
@@ -78,7 +78,7 @@ export function shownMounts({ hostConfig, mounts }: ContainerRecord): MountPoint
 
 const cleanPath = (path: string) => posix.normalize(path).replace(/(.)\/$/, '$1');
 
-/** What `--volumes-from` takes from another container: its volumes and binds. */
+/** The volumes and binds that `--volumes-from` inherits from another container. */
 export function inheritedMounts(
   points: readonly MountPoint[],
   init: { readOnly: boolean; mountpointOf: (volume: string) => string },

@@ -4,7 +4,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { MountFlag, mount, unmount } from '../../runtime/libc.ts';
 import { isMounted } from '../../runtime/mount-table.ts';
 
-/** What the options `type`, `device` and `o` of a local volume ask mount(2) to do. */
+/** The mount(2) arguments for a local volume's `type`, `device` and `o` options. */
 export interface VolumeMount {
   readonly type: string;
   readonly device: string;
@@ -14,7 +14,7 @@ export interface VolumeMount {
 
 const OPTIONS = new Set(['type', 'device', 'o']);
 
-/** What the file system itself must not be told: mount(8) takes these words out too. */
+/** Options that become mount flags instead of filesystem data, as in mount(8). */
 const FLAGS: Readonly<Record<string, number>> = {
   defaults: 0,
   ro: MountFlag.readOnly,
@@ -56,12 +56,12 @@ export function volumeMount(
   };
 }
 
-/** Network file systems want their server's address as a number. */
+/** Resolves the server's hostname: network filesystems require a numeric address. */
 export async function mountVolume(wanted: VolumeMount, target: string): Promise<void> {
   const { device, flags, type } = wanted;
   mount(device, target, type, flags, await withNumericAddress(wanted.data));
   const { bind, recursive, remount } = MountFlag;
-  // A new bind is as its source is, whatever else it was told.
+  // A new bind mount ignores other flags, so they need a remount.
   const others = flags & ~(bind | recursive);
   if (!(flags & bind) || others === 0) return;
   try {

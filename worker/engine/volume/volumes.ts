@@ -19,7 +19,7 @@ import { removeTree } from '../remove-tree.ts';
 import type { VolumeInfo, VolumesApi } from '../types.ts';
 import { mountVolume, unmountVolume, volumeMount } from './volume-mount.ts';
 
-/** Set on volumes that were made without a name; prune removes only these unless told otherwise. */
+/** Set on anonymous volumes; by default, prune removes only these. */
 const ANONYMOUS_LABEL = 'com.docker.volume.anonymous';
 
 export interface VolumesComponents {
@@ -32,7 +32,9 @@ export interface VolumesComponents {
   readonly users: (name: string) => readonly string[];
 }
 
-/** The local driver: a directory for each volume, or what its options say is mounted there. */
+/**
+ * The local driver: each volume is a directory, with a device mounted on it if its options say so.
+ */
 export class Volumes implements VolumesApi {
   readonly #components: VolumesComponents;
   readonly #dir: string;
@@ -71,7 +73,8 @@ export class Volumes implements VolumesApi {
       labels: { ...(spec.name ? {} : { [ANONYMOUS_LABEL]: '' }), ...spec.labels },
       options: spec.options ?? {},
     };
-    // Made and taken before the first wait, so that two creations of one name share the volume.
+    // Created and registered before the first await, so concurrent creates of a name share the
+    // volume.
     mkdirSync(mountpoint, { recursive: true, mode: 0o755 });
     this.#volumes.set(name, volume);
     try {
@@ -110,7 +113,7 @@ export class Volumes implements VolumesApi {
       if (!this.#volumes.has(name)) this.#volumes.set(name, volume);
       throw error;
     });
-    // Else what is removed would be what is mounted there.
+    // Otherwise the removal would delete the mounted filesystem's contents.
     unmountVolume(mountpoint);
     const volumes = HeldFile.at(this.#dir);
     await removeTree(volumes, name).finally(() => volumes.close());
@@ -144,7 +147,7 @@ export class Volumes implements VolumesApi {
       if (!all && !(ANONYMOUS_LABEL in labels)) continue;
       if (!selects(volume) || this.users(name).length > 0) continue;
       const size = await diskUsage(mountpoint);
-      // A container may have come meanwhile.
+      // A container may have started using it in the meantime.
       if (this.users(name).length > 0) continue;
       await this.remove(name, true);
       reclaimed += size;
@@ -154,8 +157,8 @@ export class Volumes implements VolumesApi {
   }
 
   /**
-   * A container is about to use the volumes: those that are mounts get mounted with their first
-   * user. Takes back what it did when one fails.
+   * Acquires volumes for a container, mounting each that has a device on first use. Rolls back if
+   * one fails.
    */
   async acquire(names: readonly string[], user: string): Promise<void> {
     const taken: string[] = [];
@@ -170,7 +173,7 @@ export class Volumes implements VolumesApi {
     }
   }
 
-  /** Its last user unmounts a volume. Idempotent. */
+  /** Unmounts a volume when its last user releases it. Idempotent. */
   async release(names: readonly string[], user: string): Promise<void> {
     for (const name of names) {
       await this.#mounting.run(async () => {
@@ -185,7 +188,7 @@ export class Volumes implements VolumesApi {
   async #mount({ name, mountpoint, options }: VolumeInfo, user: string): Promise<void> {
     const wanted = volumeMount(name, options);
     if (!wanted) return;
-    // An earlier daemon may have mounted it for a container that still runs.
+    // A previous daemon run may have mounted it for a container that is still running.
     if (!isMounted(mountpoint)) {
       let device: HeldFile | undefined;
       try {
@@ -202,7 +205,7 @@ export class Volumes implements VolumesApi {
     this.#mountedBy.set(name, users.add(user));
   }
 
-  /** Lets `action` put something into a volume if it is empty; one at a time does. */
+  /** Runs `action` to populate a volume if it is empty. Calls are serialized. */
   async fill(name: string, action: (volume: HeldFile) => Promise<void>): Promise<void> {
     const turn = this.#filling.get(name) ?? new Mutex();
     this.#filling.set(name, turn);
@@ -216,12 +219,12 @@ export class Volumes implements VolumesApi {
     });
   }
 
-  /** Whether containers can change what is on the way to `path` on the host. */
+  /** Whether containers can modify a component of the host path `path`. */
   contains(path: string): boolean {
     return this.#around(path) !== undefined;
   }
 
-  /** What `path` on the host leads to. Links that are in a volume do not lead out of it. */
+  /** Opens the host path `path`. Symlinks inside a volume cannot escape it. */
   hold(path: string): HeldFile {
     const volume = this.#around(path);
     if (!volume) return HeldFile.at(path);

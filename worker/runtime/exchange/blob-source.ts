@@ -10,11 +10,11 @@ import type { Download, Downloads } from './downloads.ts';
 import { keyOf } from './proof.ts';
 
 const PIECE_BYTES = 256 * 1024;
-/** Who waits for more has found another source long before. */
+/** By then the reader has long since switched to another source. */
 const STALL_TIMEOUT_MS = 20_000;
-/** On a manifest or index that a registry gave to somebody who logged in. */
+/** Set on a manifest or index that was pulled with credentials. */
 export const PRIVATE_LABEL = 'swarm/private';
-/** On one that no registry gave: it was built, loaded or imported on a node of the swarm. */
+/** Set on a manifest or index that was built, loaded or imported on a swarm node, not pulled. */
 export const LOCAL_ONLY_LABEL = 'swarm/homemade';
 
 export interface BlobSourceComponents {
@@ -25,7 +25,7 @@ export interface BlobSourceComponents {
   readonly clock: Clock;
 }
 
-/** Something that another member may read. */
+/** A blob that other nodes may read. */
 export interface SharedBlob {
   readonly digest: string;
   readonly size: number;
@@ -33,12 +33,12 @@ export interface SharedBlob {
 }
 
 /**
- * What this node has for other members: the content of its images, and of the images that are on their
- * way. It is read from containerd's files: its API gives no blob before it is whole.
+ * The blobs that this node serves to peers: those of its images and of pulls in progress. They are
+ * read from containerd's files, because its API serves only complete blobs.
  */
 export class BlobSource {
   readonly #parts: BlobSourceComponents;
-  /** By `keyOf` them; some may have been removed since. */
+  /** Keyed by `keyOf`. Some blobs may have been removed since. */
   readonly #known = new Map<string, { readonly digest: string; readonly isDocument: boolean }>();
   #root: Promise<string> | undefined;
 
@@ -46,12 +46,12 @@ export class BlobSource {
     this.#parts = components;
   }
 
-  /** For a blob that has come: its image may not be complete yet. */
+  /** Adds a downloaded blob, whose image may still be incomplete. */
   add(digest: string): void {
     this.#known.set(keyOf(digest), { digest, isDocument: false });
   }
 
-  /** Which of the blobs are here whole. */
+  /** Returns the keys whose blobs are complete on this node. */
   async has(keys: readonly string[]): Promise<string[]> {
     const sizes = await Promise.all(keys.map((key) => this.#whole(key)));
     return keys.filter((_, index) => sizes[index]);
@@ -97,7 +97,7 @@ export class BlobSource {
     }
   }
 
-  /** Ends early when the download does, or stands still. */
+  /** Ends early if the download ends or stalls. */
   async *#follow(download: Download, start: number): AsyncGenerator<Buffer> {
     const { clock } = this.#parts;
     let file: FileHandle | undefined;
@@ -123,7 +123,9 @@ export class BlobSource {
     return open(join(root, 'blobs', digest.replace(':', '/')));
   }
 
-  /** An unfinished write has a folder with its data and its name. The data keep their file when it ends. */
+  /**
+   * An ingest has a directory with its data and its ref. The data file keeps its inode on commit.
+   */
   async #openPart(digest: string): Promise<FileHandle> {
     const ingest = join(await this.#contentRoot(), 'ingest');
     for (const directory of await readdir(ingest)) {
@@ -157,7 +159,7 @@ export class BlobSource {
   }
 }
 
-/** Throws when the file ends early. */
+/** Throws on a premature end of file. */
 async function pieceOf(file: FileHandle, start: number, end: number): Promise<Buffer> {
   const length = Math.min(PIECE_BYTES, end - start);
   const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, start);

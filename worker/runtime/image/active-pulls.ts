@@ -1,6 +1,6 @@
 import type { Descriptor, PullState } from './types.ts';
 
-/** Adds up how far the layers of an image are. */
+/** Sums the download progress of an image's layers. */
 export class ActivePulls {
   readonly #total: number;
   readonly #notify: (pullState: PullState) => void;
@@ -11,7 +11,7 @@ export class ActivePulls {
     this.#notify = notify;
   }
 
-  /** `from` is a member of the swarm, or undefined for the registry. */
+  /** `from` is a swarm node, or undefined for the registry. */
   moved(digest: string, end: number, from: string | undefined): void {
     this.#current.set(digest, end);
     const current = [...this.#current.values()].reduce((sum, one) => sum + one, 0);

@@ -1,11 +1,11 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 
-/** Whether a disk is full: nothing gets better by another try. */
+/** Whether the error means a full disk, where retrying does not help. */
 export function isDiskFull(error: unknown): boolean {
   return /no space left on device|disk quota exceeded/i.test(errorMessage(error));
 }
 
-/** What containerd says of it names a file of its own, and not what to do. */
+/** Replaces containerd's message, which names an internal file and gives no remedy. */
 export function explainDiskFull(image: string, error: unknown): unknown {
   if (!isDiskFull(error)) return error;
   const message = `no disk space left on this node for ${image}: free up space, for example with "image prune -a"`;
