@@ -31,7 +31,7 @@ test('a manager that answers slowly gets more time with each session', async () 
     const { signal } = new AbortController();
     const session = runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
     const outcome = assert.rejects(session, (error) => {
-      return error === established || /the registration in 5 s/.test(String(error));
+      return error === established || /the registration within 5 s/.test(String(error));
     });
     await clock.advance(10_000);
     await outcome;

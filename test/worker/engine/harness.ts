@@ -79,7 +79,7 @@ export class Lab {
     await removeGroups(this.#cgroup);
   }
 
-  /** Where its containers are, in every hierarchy of control groups. */
+  /** Where its containers are, in every cgroup hierarchy. */
   get #cgroup(): string {
     return `/${basename(this.dir)}`;
   }

@@ -85,8 +85,8 @@ describe('the connection to a registry', () => {
 
   it('says which files are wrong', async () => {
     const cases: [Record<string, string>, RegExp][] = [
-      [{ 'ca.cert': pem.cert }, /lacks ca\.key/],
-      [{ 'me.key': pem.key }, /lacks me\.cert/],
+      [{ 'ca.cert': pem.cert }, /is missing ca\.key/],
+      [{ 'me.key': pem.key }, /is missing me\.cert/],
       [{ 'a.cert': '', 'a.key': '', 'b.cert': '', 'b.key': '' }, /several client .*: a, b/],
       [{ 'a.cert': 'no PEM', 'a.key': pem.key }, /registry certificates: .*: .*PEM/],
     ];
