@@ -14,6 +14,7 @@ const MAY_USE = {
 
 // Folders that decide. The world is passed in to them: they open no file, no socket and no process.
 const DECIDES = [
+  'common/net/(cidr|dual-stack|ipv4)\\.ts$',
   'manager/(allocator|orchestrator|raft|scheduler|store)/',
   'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|token-bucket|tombstone-gc)\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
@@ -23,7 +24,7 @@ const DECIDES = [
 
 // A file that needs one function of such a module that reads nothing of the world.
 const DECIDES_WITH = {
-  'manager/allocator/ip.ts': 'net', // isIP
+  'common/net/cidr.ts': 'net', // isIPv6
 };
 
 const WORLD_CORE = [

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import { humanSize } from '../common/docker/units.ts';
 import { filtersQuery } from './client.ts';
 import { type Context, print } from './context.ts';
 import { collect } from './options/parse.ts';
 import { prompt } from './options/prompt.ts';
-import { humanSize } from './output/human.ts';
 
 export interface PruneFlags {
   readonly all?: boolean;

@@ -1,4 +1,4 @@
-/** Lets at most `size` actions run at a time; the others wait in the order in which they came. */
+/** Runs at most `size` actions concurrently; the others wait in FIFO order. */
 export class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #free: number;
@@ -17,5 +17,16 @@ export class Semaphore {
       if (next) next();
       else this.#free++;
     }
+  }
+}
+
+/** Runs actions one at a time, in FIFO order. An action never starts before `run` has returned. */
+export class Mutex extends Semaphore {
+  constructor() {
+    super(1);
+  }
+
+  override run<T>(action: () => Promise<T>): Promise<T> {
+    return super.run(() => Promise.resolve().then(action));
   }
 }

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { SwarmError } from '../errors.ts';
+import { isUnspecifiedAddress } from '../net/unspecified-address.ts';
 
 type Options = Readonly<Record<string, string>>;
 
@@ -28,7 +29,7 @@ export function isSwitchedOff(options: Options, name: string): boolean {
 export function sourceAddressOf(options: Options, family: Family): string | undefined {
   const address = options[sourceOption(family)] ?? '';
   const isAddress = isIP(address) === family && !address.includes('%');
-  return isAddress && !isAnywhere(address) ? address : undefined;
+  return isAddress && !isUnspecifiedAddress(address) ? address : undefined;
 }
 
 /** Warnings for bridge options that have no effect. Values that ask for the default get none: tools copy them between networks. */
@@ -83,11 +84,7 @@ export function checkBridgeOptions(options: Options): void {
     check(
       sourceOption(family),
       `an IPv${family} address of the host`,
-      (value) => isAnywhere(value) || !!sourceAddressOf(options, family),
+      (value) => isUnspecifiedAddress(value) || !!sourceAddressOf(options, family),
     );
   }
-}
-
-function isAnywhere(address: string): boolean {
-  return address === '0.0.0.0' || address === '::';
 }

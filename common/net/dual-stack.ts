@@ -1,86 +1,80 @@
-import ipaddr from 'ipaddr.js';
+import * as cidr from './cidr.ts';
 
-/** An IPv4 and an IPv6 subnet (CIDR) of the same endpoints. */
+/** The IPv4 and the IPv6 subnet (CIDR) of a dual-stack network. */
 export interface SubnetPair {
   readonly ipv4: string;
   readonly ipv6: string;
 }
 
 /**
- * The IPv6 address of whoever has an IPv4 address on a network with both families: it is as far from the
- * beginning of its subnet. So nobody has to hand it out, announce it or look it up.
+ * The IPv6 address of the dual-stack endpoint with this IPv4 address. Both have the same offset in
+ * their subnets, so the IPv6 address needs no allocation, announcement or lookup.
  */
 export function pairedIpv6Of(ipv4: string, pair: SubnetPair): string {
-  return formatIpv6(numberOf(ipv4) - firstOf(pair.ipv4) + firstOf(pair.ipv6));
+  const offset = toIp(ipv4).value - toSubnet(pair.ipv4).first;
+  return cidr.formatIp({ family: 6, value: toSubnet(pair.ipv6).first + offset });
 }
 
-/** The other way round; undefined for an address that is nobody's twin. */
+/** The inverse of `pairedIpv6Of`; undefined if the offset is outside the IPv4 subnet. */
 export function pairedIpv4Of(ipv6: string, pair: SubnetPair): string | undefined {
-  const distance = numberOf(ipv6) - firstOf(pair.ipv6);
-  if (distance < 0n || distance >= sizeOf(pair.ipv4)) return undefined;
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(Number(firstOf(pair.ipv4) + distance));
-  return bytes.join('.');
+  const subnet = toSubnet(pair.ipv4);
+  const offset = toIp(ipv6).value - toSubnet(pair.ipv6).first;
+  const ip = { family: 4, value: subnet.first + offset } as const;
+  return cidr.contains(subnet, ip) ? cidr.formatIp(ip) : undefined;
 }
 
 const ORDINALS_PREFIX = 8;
 
 /**
- * Where a network has IPv6 alone, its endpoints are numbered as if they had IPv4: 0.0.0.21 stands for `fd00:1::15`.
- * These addresses are nobody's (RFC 1122), so they meet none of a host, a route or a pool, and no device has
- * one. The subnet of those that belong to an IPv6 subnet: so many endpoints can be there.
+ * Endpoints of an IPv6-only network are numbered with placeholder IPv4 addresses, called ordinals:
+ * 0.0.0.21 stands for `fd00:1::15`. 0.0.0.0/8 is reserved (RFC 1122), so ordinals collide with no
+ * host, route or pool, and no interface gets one. Returns the subnet of ordinals for an IPv6 subnet;
+ * its size limits the number of endpoints.
  */
 export function ordinalsOf(ipv6: string): string {
   const [, prefix] = ipv6.split('/');
   return `0.0.0.0/${Math.max(ORDINALS_PREFIX, Number(prefix) - 96)}`;
 }
 
-/** That of an address in an IPv6 subnet; undefined for one that cannot be numbered. */
+/** The ordinal of an address in an IPv6 subnet; undefined if its offset is out of range. */
 export function ordinalOf(ipv6: string, subnet: string): string | undefined {
   return pairedIpv4Of(ipv6, { ipv4: ordinalsOf(subnet), ipv6: subnet });
 }
 
-/** Whether an IPv4 address, or a subnet, only numbers endpoints. */
+/** Whether an IPv4 address or subnet is a placeholder: see `ordinalsOf`. */
 export function isOrdinal(ipv4: string): boolean {
   return ipv4.startsWith('0.');
 }
 
-/** Whether each address of the IPv4 subnet has its twin. */
+/** Whether the IPv6 subnet has an address for every address of the IPv4 subnet. */
 export function canPairAll({ ipv4, ipv6 }: SubnetPair): boolean {
-  return sizeOf(ipv6) >= sizeOf(ipv4);
+  const [v4, v6] = [toSubnet(ipv4), toSubnet(ipv6)];
+  return v6.last - v6.first >= v4.last - v4.first;
 }
 
-/** Whether two subnets of one family have an address in common. */
+/** Whether two subnets (CIDR) have an address in common. */
 export function overlaps(a: string, b: string): boolean {
-  return firstOf(a) < firstOf(b) + sizeOf(b) && firstOf(b) < firstOf(a) + sizeOf(a);
+  return cidr.overlaps(toSubnet(a), toSubnet(b));
 }
 
 /** The subnet of an IPv6 address in CIDR: `fd00:1::/64` for `fd00:1::15/64`. */
 export function ipv6SubnetOf(address: string): string {
-  return `${formatIpv6(firstOf(address))}/${address.split('/')[1]}`;
+  return cidr.formatSubnet(toSubnet(address));
 }
 
-/** One text for one address, however it was written. */
+/** The canonical text form of an IPv6 address. */
 export function canonicalIpv6(text: string): string {
-  return formatIpv6(numberOf(text));
+  return cidr.formatIp({ family: 6, value: toIp(text).value });
 }
 
-function formatIpv6(value: bigint): string {
-  const bytes = Buffer.from(value.toString(16).padStart(32, '0'), 'hex');
-  return ipaddr.fromByteArray([...bytes]).toString();
+function toIp(text: string): cidr.Ip {
+  const ip = cidr.parseIp(text);
+  if (!ip) throw new RangeError(`${text} is not an IP address`);
+  return ip;
 }
 
-function numberOf(ip: string): bigint {
-  return BigInt(`0x${Buffer.from(ipaddr.parse(ip).toByteArray()).toString('hex')}`);
-}
-
-function firstOf(subnet: string): bigint {
-  const [ip = ''] = subnet.split('/');
-  const value = numberOf(ip);
-  return value - (value % sizeOf(subnet));
-}
-
-function sizeOf(subnet: string): bigint {
-  const [ip = '', prefix = ''] = subnet.split('/');
-  return 1n << BigInt((ip.includes(':') ? 128 : 32) - Number(prefix));
+/** A missing prefix length counts as 0. */
+function toSubnet(text: string): cidr.Subnet {
+  const [address = '', prefix = ''] = text.split('/');
+  return cidr.subnetAt(toIp(address), Number(prefix));
 }

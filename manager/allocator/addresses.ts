@@ -1,10 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ordinalsOf, pairedIpv4Of, pairedIpv6Of } from '../../common/net/dual-stack.ts';
-import type { Network } from '../../proto/gen/swarm/objects.ts';
-import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
-import { describeTask } from '../store/task-name.ts';
-import type { ReadTx, WriteTx } from '../store/types.ts';
-import { AddressesExhausted, addressTaken, invalidRequest } from './errors.ts';
 import {
   contains,
   formatIp,
@@ -13,7 +7,13 @@ import {
   parseIp,
   parseSubnet,
   type Subnet,
-} from './ip.ts';
+} from '../../common/net/cidr.ts';
+import { ordinalsOf, pairedIpv4Of, pairedIpv6Of } from '../../common/net/dual-stack.ts';
+import type { Network } from '../../proto/gen/swarm/objects.ts';
+import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
+import { describeTask } from '../store/task-name.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import { AddressesExhausted, addressTaken, invalidRequest } from './errors.ts';
 import { networkName } from './networks.ts';
 import { readPosition, writePosition } from './position.ts';
 

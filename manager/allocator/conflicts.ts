@@ -1,6 +1,6 @@
+import { overlaps, parseSubnet, type Subnet } from '../../common/net/cidr.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../store/types.ts';
-import { overlaps, parseSubnet, type Subnet } from './ip.ts';
 import { networkName } from './networks.ts';
 
 /** A prefix that hosts have a route to, and on which nodes. */

@@ -1,9 +1,3 @@
-import { canPairAll, isOrdinal } from '../../common/net/dual-stack.ts';
-import type { Network } from '../../proto/gen/swarm/objects.ts';
-import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
-import type { ReadTx, WriteTx } from '../store/types.ts';
-import { hosts, rangeOf } from './addresses.ts';
-import { invalidRequest, poolOverlap } from './errors.ts';
 import {
   contains,
   formatIp,
@@ -12,7 +6,13 @@ import {
   parseIp,
   parseSubnet,
   type Subnet,
-} from './ip.ts';
+} from '../../common/net/cidr.ts';
+import { canPairAll, isOrdinal } from '../../common/net/dual-stack.ts';
+import type { Network } from '../../proto/gen/swarm/objects.ts';
+import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import { hosts, rangeOf } from './addresses.ts';
+import { invalidRequest, poolOverlap } from './errors.ts';
 import { driverOf, isOverlay } from './networks.ts';
 import { nextSubnet, refuseOverlap } from './subnets.ts';
 import { takeVxlanIds, VXLAN_IDS_OPTION } from './vni.ts';

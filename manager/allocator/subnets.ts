@@ -1,9 +1,16 @@
 import { createHash } from 'node:crypto';
+import {
+  formatSubnet,
+  overlaps,
+  parseSubnet,
+  type Subnet,
+  subnetAt,
+  subnetSize,
+} from '../../common/net/cidr.ts';
 import type { Cluster, Network } from '../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../store/types.ts';
 import { nodeRoutes } from './conflicts.ts';
 import { noFreeSubnet, poolOverlap } from './errors.ts';
-import { formatSubnet, overlaps, parseSubnet, type Subnet, subnetAt, subnetSize } from './ip.ts';
 
 const DEFAULT_POOL = '10.0.0.0/8';
 const DEFAULT_SIZE = 24;

@@ -1,9 +1,9 @@
+import { contains, formatIp, parseIp } from '../../common/net/cidr.ts';
 import type { Network, NetworkAttachment } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { taskName } from '../store/task-name.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type Pool, poolsOf } from './addresses.ts';
-import { contains, formatIp, parseIp } from './ip.ts';
 
 export type HolderKind = 'gateway' | 'reserved' | 'service' | 'task' | 'node';
 

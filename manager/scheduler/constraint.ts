@@ -1,7 +1,7 @@
 import { SwarmError } from '../../common/errors.ts';
+import { contains, parseIp, parseSubnet } from '../../common/net/cidr.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { contains, parseIp, parseSubnet } from '../allocator/ip.ts';
 
 /** `key==value` or `key!=value`. */
 export interface Constraint {

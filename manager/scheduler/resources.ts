@@ -1,3 +1,4 @@
+import { spacedBinarySize } from '../../common/docker/units.ts';
 import type { GenericResource, Resources } from '../../proto/gen/swarm/types.ts';
 
 /** What the tasks of one node have reserved of it. */
@@ -29,7 +30,10 @@ export function findShortage(
   }
   const memory = (offered?.memoryBytes ?? 0) - reserved.memoryBytes;
   if (wanted.memoryBytes > memory) {
-    return { wanted: formatBytes(wanted.memoryBytes), had: `${formatBytes(memory)} free` };
+    return {
+      wanted: spacedBinarySize(wanted.memoryBytes),
+      had: `${spacedBinarySize(memory)} free`,
+    };
   }
   for (const [kind, amount] of wantedGenerics(wanted)) {
     const free = freeGeneric(kind, offered, reserved);
@@ -53,17 +57,6 @@ export function claimGenerics(
       .slice(0, amount)
       .map((value) => ({ resource: { $case: 'named', named: { kind, value } } }));
   });
-}
-
-function formatBytes(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  let value = bytes;
-  let unit = 0;
-  while (Math.abs(value) >= 1024 && unit < units.length - 1) {
-    value /= 1024;
-    unit += 1;
-  }
-  return `${Math.round(value * 100) / 100} ${units[unit]}`;
 }
 
 /** Tasks ask for amounts only. */

@@ -1,31 +1,23 @@
-/** IPv4 arithmetic on unsigned 32-bit numbers; texts are dotted quads and CIDR. */
+// Adapts common/net/cidr.ts to the network driver, which keeps IPv4 addresses as text and as
+// unsigned 32-bit numbers. Anything that is not IPv4 throws a RangeError.
+import * as cidr from '../../common/net/cidr.ts';
+import { parseIpv4 } from '../../common/net/ipv4.ts';
+
+export { formatIpv4 as formatIp, isIpv4 as isIp } from '../../common/net/ipv4.ts';
+
 export interface Cidr {
   /** The address as written, host bits included. */
   readonly ip: number;
   readonly prefix: number;
 }
 
-/** A leading zero would be octal to some programs. */
-const BYTE = '(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
-const DOTTED_QUAD = new RegExp(`^${BYTE}[.]${BYTE}[.]${BYTE}[.]${BYTE}$`);
-
 export function parseIp(text: string): number {
-  const bytes = DOTTED_QUAD.exec(text);
-  if (!bytes) throw new RangeError(`${text} is not an IPv4 address`);
-  let value = 0;
-  for (let i = 1; i <= 4; i++) value = value * 256 + Number(bytes[i]);
-  return value;
+  const ip = parseIpv4(text);
+  if (ip === undefined) throw new RangeError(`${text} is not an IPv4 address`);
+  return ip;
 }
 
-export function isIp(text: string): boolean {
-  return DOTTED_QUAD.test(text);
-}
-
-export function formatIp(ip: number): string {
-  return [24, 16, 8, 0].map((shift) => (ip >>> shift) & 0xff).join('.');
-}
-
-/** An address without a prefix is taken as /32. */
+/** An address without a prefix length is a /32. */
 export function parseCidr(text: string): Cidr {
   const [address = '', prefixText = '32'] = text.split('/');
   const prefix = Number(prefixText);
@@ -33,28 +25,27 @@ export function parseCidr(text: string): Cidr {
   return { ip: parseIp(address), prefix };
 }
 
+function toSubnet({ ip, prefix }: Cidr): cidr.Subnet {
+  return cidr.subnetAt({ family: 4, value: BigInt(ip) }, prefix);
+}
+
 /** The lowest and the highest address of a subnet. */
-export function bounds(cidr: Cidr): { first: number; last: number } {
-  const size = 2 ** (32 - cidr.prefix);
-  const first = Math.floor(cidr.ip / size) * size;
-  return { first, last: first + size - 1 };
+export function bounds(subnet: Cidr): { first: number; last: number } {
+  const { first, last } = toSubnet(subnet);
+  return { first: Number(first), last: Number(last) };
 }
 
 /** The subnet with its host bits cleared, as text. */
 export function subnetOf(text: string): string {
-  const cidr = parseCidr(text);
-  return `${formatIp(bounds(cidr).first)}/${cidr.prefix}`;
+  return cidr.formatSubnet(toSubnet(parseCidr(text)));
 }
 
 export function contains(subnet: string, ip: string): boolean {
-  const { first, last } = bounds(parseCidr(subnet));
-  const value = parseIp(ip);
-  return value >= first && value <= last;
+  return cidr.contains(toSubnet(parseCidr(subnet)), { family: 4, value: BigInt(parseIp(ip)) });
 }
 
 export function overlaps(a: string, b: string): boolean {
-  const [x, y] = [bounds(parseCidr(a)), bounds(parseCidr(b))];
-  return x.first <= y.last && y.first <= x.last;
+  return cidr.overlaps(toSubnet(parseCidr(a)), toSubnet(parseCidr(b)));
 }
 
 /** The address of a CIDR text. */

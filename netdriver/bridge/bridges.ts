@@ -1,3 +1,4 @@
+import { undoing } from '../../common/async/undo.ts';
 import {
   ICC_OPTION,
   isSwitchedOff,
@@ -17,7 +18,6 @@ import {
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { hostVeth } from '../base/names.ts';
-import { undoing } from '../base/undo.ts';
 import {
   HOST,
   isKernelError,

@@ -4,6 +4,7 @@ import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { withPort } from '../../common/net/ip-port.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
+import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
 import type { PortBinding } from '../types.ts';
 import type { HostFirewall } from './host-firewall.ts';
@@ -86,7 +87,7 @@ export class PortPublisher {
     const leadTo = (target: string, some: readonly PortBinding[]) =>
       (target ? some : []).map((binding) => ({
         protocol: binding.protocol,
-        hostIp: isAnywhere(binding.hostIp) ? '' : binding.hostIp,
+        hostIp: bindsAllAddresses(binding.hostIp) ? '' : binding.hostIp,
         hostPort: binding.hostPort,
         targetIp: target,
         targetPort: binding.containerPort,
@@ -135,7 +136,7 @@ export class PortPublisher {
     owner.isOfIpv4 = isOfIpv4;
     const slices = new TimeSlices(this.#pacing, 'reserve ports');
     for (const [binding, held] of owner.reservations) {
-      if (!isAnywhere(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
+      if (!bindsAllAddresses(binding.hostIp) || binding.hostIp === ALL_IPV4) continue;
       for (const reservation of held) reservation.release();
       const both = owner.isOfIpv4 ? undefined : this.#tryHold(binding);
       const narrow = withoutIpv6(binding);
@@ -211,7 +212,7 @@ export class PortPublisher {
 
   #reserve(binding: PortBinding): PortReservation {
     const { protocol, hostIp, hostPort } = binding;
-    if (!isAnywhere(hostIp) && !(isIP(hostIp) && isBindTarget(hostIp))) {
+    if (!bindsAllAddresses(hostIp) && !(isIP(hostIp) && isBindTarget(hostIp))) {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
         `cannot publish port ${hostPort} on ${hostIp}: specify a host address that is not link-local`,
@@ -254,8 +255,8 @@ function isOutOfDescriptors(error: unknown): boolean {
   return isSwarmError(error) && isKernelError(error.cause, 'EMFILE');
 }
 
-function isAnywhere(hostIp: string): boolean {
-  return hostIp === '' || hostIp === ALL_IPV4 || hostIp === ALL_IPV6;
+function bindsAllAddresses(hostIp: string): boolean {
+  return hostIp === '' || isUnspecifiedAddress(hostIp);
 }
 
 /** What is left to hold of a port on every address where nothing leads on by IPv6. */

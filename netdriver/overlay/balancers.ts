@@ -1,10 +1,10 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { undoing } from '../../common/async/undo.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { PortRelay } from '../balancer/types.ts';
 import { addressesOf } from '../base/dual-stack.ts';
-import { undoing } from '../base/undo.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';

@@ -1,4 +1,5 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
+import { undoing } from '../../common/async/undo.ts';
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -10,7 +11,6 @@ import { meshNetwork } from '../base/dual-stack.ts';
 import { ipOf, isIp } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { overlayNetns, WIREGUARD_NETNS } from '../base/names.ts';
-import { undoing } from '../base/undo.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';

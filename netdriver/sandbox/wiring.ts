@@ -1,10 +1,10 @@
+import { allOf, type UndoStack, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
-import { allOf, type Undo, undoing } from '../base/undo.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { Gateway } from '../bridge/gateway.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
@@ -297,7 +297,11 @@ export class Wiring {
     return new Set(ingressAddresses(rows).slice(0, CLIENT_ADDRESS_NODES_MAX));
   }
 
-  async #attach(sandbox: Sandbox, config: EndpointConfig, undo: Undo): Promise<SandboxEndpoint> {
+  async #attach(
+    sandbox: Sandbox,
+    config: EndpointConfig,
+    undo: UndoStack,
+  ): Promise<SandboxEndpoint> {
     const { network, endpointId } = config;
     if (network.driver === 'host' || network.driver === 'null') {
       return { config, ifname: '', address: '', mac: '', gateway: '' };

@@ -1,9 +1,10 @@
 import { open, rm } from 'node:fs/promises';
+import { familiarReference } from '../../common/docker/image-reference.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { pullImage } from '../images/pull.ts';
-import { familiarName, parseImage } from '../images/reference.ts';
+import { parseImage } from '../images/reference.ts';
 import { progressTarget } from '../output/json-progress.ts';
 import { createBody } from './create-body.ts';
 import type { CreateFlags } from './flags.ts';
@@ -32,7 +33,7 @@ export async function createContainer(context: Context, request: CreateRequest):
       });
     const { Id, Warnings } = await create().catch(async (error) => {
       if (flags.pull !== 'missing' || !isMissingImage(error)) throw error;
-      context.err.write(`Unable to find image '${familiarName(parseImage(image))}' locally\n`);
+      context.err.write(`Unable to find image '${familiarReference(parseImage(image))}' locally\n`);
       await pull(context, request);
       return create();
     });

@@ -1,17 +1,12 @@
 import { Transform, type TransformCallback } from 'node:stream';
+import { detachKeyCode, splitDetachKeys } from '../../common/docker/detach-keys.ts';
 import { CliError } from '../cli-error.ts';
-
-const DEFAULT_KEYS = 'ctrl-p,ctrl-q';
-const CONTROL = '@abcdefghijklmnopqrstuvwxyz[\\]^_';
 
 /** The bytes of `ctrl-p,ctrl-q`, `a,b` or `DEL`. */
 export function parseDetachKeys(text: string | undefined): number[] {
-  return (text || DEFAULT_KEYS).split(',').map((key) => {
-    if (key === 'DEL') return 127;
-    if (key.length === 1) return key.charCodeAt(0);
-    const [, letter = '?'] = /^ctrl-(.)$/.exec(key.toLowerCase()) ?? [];
-    const code = CONTROL.indexOf(letter);
-    if (code >= 0) return code;
+  return splitDetachKeys(text).map((key) => {
+    const code = detachKeyCode(key) ?? detachKeyCode(key.toLowerCase());
+    if (code !== undefined) return code;
     throw new CliError(
       `invalid detach keys (${text}): use a letter, ctrl-LETTER, or a list of them`,
     );

@@ -1,7 +1,7 @@
+import { type Reference, repositoryOf, versionOf } from '../../common/docker/image-reference.ts';
 import type { ApiClient } from '../client.ts';
 import type { Context } from '../context.ts';
 import { type ProgressTarget, showProgress } from '../output/json-progress.ts';
-import { type ImageReference, repositoryOf, versionOf } from './reference.ts';
 import { registryAuth } from './registry-auth.ts';
 
 export interface PullOptions {
@@ -26,7 +26,7 @@ export async function apiFor(
 /** Has the node pull an image, and shows how it gets on. */
 export async function pullImage(
   context: Context,
-  image: ImageReference,
+  image: Reference,
   options: PullOptions,
 ): Promise<void> {
   const auth = await registryAuth(repositoryOf(image), context.env);

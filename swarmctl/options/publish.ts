@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import { isDeviceName } from '../../common/docker/network-options.ts';
+import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { parseFields } from './parse.ts';
 
 export interface PortConfig {
@@ -55,9 +56,7 @@ function parseShort(text: string): PortConfig[] {
     Protocol: protocol(transport, text),
     ...numbers,
     PublishMode: 'ingress',
-    ...(address && address !== '0.0.0.0' && address !== '::'
-      ? { HostAddresses: [ip(address, text)] }
-      : {}),
+    ...(address && !isUnspecifiedAddress(address) ? { HostAddresses: [ip(address, text)] } : {}),
   }));
 }
 

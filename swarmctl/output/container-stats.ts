@@ -1,4 +1,4 @@
-import { binarySize, humanSize } from './human.ts';
+import { binarySize, humanSize } from '../../common/docker/units.ts';
 import type { Column } from './list.ts';
 
 /** What is read of GET /containers/{id}/stats. */

@@ -1,7 +1,7 @@
+import { humanSize } from '../../common/docker/units.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';
-import { humanSize } from './human.ts';
 import { jsonLines } from './json-lines.ts';
 
 /** A line of what pull, push, build, load and import answer. */

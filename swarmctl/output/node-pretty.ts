@@ -1,6 +1,6 @@
+import { binarySize } from '../../common/docker/units.ts';
 import type { NodeObject } from '../api-types.ts';
 import { type Context, print } from '../context.ts';
-import { binarySize } from './human.ts';
 
 /** `node inspect --pretty`. */
 export function printNode(context: Context, node: NodeObject): void {

@@ -1,6 +1,6 @@
+import { binarySize } from '../../common/docker/units.ts';
 import type { ServiceObject, UpdateConfig } from '../api-types.ts';
 import { type Context, print } from '../context.ts';
-import { binarySize } from './human.ts';
 
 /** `service inspect --pretty`. */
 export function printService(context: Context, service: ServiceObject): void {

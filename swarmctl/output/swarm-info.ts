@@ -1,4 +1,4 @@
-import { humanDuration } from './human.ts';
+import { humanDuration } from '../../common/docker/units.ts';
 
 /** What `info` reads of `Swarm` in GET /info. */
 export interface SwarmInfo {

@@ -1,6 +1,6 @@
+import { binarySize } from '../../common/docker/units.ts';
 import { VERSION } from '../../common/version.ts';
 import { type Context, print } from '../context.ts';
-import { binarySize } from './human.ts';
 import { type SwarmInfo, swarmLines } from './swarm-info.ts';
 
 /** What `info` reads of GET /info. */

@@ -1,4 +1,4 @@
-import { binarySize, humanSize } from '../output/human.ts';
+import { binarySize, humanSize } from '../../common/docker/units.ts';
 import type { Column } from '../output/list.ts';
 import type { Readings } from './readings.ts';
 import { nodeRows, type Rates, serviceRows, taskRows, type UsageRow } from './rows.ts';

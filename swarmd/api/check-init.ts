@@ -1,9 +1,9 @@
 import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { parseCidr } from '../../common/net/cidr.ts';
 import { validateCluster } from '../../manager/index.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
-import { parseCidr } from './cidr.ts';
 import { badRequest } from './http/errors.ts';
 import type { InitRequest } from './node-api.ts';
 
@@ -55,12 +55,12 @@ function checkPools({ defaultAddrPool, subnetSize }: InitRequest): void {
         `invalid default address pool: wanted a subnet such as 10.20.0.0/16, found "${text}"`,
       );
     }
-    if (pool.address.kind() === 'ipv6' && pool.length > IPV6_SUBNET_SIZE) {
+    if (pool.family === 6 && pool.prefix > IPV6_SUBNET_SIZE) {
       throw badRequest(
         `the default address pool ${text} is too small: subnets of IPv6 are /${IPV6_SUBNET_SIZE}`,
       );
     }
-    if (subnetSize !== 0 && pool.address.kind() === 'ipv4' && subnetSize < pool.length) {
+    if (subnetSize !== 0 && pool.family === 4 && subnetSize < pool.prefix) {
       throw badRequest(`subnet size is out of range: ${subnetSize} (the pool ${text} is smaller)`);
     }
   }

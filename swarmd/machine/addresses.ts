@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
+import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 
 const DEFAULT_PORT = 2377;
 export const DEFAULT_DATA_PATH_PORT = 4789;
@@ -116,11 +117,11 @@ function resolveListen(text: string, own: OwnAddresses): HostPort {
 
 function resolveAdvertise(text: string, listen: HostPort, own: OwnAddresses): HostPort {
   if (text === '') {
-    const host = isUnspecified(listen.host) ? theOnlyAddress(own) : forOthers(listen.host);
+    const host = isUnspecifiedAddress(listen.host) ? theOnlyAddress(own) : forOthers(listen.host);
     return { host, port: listen.port };
   }
   const parsed = splitHostPort(text, listen.port);
-  if (!parsed || parsed.host === '' || isUnspecified(parsed.host)) throw invalid(ADVERTISE);
+  if (!parsed || parsed.host === '' || isUnspecifiedAddress(parsed.host)) throw invalid(ADVERTISE);
   if (isIP(parsed.host)) return { host: forOthers(parsed.host), port: parsed.port };
   return { host: addressOf(parsed.host, own, ADVERTISE), port: parsed.port };
 }
@@ -128,7 +129,7 @@ function resolveAdvertise(text: string, listen: HostPort, own: OwnAddresses): Ho
 function resolveDataPath(text: string, advertised: string, own: OwnAddresses): string {
   if (text === '') return advertised;
   const host = canonicalHost(text.replace(/^\[(.*)\]$/, '$1'));
-  if (isUnspecified(host)) throw invalid(DATA_PATH);
+  if (isUnspecifiedAddress(host)) throw invalid(DATA_PATH);
   if (isIP(host)) return forOthers(host);
   if (host.includes(':')) throw invalid(DATA_PATH);
   return addressOf(host, own, DATA_PATH);
@@ -186,10 +187,6 @@ function theOnlyAddress({ interfaces, preferred }: OwnAddresses): string {
   throw invalid(
     `could not choose an IP address to advertise since this system has multiple addresses ${where}`,
   );
-}
-
-function isUnspecified(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }
 
 function invalid(message: string, hint?: string): SwarmError {

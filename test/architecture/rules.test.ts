@@ -25,7 +25,7 @@ const BROKEN: readonly [file: string, text: string, rule: string][] = [
   ['manager/raft/a.ts', `import '../../common/a.ts';`, 'raft-depends-on-nothing'],
   ['manager/b.ts', `import './raft/a.ts';`, 'raft-only-through-its-index'],
   ['manager/store/a.ts', `import 'node:fs/promises';`, 'decides-without-the-world'],
-  ['manager/allocator/ip.ts', `import 'node:fs';`, 'decides-without-the-world-but-net'],
+  ['common/net/cidr.ts', `import 'node:fs';`, 'decides-without-the-world-but-net'],
   ['manager/store/b.ts', `import '../ca/a.ts';`, 'store-knows-only-types-of-consensus'],
   ['worker/runtime/a.ts', `import '../engine/a.ts';`, 'runtime-knows-no-engine'],
   ['worker/engine/b.ts', `import '../agent/a.ts';`, 'engine-knows-no-agent'],

@@ -3,7 +3,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { canonicalName, familiarName, parseImage } from '../../swarmctl/images/reference.ts';
+import { canonicalName, familiarReference } from '../../common/docker/image-reference.ts';
+import { parseImage } from '../../swarmctl/images/reference.ts';
 import { registryAuth } from '../../swarmctl/images/registry-auth.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;
@@ -23,7 +24,7 @@ describe('names of images', () => {
   for (const [text, canonical, familiar] of names) {
     test(text, () => {
       const image = parseImage(text);
-      assert.deepEqual([canonicalName(image), familiarName(image)], [canonical, familiar]);
+      assert.deepEqual([canonicalName(image), familiarReference(image)], [canonical, familiar]);
     });
   }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { toTimestamp } from '../../swarmctl/options/parse.ts';
 import { cpuPercent, memoryOf, statsColumns } from '../../swarmctl/output/container-stats.ts';
-import { humanDuration, humanSize, naturalCompare } from '../../swarmctl/output/human.ts';
+import { naturalCompare } from '../../swarmctl/output/human.ts';
 import { displayPorts } from '../../swarmctl/output/ports.ts';
 import { renderTable } from '../../swarmctl/output/table.ts';
 
@@ -64,24 +64,6 @@ test('tables: wide letters, cells of several lines, and rows of different length
 test('names are sorted by the numbers in them', () => {
   const sorted = ['', '2', '10', 'web', 'web-2', 'web-2b', 'web-10', 'web-a', 'web-a.1', 'x'];
   assert.deepEqual([...sorted].reverse().sort(naturalCompare), sorted);
-});
-
-test('durations and sizes, in words', () => {
-  const seconds: readonly [number, string][] = [
-    [0.4, 'Less than a second'],
-    [1, '1 second'],
-    [59, '59 seconds'],
-    [60, 'About a minute'],
-    [45 * 60, '45 minutes'],
-    [46 * 60, 'About an hour'],
-    [47 * 3600, '47 hours'],
-    [48 * 3600, '2 days'],
-    [14 * 24 * 3600, '2 weeks'],
-    [90 * 24 * 3600, '3 months'],
-    [800 * 24 * 3600, '2 years'],
-  ];
-  for (const [duration, text] of seconds) assert.equal(humanDuration(duration * 1_000), text);
-  assert.deepEqual([0, 999, 2_040_000, 1.5e9].map(humanSize), ['0B', '999B', '2.04MB', '1.5GB']);
 });
 
 test('times for the API', () => {

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { Level } from 'level';
+import { Mutex } from '../../common/async/semaphore.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { checksumOfRecord, decodeRecord, encodeRecord } from '../../common/storage/checksum.ts';
 import { damagedFile, isDiskError } from '../../common/storage/damage.ts';
@@ -10,7 +11,6 @@ import { WriteMark } from '../../common/storage/write-mark.ts';
 import { isDiskFull } from '../runtime/image/disk-full.ts';
 import type { ContainerRecord } from './container/record.ts';
 import { CONTAINER_FORMAT, VOLUME_FORMAT } from './container/record-formats.ts';
-import { Mutex } from './mutex.ts';
 import type { VolumeInfo } from './types.ts';
 
 const CONTAINER_PREFIX = 'container/';

@@ -2,6 +2,7 @@ import { isIPv6 } from 'node:net';
 import { SwarmError } from '../../../common/errors.ts';
 import { toServiceError } from '../../../common/grpc/errors.ts';
 import { hostOf } from '../../../common/net/ip-port.ts';
+import { isUnspecifiedAddress } from '../../../common/net/unspecified-address.ts';
 import type {
   RaftJoinRequest,
   RaftMembershipServiceServer,
@@ -76,7 +77,7 @@ function elsewhere(consensus: Consensus): SwarmError {
 export function reachableAddr(addr: string, peer: string): string {
   const port = addr.slice(addr.lastIndexOf(':') + 1);
   const host = hostOf(addr);
-  if (host !== '' && host !== '0.0.0.0' && host !== '::') return addr;
+  if (host !== '' && !isUnspecifiedAddress(host)) return addr;
   const seen = hostOf(peer).replace(/^::ffff:/, '');
   return isIPv6(seen) ? `[${seen}]:${port}` : `${seen}:${port}`;
 }

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { humanSize } from '../../../common/docker/units.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { collect, parseInteger } from '../../options/parse.ts';
-import { ago, ellipsis, humanSize, plainTime } from '../../output/human.ts';
+import { ago, ellipsis, plainTime } from '../../output/human.ts';
 import { type Column, printList } from '../../output/list.ts';
 import { type ContainerPort, displayPorts } from '../../output/ports.ts';
 

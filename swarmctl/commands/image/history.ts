@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
+import { humanSize } from '../../../common/docker/units.ts';
 import type { Context } from '../../context.ts';
 import { imagePath } from '../../images/reference.ts';
-import { ago, ellipsis, humanSize, plainTime } from '../../output/human.ts';
+import { ago, ellipsis, plainTime } from '../../output/human.ts';
 import { type Column, printList } from '../../output/list.ts';
 
 const ID_LENGTH = 12;

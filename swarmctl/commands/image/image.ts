@@ -1,14 +1,9 @@
 import type { Command } from 'commander';
+import { canonicalName, repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { CONSTRAINT_HELP, pullImage } from '../../images/pull.ts';
-import {
-  canonicalName,
-  imagePath,
-  parseImage,
-  repositoryOf,
-  versionOf,
-} from '../../images/reference.ts';
+import { imagePath, parseImage } from '../../images/reference.ts';
 import { registryAuth } from '../../images/registry-auth.ts';
 import { collect } from '../../options/parse.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { humanSize } from '../../../common/docker/units.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
-import { ago, humanSize, plainTime } from '../../output/human.ts';
+import { ago, plainTime } from '../../output/human.ts';
 import { type Column, printList } from '../../output/list.ts';
 
 const ID_LENGTH = 12;

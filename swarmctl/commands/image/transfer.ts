@@ -4,10 +4,11 @@ import { basename, dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
+import { repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { apiFor, CONSTRAINT_HELP } from '../../images/pull.ts';
-import { parseImage, repositoryOf, versionOf } from '../../images/reference.ts';
+import { parseImage } from '../../images/reference.ts';
 import { collect } from '../../options/parse.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';
 

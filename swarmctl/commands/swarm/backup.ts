@@ -1,13 +1,13 @@
 import { stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
+import { humanSize } from '../../../common/docker/units.ts';
 import type { Info } from '../../api-types.ts';
 import { download } from '../../backup/download.ts';
 import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';
 import { ApiError } from '../../client.ts';
 import { type Context, describeError, print } from '../../context.ts';
-import { humanSize } from '../../output/human.ts';
 
 interface BackupFlags {
   output?: string;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { humanSize } from '../../../common/docker/units.ts';
 import type { Context } from '../../context.ts';
-import { humanSize } from '../../output/human.ts';
 import { type Column, printList } from '../../output/list.ts';
 
 interface DiskUsage {

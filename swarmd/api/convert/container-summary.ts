@@ -1,7 +1,7 @@
+import { humanDuration } from '../../../common/docker/units.ts';
 import type { PortBinding } from '../../../netdriver/index.ts';
 import type { Container, ContainerState } from '../../../worker/index.ts';
 import { nonEmpty } from './common.ts';
-import { humanDuration } from './human-duration.ts';
 
 /** One element of GET /containers/json. `now` is milliseconds since the epoch. */
 export function containerSummary(container: Container, now: number) {

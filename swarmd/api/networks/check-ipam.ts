@@ -1,7 +1,7 @@
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { type Cidr, contains, formatSubnet, parseCidr, parseIp } from '../../../common/net/cidr.ts';
 import type { IPAMConfig } from '../../../proto/gen/swarm/types.ts';
-import { type Cidr, contains, networkOf, parseAddress, parseCidr } from '../cidr.ts';
 import { badRequest } from '../http/errors.ts';
 
 /** Those that a network is to have. */
@@ -27,17 +27,15 @@ function faultsOf(config: IPAMConfig, families: Families): string[] {
   }
   const subnet = parseCidr(config.subnet);
   if (!subnet) return [`invalid subnet ${config.subnet}: invalid CIDR block notation`];
-  const family = subnet.address.kind();
+  const family = subnet.family === 6 ? 'ipv6' : 'ipv4';
   if (!families[family]) {
     const name = family === 'ipv6' ? 'IPv6' : 'IPv4';
     return [`invalid subnet ${config.subnet}: ${name} has not been enabled for this network`];
   }
-  const masked = networkOf(subnet);
-  const start = parseCidr(masked);
+  const masked = formatSubnet(subnet);
+  const hasHostBitsOrZone = subnet.address.value !== subnet.first || config.subnet.includes('%');
   return [
-    ...(start && start.address.toString() !== subnet.address.toString()
-      ? [`invalid subnet ${config.subnet}: it should be ${masked}`]
-      : []),
+    ...(hasHostBitsOrZone ? [`invalid subnet ${config.subnet}: it should be ${masked}`] : []),
     ...rangeFaults(config.range, config.subnet, subnet),
     ...addressFaults('gateway', config.gateway, config.subnet, subnet),
     ...Object.values(config.reserved).flatMap((address) =>
@@ -50,7 +48,7 @@ function rangeFaults(text: string, parent: string, subnet: Cidr): string[] {
   if (text === '') return [];
   const range = parseCidr(text);
   if (!range) return [`invalid ip-range ${text}: invalid CIDR block notation`];
-  if (range.length < subnet.length) {
+  if (range.prefix < subnet.prefix) {
     return [`invalid ip-range ${text}: CIDR block is bigger than its parent subnet ${parent}`];
   }
   if (!contains(subnet, range.address)) {
@@ -61,7 +59,7 @@ function rangeFaults(text: string, parent: string, subnet: Cidr): string[] {
 
 function addressFaults(what: string, text: string, parent: string, subnet: Cidr): string[] {
   if (text === '') return [];
-  const address = parseAddress(text);
+  const address = parseIp(text);
   if (!address) return [`invalid ${what} ${text}: invalid address`];
   if (contains(subnet, address)) return [];
   return [`invalid ${what} ${text}: parent subnet ${parent} doesn't contain this address`];

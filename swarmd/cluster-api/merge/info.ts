@@ -1,3 +1,4 @@
+import { spacedBinarySize } from '../../../common/docker/units.ts';
 import type { Candidate } from '../placement/candidates.ts';
 import { active, reserved } from '../placement/placement.ts';
 
@@ -41,17 +42,14 @@ function nodeBlock({ node, facts, error }: Candidate): [string, string][] {
       `${statuses.length} (${running} Running, ${paused} Paused, ${stopped} Stopped)`,
     ),
     line('Reserved CPUs', `${round(counted.cpus)} / ${node.cpus}`),
-    line('Reserved Memory', `${bytes(counted.memory)} / ${bytes(node.memory)}`),
+    line(
+      'Reserved Memory',
+      `${spacedBinarySize(counted.memory)} / ${spacedBinarySize(node.memory)}`,
+    ),
     line('Labels', labels.map(([key, value]) => `${key}=${value}`).join(', ')),
     ...(node.availability === 'active' ? [] : [line('Availability', node.availability)]),
     line('ServerVersion', node.system.engineVersion),
   ];
-}
-
-function bytes(count: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  const power = count > 0 ? Math.min(Math.floor(Math.log2(count) / 10), units.length - 1) : 0;
-  return `${round(count / 1024 ** power)} ${units[power]}`;
 }
 
 const round = (value: number): number => Math.round(value * 100) / 100;

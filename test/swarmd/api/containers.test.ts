@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { containerCreateFromApi } from '../../../swarmd/api/convert/container-create.ts';
 import { statusText } from '../../../swarmd/api/convert/container-summary.ts';
-import { humanDuration } from '../../../swarmd/api/convert/human-duration.ts';
 import type { ContainerCreateBody, ContainerState } from '../../../worker/index.ts';
 import { type ApiBench, apiBench } from './bench.ts';
 
@@ -199,23 +198,6 @@ test('the status in words', () => {
   assert.equal(statusText(state({ status: 'paused' }), now), 'Up 5 minutes (Paused)');
   assert.equal(statusText(state({ status: 'exited', exitCode: 3 }), now), 'Exited (3) 2 hours ago');
   assert.equal(statusText(state({ status: 'created' }), now), 'Created');
-});
-
-test('spans of time in words', () => {
-  const cases: [number, string][] = [
-    [0.5, 'Less than a second'],
-    [1, '1 second'],
-    [59, '59 seconds'],
-    [60, 'About a minute'],
-    [3_599, '59 minutes'],
-    [3_600, 'About an hour'],
-    [40 * 3_600, '40 hours'],
-    [3 * 86_400, '3 days'],
-    [20 * 86_400, '2 weeks'],
-    [90 * 86_400, '3 months'],
-    [800 * 86_400, '2 years'],
-  ];
-  for (const [seconds, words] of cases) assert.equal(humanDuration(seconds * 1_000), words);
 });
 
 test('pruning removes what has ended, and no task', async () => {

@@ -17,7 +17,7 @@ test('invalid JSON or an overlong line is an error and closes the response', asy
   for (const text of ['hello\n', ' '.repeat(5 * 1024 * 1024)]) {
     const answer = new PassThrough();
     answer.write(text);
-    await assert.rejects(read(answer), /JSON|too long/);
+    await assert.rejects(read(answer), /not valid JSON|line exceeds 4194304 bytes/);
     assert.ok(answer.destroyed);
   }
 });

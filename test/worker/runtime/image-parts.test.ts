@@ -8,11 +8,7 @@ import { parseChallenge } from '../../../worker/runtime/image/auth.ts';
 import { applyChanges } from '../../../worker/runtime/image/changes.ts';
 import { decompressed, formatOf } from '../../../worker/runtime/image/compression.ts';
 import { parseImageConfig } from '../../../worker/runtime/image/documents.ts';
-import {
-  humanSize,
-  LayerProgress,
-  progressBar,
-} from '../../../worker/runtime/image/layer-progress.ts';
+import { LayerProgress, progressBar } from '../../../worker/runtime/image/layer-progress.ts';
 import { parsePlatform, selectManifest } from '../../../worker/runtime/image/platform.ts';
 import { SharedWork } from '../../../worker/runtime/image/shared-work.ts';
 import { chainIds } from '../../../worker/runtime/image/unpack.ts';
@@ -123,7 +119,7 @@ describe('progress', () => {
     assert.equal(progressBar(0, 100), `[>${' '.repeat(49)}]      0B/100B`);
     assert.equal(progressBar(50, 100), `[${'='.repeat(25)}>${' '.repeat(24)}]     50B/100B`);
     assert.equal(progressBar(100, 100), `[${'='.repeat(50)}]    100B/100B`);
-    assert.equal(humanSize(2_043_904), '2.044MB');
+    assert.match(progressBar(0, 2_043_904), /\/2\.044MB$/);
   });
 
   it('is told ten times a second at most', () => {

@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import {
-  canonicalName,
-  familiarReference,
-  parseReference,
-} from '../../../worker/runtime/image/reference.ts';
+import { canonicalName, familiarReference } from '../../../common/docker/image-reference.ts';
+import { parseReference } from '../../../worker/runtime/image/reference.ts';
 
 const HEX = 'ab'.repeat(32);
 

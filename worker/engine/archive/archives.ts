@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { join, posix } from 'node:path';
 import { Readable } from 'node:stream';
+import { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -23,7 +24,6 @@ import { volumesOf } from '../container/record.ts';
 import type { EventBus } from '../events.ts';
 import { etcFiles } from '../network/etc-files.ts';
 import type { MountPoint } from '../types.ts';
-import { UndoStack } from '../undo.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { type PathStat, readTree, readWhole, statPath } from './read.ts';
 import { writeTree } from './write.ts';

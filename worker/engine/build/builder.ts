@@ -4,19 +4,20 @@ import { join, posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import dockerignore from '@balena/dockerignore';
 import type { Clock } from '../../../common/async/clock.ts';
+import { Mutex } from '../../../common/async/semaphore.ts';
+import { familiarReference } from '../../../common/docker/image-reference.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { parsePlatform } from '../../runtime/image/platform.ts';
-import { familiarReference, parseReference } from '../../runtime/image/reference.ts';
+import { parseReference } from '../../runtime/image/reference.ts';
 import type { Platform } from '../../runtime/image/types.ts';
 import { RootedFs } from '../../runtime/rooted-fs.ts';
 import { unmountBelow } from '../../runtime/rootfs.ts';
 import { writeTree } from '../archive/write.ts';
 import { diskUsage } from '../disk-usage.ts';
-import { Mutex } from '../mutex.ts';
 import type {
   BuildCache,
   BuilderApi,

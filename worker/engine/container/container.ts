@@ -1,11 +1,11 @@
 import type { Timer } from '../../../common/async/clock.ts';
+import { Mutex } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { LogFile } from '../../runtime/io/log-file.ts';
 import type { ProcessIo } from '../../runtime/io/process-io.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import { OutputHub } from '../exec/output-hub.ts';
 import { StdinGate } from '../exec/stdin-gate.ts';
-import { Mutex } from '../mutex.ts';
 import { networksOf } from '../network/view.ts';
 import type { Container } from '../types.ts';
 import { shownMounts } from '../volume/mounts.ts';

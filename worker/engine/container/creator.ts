@@ -1,6 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
+import { UndoStack } from '../../../common/async/undo.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -15,7 +16,6 @@ import type { EventBus } from '../events.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
-import { UndoStack } from '../undo.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import { makeMountPoints, prepareVolumes } from '../volume/mount-points.ts';
 import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mounts.ts';

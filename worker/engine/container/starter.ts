@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
+import { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { SandboxInfo } from '../../../netdriver/index.ts';
@@ -12,7 +13,6 @@ import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { logSettings } from '../exec/logging.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
-import { UndoStack } from '../undo.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { Accounts } from './accounts.ts';

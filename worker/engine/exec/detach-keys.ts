@@ -1,20 +1,15 @@
+import { detachKeyCode, splitDetachKeys } from '../../../common/docker/detach-keys.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 
-const DEFAULT_KEYS = 'ctrl-p,ctrl-q';
-const CONTROL = '@abcdefghijklmnopqrstuvwxyz[\\]^_';
-
 /** Parses a key sequence in CLI syntax into bytes: `ctrl-p,ctrl-q`, `a,b`, `DEL`. */
-export function parseDetachKeys(text: string = DEFAULT_KEYS): number[] {
-  const keys = (text || DEFAULT_KEYS).split(',');
+export function parseDetachKeys(text?: string): number[] {
+  const keys = splitDetachKeys(text);
   checkLimit(ENGINE_LIMITS.detachKeys, 'DetachKeys', keys.length);
   return keys.map((key) => {
-    if (key === 'DEL') return 127;
-    if (key.length === 1) return key.charCodeAt(0);
-    const code =
-      key.startsWith('ctrl-') && key.length === 6 ? CONTROL.indexOf(key[5] as string) : -1;
-    if (code >= 0) return code;
+    const code = detachKeyCode(key);
+    if (code !== undefined) return code;
     throw new SwarmError('SWM_INVALID_ARGUMENT', `Invalid detach keys (${text}) provided`);
   });
 }

@@ -1,15 +1,11 @@
+import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { LOCAL_ONLY_LABEL } from '../../runtime/exchange/blob-source.ts';
 import { importRootfs } from '../../runtime/image/import.ts';
 import { loadArchive } from '../../runtime/image/load.ts';
 import { registryLogin } from '../../runtime/image/login.ts';
 import { parsePlatform } from '../../runtime/image/platform.ts';
-import {
-  familiarName,
-  familiarReference,
-  isIdAsName,
-  parseReference,
-} from '../../runtime/image/reference.ts';
+import { isIdAsName, parseReference } from '../../runtime/image/reference.ts';
 import { saveArchive } from '../../runtime/image/save.ts';
 import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';

@@ -1,5 +1,6 @@
+import { canonicalName } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { canonicalName, isDigest, parseReference } from '../../runtime/image/reference.ts';
+import { isDigest, parseReference } from '../../runtime/image/reference.ts';
 import type { ImageName } from '../../runtime/image/store.ts';
 
 /** Builds an image name from a user's repository and tag. Throws SWM_INVALID_ARGUMENT. */

@@ -1,4 +1,5 @@
-import { familiarName, familiarReference, parseReference } from '../../runtime/image/reference.ts';
+import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
+import { parseReference } from '../../runtime/image/reference.ts';
 import type { ImageName, NamedImage } from '../../runtime/image/store.ts';
 import type { ImageDetail, ImageSummary } from '../types.ts';
 

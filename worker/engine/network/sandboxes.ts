@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
+import { UndoStack } from '../../../common/async/undo.ts';
 import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
@@ -24,7 +25,6 @@ import type { ContainerRecord, SwarmAttachment } from '../container/record.ts';
 import { sharedNamespace, sharedWith } from '../container/shared-namespaces.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { EndpointSettings, HostConfig } from '../types.ts';
-import { UndoStack } from '../undo.ts';
 import {
   byPriority,
   checkAcceptsContainers,

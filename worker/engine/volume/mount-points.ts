@@ -1,12 +1,12 @@
 import { mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import type { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { unlessMissing } from '../../runtime/held-file.ts';
 import { openRootfs, readOnlyMounts } from '../../runtime/rootfs.ts';
 import type { MountPoint } from '../types.ts';
-import type { UndoStack } from '../undo.ts';
 import { copyTree } from './copy-tree.ts';
 import type { MountRequest } from './mounts.ts';
 import type { Volumes } from './volumes.ts';

@@ -1,11 +1,11 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
+import type { Reference } from '../../../common/docker/image-reference.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { PRIVATE_LABEL } from '../exchange/blob-source.ts';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { ContentStore } from './content.ts';
 import { parseManifest } from './documents.ts';
-import type { Reference } from './reference.ts';
 import { documentType, type FetchedManifest, type Repository } from './registry.ts';
 import { isIndexType } from './types.ts';
 

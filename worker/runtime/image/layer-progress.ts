@@ -1,8 +1,9 @@
+import { humanSize } from '../../../common/docker/units.ts';
 import type { Progress } from './types.ts';
 
 const STEP_MS = 100;
 const BAR_WIDTH = 50;
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
+const SIZE_DIGITS = 4;
 
 /** Prints one layer's progress as Docker does, at most ten times a second. */
 export class LayerProgress {
@@ -45,16 +46,5 @@ export function progressBar(current: number, total: number): string {
   const filled = total > 0 ? Math.min(BAR_WIDTH, Math.floor((current / total) * BAR_WIDTH)) : 0;
   const arrow = filled < BAR_WIDTH ? `${'='.repeat(filled)}>` : '='.repeat(BAR_WIDTH);
   const bar = `${arrow}${' '.repeat(Math.max(0, BAR_WIDTH - filled - 1))}`;
-  return `[${bar}] ${humanSize(current).padStart(7)}/${humanSize(total)}`;
-}
-
-/** Four significant digits at most, in powers of 1000. */
-export function humanSize(bytes: number): string {
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1000 && unit < UNITS.length - 1) {
-    value /= 1000;
-    unit++;
-  }
-  return `${Number(value.toPrecision(4))}${UNITS[unit]}`;
+  return `[${bar}] ${humanSize(current, SIZE_DIGITS).padStart(7)}/${humanSize(total, SIZE_DIGITS)}`;
 }

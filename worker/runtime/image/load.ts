@@ -1,3 +1,4 @@
+import { canonicalName, familiarReference } from '../../../common/docker/image-reference.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
@@ -10,7 +11,7 @@ import type { ContentStore } from './content.ts';
 import { explainDiskFull } from './disk-full.ts';
 import { parseDocument, parseIndex } from './documents.ts';
 import { selectManifest } from './platform.ts';
-import { canonicalName, familiarReference, parseReference } from './reference.ts';
+import { parseReference } from './reference.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import {
   type Descriptor,

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
+import { isDomain } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { basicAuthorization, fetchToken, parseChallenge } from './auth.ts';
-import { isDomain } from './reference.ts';
 import { RegistryConnection } from './registry-connection.ts';
 import { type RegistryHostInit, registryDomain } from './registry-host.ts';
 import type { RegistryAuth } from './types.ts';

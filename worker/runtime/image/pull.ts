@@ -1,6 +1,12 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
+import {
+  canonicalName,
+  familiarName,
+  familiarReference,
+  type Reference,
+} from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
@@ -18,15 +24,7 @@ import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { platformText, selectManifest } from './platform.ts';
 import { PullLeases } from './pull-leases.ts';
-import {
-  canonicalName,
-  familiarName,
-  familiarReference,
-  idIn,
-  isIdAsName,
-  parseReference,
-  type Reference,
-} from './reference.ts';
+import { idIn, isIdAsName, parseReference } from './reference.ts';
 import { documentType, type FetchedManifest, Repository } from './registry.ts';
 import type { RegistryHostInit } from './registry-host.ts';
 import { SharedWork } from './shared-work.ts';

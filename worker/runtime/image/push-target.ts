@@ -1,7 +1,7 @@
 import type { Response } from 'undici';
+import { familiarName, type Reference } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { parseChallenge } from './auth.ts';
-import { familiarName, type Reference } from './reference.ts';
 import { errorText, readErrors } from './registry-errors.ts';
 import { RegistrySession, type SessionInit } from './registry-session.ts';
 import type { Descriptor } from './types.ts';

@@ -1,12 +1,17 @@
 import { onAbort } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
+import {
+  familiarName,
+  familiarReference,
+  type Reference,
+} from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContentStore } from './content.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { PushTarget } from './push-target.ts';
-import { familiarName, familiarReference, parseReference, type Reference } from './reference.ts';
+import { parseReference } from './reference.ts';
 import type { RegistryHostInit } from './registry-host.ts';
 import { withRetries } from './retries.ts';
 import type { ImageName, ImageStore } from './store.ts';

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import ipaddr from 'ipaddr.js';
-import { DOCKER_HUB } from './reference.ts';
+import { DOCKER_HUB } from '../../../common/docker/image-reference.ts';
 
 const DOCKER_HUB_HOST = 'registry-1.docker.io';
 /** Where logins at Docker Hub are for, in the words of clients. */

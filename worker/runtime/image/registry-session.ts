@@ -1,7 +1,7 @@
 import type { RequestInit, Response } from 'undici';
+import type { Reference } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { basicAuthorization, type Challenge, fetchToken, parseChallenge } from './auth.ts';
-import type { Reference } from './reference.ts';
 import { type ConnectionInit, RegistryConnection } from './registry-connection.ts';
 import type { RegistryAuth } from './types.ts';
 

@@ -1,9 +1,9 @@
 import type { Response } from 'undici';
+import { familiarName, type Reference } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { sha256 } from './content.ts';
 import { bytesOf, parseDocument, readDocument } from './documents.ts';
 import { checkDocumentLimits } from './image-limits.ts';
-import { familiarName, type Reference } from './reference.ts';
 import { readErrors } from './registry-errors.ts';
 import { RegistrySession, type SessionInit } from './registry-session.ts';
 import { type Descriptor, MediaType } from './types.ts';

@@ -1,7 +1,8 @@
 import type { Writable } from 'node:stream';
 import { type Pack, pack } from 'tar-stream';
+import { familiarReference } from '../../../common/docker/image-reference.ts';
 import type { ContentStore } from './content.ts';
-import { familiarReference, parseReference } from './reference.ts';
+import { parseReference } from './reference.ts';
 import type { StoredImage } from './store.ts';
 import { type Descriptor, MediaType } from './types.ts';
 

@@ -1,3 +1,4 @@
+import { canonicalName } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import {
   CreateImageRequest,
@@ -9,7 +10,7 @@ import { ignoreNotFound, isAlreadyExists, isNotFound } from '../containerd/error
 import { labelFilter } from '../containerd/filter.ts';
 import type { ContentStore } from './content.ts';
 import { parseImageConfig, parseManifest } from './documents.ts';
-import { canonicalName, isDigest, parseReference } from './reference.ts';
+import { isDigest, parseReference } from './reference.ts';
 import type { Descriptor, ImageConfig, Manifest } from './types.ts';
 
 /** On a name that was pulled: the digest it had at the registry, of an index often. */

@@ -1,7 +1,8 @@
-import { isIP } from 'node:net';
+import { isIPv6 } from 'node:net';
 import ipaddr from 'ipaddr.js';
+import { formatIpv4, parseIpv4 } from './ipv4.ts';
 
-/** An address as a number, so that "the next one" is an addition. */
+/** An address as a number, for arithmetic. */
 export interface Ip {
   readonly family: 4 | 6;
   readonly value: bigint;
@@ -15,18 +16,23 @@ export interface Subnet {
   readonly prefix: number;
 }
 
+/** Precomputed: bigint shifts are slow, and the network driver needs a subnet size per endpoint. */
+const POWERS_OF_TWO = Array.from({ length: 129 }, (_, bits) => 1n << BigInt(bits));
+
 /** Undefined unless `text` is a plain IPv4 or IPv6 address. */
 export function parseIp(text: string): Ip | undefined {
-  const family = isIP(text);
-  if (family !== 4 && family !== 6) return undefined;
-  const bytes = Buffer.from(ipaddr.parse(text).toByteArray());
-  return { family, value: BigInt(`0x${bytes.toString('hex')}`) };
+  const ipv4 = parseIpv4(text);
+  if (ipv4 !== undefined) return { family: 4, value: BigInt(ipv4) };
+  // Node.js accepts zone names that ipaddr.js throws on.
+  if (!isIPv6(text) || (text.includes('%') && !ipaddr.IPv6.isValid(text))) return undefined;
+  const bytes = Buffer.from(ipaddr.IPv6.parse(text).toByteArray());
+  return { family: 6, value: BigInt(`0x${bytes.toString('hex')}`) };
 }
 
 export function formatIp({ family, value }: Ip): string {
-  const size = family === 4 ? 4 : 16;
-  const bytes = Buffer.from(value.toString(16).padStart(size * 2, '0'), 'hex');
-  return family === 4 ? bytes.join('.') : ipaddr.fromByteArray([...bytes]).toString();
+  if (family === 4) return formatIpv4(Number(value));
+  const bytes = Buffer.from(value.toString(16).padStart(32, '0'), 'hex');
+  return ipaddr.fromByteArray([...bytes]).toString();
 }
 
 /** Undefined unless `text` is `<address>/<prefix>`; bits after the prefix are cleared. */
@@ -40,7 +46,19 @@ export function parseSubnet(text: string): Subnet | undefined {
   return subnetAt(ip, prefix);
 }
 
-/** The subnet of `prefix` bits that `ip` is in. */
+/** A subnet together with the address as it was written, host bits included. */
+export interface Cidr extends Subnet {
+  readonly address: Ip;
+}
+
+/** `parseSubnet` for API input: keeps the host bits, and allows a prefix length of three digits at most. */
+export function parseCidr(text: string): Cidr | undefined {
+  const [written = '', length = ''] = text.split('/');
+  const [address, subnet] = [parseIp(written), parseSubnet(text)];
+  return address && subnet && length.length <= 3 ? { ...subnet, address } : undefined;
+}
+
+/** The subnet with prefix length `prefix` that contains the address. */
 export function subnetAt({ family, value }: Ip, prefix: number): Subnet {
   const size = subnetSize(family, prefix);
   const first = value - (value % size);
@@ -53,7 +71,8 @@ export function formatSubnet({ family, first, prefix }: Subnet): string {
 
 /** Number of addresses. */
 export function subnetSize(family: 4 | 6, prefix: number): bigint {
-  return 1n << BigInt(bitsOf(family) - prefix);
+  const hostBits = bitsOf(family) - prefix;
+  return POWERS_OF_TWO[hostBits] ?? 1n << BigInt(hostBits);
 }
 
 export function overlaps(a: Subnet, b: Subnet): boolean {

@@ -5,9 +5,10 @@ import {
   formatIp,
   formatSubnet,
   overlaps,
+  parseCidr,
   parseIp,
   parseSubnet,
-} from '../../../manager/allocator/ip.ts';
+} from '../../../common/net/cidr.ts';
 
 const subnet = (text: string) => parseSubnet(text)!;
 
@@ -21,7 +22,7 @@ test('addresses and subnets survive being parsed and written', () => {
 });
 
 test('what is no address or subnet is refused', () => {
-  for (const text of ['', '10.0.0', '10.0.0.256', '010.0.0.1', 'x', '10.0.0.0/8']) {
+  for (const text of ['', '10.0.0', '10.0.0.256', '010.0.0.1', 'x', '10.0.0.0/8', 'fe80::1%a-b']) {
     assert.equal(parseIp(text), undefined, text);
   }
   for (const text of [
@@ -43,4 +44,14 @@ test('subnets overlap when they share an address of one family', () => {
   assert.ok(!overlaps(subnet('0.0.0.0/0'), subnet('::/0')));
   assert.ok(contains(subnet('10.0.0.0/24'), parseIp('10.0.0.255')!));
   assert.ok(!contains(subnet('10.0.0.0/24'), parseIp('10.0.1.0')!));
+});
+
+test('parseCidr keeps the host bits and limits the digits of the prefix length', () => {
+  assert.deepEqual(parseCidr('10.1.2.3/24'), {
+    ...subnet('10.1.2.0/24'),
+    address: parseIp('10.1.2.3'),
+  });
+  for (const text of ['10.1.2.3', '10.1.2.3/0024', '::/129']) {
+    assert.equal(parseCidr(text), undefined, text);
+  }
 });

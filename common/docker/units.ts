@@ -1,0 +1,49 @@
+// Durations and sizes as Docker prints them.
+
+/** "Less than a second", "5 seconds", "About a minute", "3 minutes", "About an hour", "2 days", … */
+export function humanDuration(ms: number): string {
+  const seconds = Math.floor(ms / 1000);
+  if (seconds < 1) return 'Less than a second';
+  if (seconds === 1) return '1 second';
+  if (seconds < 60) return `${seconds} seconds`;
+  if (seconds < 120) return 'About a minute';
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} minutes`;
+  const hours = Math.round(seconds / 3600);
+  if (hours === 1) return 'About an hour';
+  if (hours < 48) return `${hours} hours`;
+  if (hours < 24 * 7 * 2) return `${Math.floor(hours / 24)} days`;
+  if (hours < 24 * 30 * 2) return `${Math.floor(hours / 24 / 7)} weeks`;
+  if (hours < 24 * 365 * 2) return `${Math.floor(hours / 24 / 30)} months`;
+  return `${Math.floor(seconds / 3600 / 24 / 365)} years`;
+}
+
+const DECIMAL = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+const BINARY = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+
+/** In powers of 1000, with at most `digits` significant digits: 4.86MB. */
+export function humanSize(bytes: number, digits = 3): string {
+  const [value, unit] = scale(bytes, 1000, DECIMAL);
+  return `${Number(value.toPrecision(digits))}${unit}`;
+}
+
+/** In powers of 1024, with at most `digits` significant digits: 7.629GiB. */
+export function binarySize(bytes: number, digits = 4): string {
+  const [value, unit] = scale(bytes, 1024, BINARY);
+  return `${Number(value.toPrecision(digits))}${unit}`;
+}
+
+/** In powers of 1024, with a space and at most two decimals: 7.63 GiB. */
+export function spacedBinarySize(bytes: number): string {
+  const [value, unit] = scale(bytes, 1024, BINARY);
+  return `${Math.round(value * 100) / 100} ${unit}`;
+}
+
+function scale(bytes: number, base: number, units: readonly string[]): [number, string] {
+  let value = bytes;
+  let unit = 0;
+  while (Math.abs(value) >= base && unit < units.length - 1) {
+    value /= base;
+    unit += 1;
+  }
+  return [value, units[unit] ?? ''];
+}
