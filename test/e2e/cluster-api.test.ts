@@ -25,7 +25,7 @@ async function reaches(container: string, target: string): Promise<void> {
   });
 }
 
-test('containers on two nodes that were asked for find each other by name', { skip }, async () => {
+test('containers placed on two nodes reach each other by name', { skip }, async () => {
   await cluster('network', 'create', '--driver', 'overlay', 'my-net');
   const run = ['run', '-dit', '--network', 'my-net'];
   await cluster(...run, '--name', 'db', '-e', 'constraint:node==worker-1', ALPINE);
@@ -96,7 +96,7 @@ test('files and input go to a container on another node, and come back', { skip 
   assert.deepEqual(lines(output), ['typed', 'done']);
 });
 
-test('a container takes an image along that only another node has', { skip }, async () => {
+test("a container's image is copied from the node that has it", { skip }, async () => {
   const pack = 'tar -C $(dirname $(command -v busybox)) -c busybox -C /run kept';
   // After a rebuild on another node, the tag resolves to the newest image.
   for (const maker of ['worker-1', 'manager']) {
@@ -153,7 +153,7 @@ test('the image outlives its node, and so does the service', { skip }, async () 
   });
 });
 
-test('a node that is to exchange no images takes none, and says so', { skip }, async () => {
+test('a node with image exchange disabled refuses copies, with the reason', { skip }, async () => {
   const unpushed = image('unpushed');
   await lab.exec('manager', 'sh', '-c', `tar -C /etc -c passwd | swarmctl import - ${unpushed}`);
   process.env['SWARMD_FLAGS'] = '--image-exchange false';

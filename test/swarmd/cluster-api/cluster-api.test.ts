@@ -122,7 +122,7 @@ test('usage covers all nodes, with an error for each unreachable one', async (t)
   assert.match(unreachable?.[2], /node host2 is unreachable: the cable is out/);
 });
 
-test('images tell which nodes have them and which services need them, and those stay', async (t) => {
+test('images list their nodes and services, and prune keeps service images', async (t) => {
   const cluster = await testCluster(t);
   const { control } = cluster.manager.control;
   const container = (image: string) => ({
@@ -169,7 +169,7 @@ test('a tag counts for a service only if no node has the digest in its spec', ()
   assert.deepEqual(services(newer, image('old', [], [digest])), [[], ['web']]);
 });
 
-test('a volume that two nodes have is not chosen by chance', async (t) => {
+test('an ambiguous volume name is refused', async (t) => {
   const cluster = await testCluster(t);
   for (const { node } of [cluster.manager, cluster.worker]) {
     await node.engine.volumes.create({ name: 'data' });

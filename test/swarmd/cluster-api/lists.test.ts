@@ -97,7 +97,7 @@ test('an unused volume moves to the node of its first container', async (t) => {
   const cluster = await testCluster(t);
   const places = async () =>
     (await listed(cluster, '/volumes', {})).Volumes.map(({ Name }: { Name: string }) => Name);
-  // Compose makes it before it says where the container goes.
+  // Compose creates the volume before it reveals the container's placement.
   const Labels = { 'com.docker.compose.volume': 'data' };
   await call(cluster, 'POST', '/volumes/create', { Name: 'host1/data', Labels });
   const run = (name: string, node: string) =>

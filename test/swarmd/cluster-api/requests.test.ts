@@ -37,7 +37,7 @@ test('a node can be named with it, and has to exist', () => {
   });
 });
 
-test('rules leave the variables and stay as labels', async () => {
+test('rules move from the environment to labels', async () => {
   const json = new JsonReader({
     image: 'alpine',
     Env: ['A=1', 'constraint:node==a', 'affinity:container==~db'],

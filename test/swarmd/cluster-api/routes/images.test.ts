@@ -7,7 +7,7 @@ import { call, create } from '../calls.ts';
 import { DISK_BYTES, testCluster } from '../cluster.ts';
 import { facts, imageFacts, node } from '../facts.ts';
 
-test('an image that one node has comes along with a container to another', async (t) => {
+test('an image is copied to the node of a new container', async (t) => {
   const cluster = await testCluster(t);
   const { images } = cluster.worker.node.engine;
   cluster.manager.node.engine.images.made('team/app:v2');
@@ -29,7 +29,7 @@ test('a copy that is denied is reported as a missing image', async (t) => {
   assert.match(json.message, /pull access denied/);
 });
 
-test('a tag that nodes have for different images means the one that got it last', () => {
+test('a tag resolves to the most recently tagged image', () => {
   const old = imageFacts('aa', { 'app:latest': 5, 'app:v1': 5 });
   const made = imageFacts('bb', { 'app:latest': 7 });
   const candidates = [
@@ -122,7 +122,7 @@ test('a full disk is reported as such, not as a missing image', async (t) => {
   assert.match(json.message, /^host2 failed to copy image big from host1: no space left/);
 });
 
-test('the copies that tasks have brought go with the last tag, unless a service names them', async (t) => {
+test('untagged task copies are removed with the last tag, unless a service references them', async (t) => {
   const cluster = await testCluster(t);
   const digest = `app@sha256:${'3'.repeat(64)}`;
   const id = `sha256:${'4'.repeat(64)}`;

@@ -48,7 +48,7 @@ test('a refusal is explained by the listening ports and addresses', () => {
   ]);
 });
 
-test('one task of two makes it partly reached, and the same cause is told once', () => {
+test('one failing task of two is a partial result, and equal causes are merged', () => {
   const notListening = (slot: number) =>
     leg(slot, outcome('refused', slot), { netState: netState('x', []) });
   const fine = leg(3, outcome('answered', 3));
@@ -61,7 +61,7 @@ test('one task of two makes it partly reached, and the same cause is told once',
   );
 });
 
-test('the rule that dropped a packet is named, also one that dropped the packet around it', () => {
+test('the dropping rule is named, also for an underlay packet', () => {
   const by = {
     chain: 'chain INPUT of table ip filter',
     rule: 'udp dport 4789 counter packets 3 bytes 9 drop',
@@ -210,7 +210,7 @@ test('recurring drift on the path is the cause', () => {
     told([{ ...gone, netns: 'web1', nodeId: B, times: 1 }]) ?? '',
     /has just repaired it/,
   );
-  // The rules of hosts do not matter inside an overlay, and old damage explains nothing.
+  // Host rules do not affect an overlay, and old drift is not a cause.
   for (const past of [
     { netns: '' },
     { netns: 'lb_n', agoMs: 9_000 },
@@ -237,9 +237,9 @@ test('full conntrack tables and misroutes are causes', () => {
 });
 
 test('a node whose daemon is down is named, unless it accepts the connection', () => {
-  const entry = { nodeId: B, candidates: [], silence: 'node b is not reached' };
+  const entry = { nodeId: B, candidates: [], silence: 'node b is unreachable' };
   assert.deepEqual(causes({ first: FIRST, legs: [], entry }), [
-    'b does not accept the connection, and node b is not reached.',
+    'b does not accept the connection, and node b is unreachable.',
   ]);
   assert.deepEqual(causes({ legs: [], entry }), []);
 });
