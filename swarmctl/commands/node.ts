@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Info, NodeObject, NodeSpec, TlsInfo } from '../api-types.ts';
+import type { Info, NodeObject, NodeSpec, TlsInfo } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, forEachName, print } from '../context.ts';

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
 import { readAtMost } from '../../common/async/read-at-most.ts';
-import type { Versioned } from '../api-types.ts';
+import type { Versioned } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, forEachName, print } from '../context.ts';

@@ -1,4 +1,4 @@
-import type { NodeObject, ServiceObject, TaskObject } from '../api-types.ts';
+import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';

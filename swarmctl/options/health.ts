@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { Healthcheck } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { definedOnly } from './defined.ts';
 import { parseCount, parseDuration } from './parse.ts';
@@ -49,7 +50,7 @@ export function addHealthFlags(command: Command): Command {
 export function healthcheckOf(
   flags: HealthFlags,
   { before, exitCode }: { before?: object | undefined; exitCode?: number } = {},
-): Record<string, unknown> | undefined {
+): Healthcheck | undefined {
   const set = definedOnly({
     Test: flags.healthCmd === undefined ? undefined : ['CMD-SHELL', flags.healthCmd],
     Interval: flags.healthInterval,

@@ -1,5 +1,5 @@
+import type { NodeObject } from '../../common/docker/api-types.ts';
 import { binarySize } from '../../common/docker/units.ts';
-import type { NodeObject } from '../api-types.ts';
 import { type Context, print } from '../context.ts';
 
 /** `node inspect --pretty`. */

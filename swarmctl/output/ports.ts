@@ -1,5 +1,5 @@
+import type { EndpointPort } from '../../common/docker/api-types.ts';
 import { consecutiveRanges } from '../../common/ranges.ts';
-import type { EndpointPort } from '../api-types.ts';
 
 /** Where nodes publish a service's port, as lists show it. */
 export function bindTargetsText({ HostAddresses }: EndpointPort): readonly string[] {

@@ -1,5 +1,10 @@
+import type {
+  Mount,
+  ResourceRequirements,
+  ServiceObject,
+  UpdateConfig,
+} from '../../common/docker/api-types.ts';
 import { binarySize } from '../../common/docker/units.ts';
-import type { ServiceObject, UpdateConfig } from '../api-types.ts';
 import { type Context, print } from '../context.ts';
 
 /** `service inspect --pretty`. */
@@ -73,15 +78,15 @@ function updateLines(title: string, config: UpdateConfig | undefined): string[] 
 }
 
 function resourceLines({ Spec }: ServiceObject): string[] {
-  const kinds = [
+  const kinds: [string, ResourceRequirements['Limits']][] = [
     [' Reservations:', Spec.TaskTemplate.Resources?.Reservations],
     [' Limits:', Spec.TaskTemplate.Resources?.Limits],
-  ] as const;
+  ];
   const lines = kinds.flatMap(([title, values]) => {
     const shown = [
-      ...(values?.['NanoCPUs'] ? [`  CPU:\t\t${values['NanoCPUs'] / 1e9}`] : []),
-      ...(values?.['MemoryBytes'] ? [`  Memory:\t${binarySize(values['MemoryBytes'])}`] : []),
-      ...(values?.['Pids'] ? [`  PIDs:\t\t${values['Pids']}`] : []),
+      ...(values?.NanoCPUs ? [`  CPU:\t\t${values.NanoCPUs / 1e9}`] : []),
+      ...(values?.MemoryBytes ? [`  Memory:\t${binarySize(values.MemoryBytes)}`] : []),
+      ...(values?.Pids ? [`  PIDs:\t\t${values.Pids}`] : []),
     ];
     return shown.length > 0 ? [title, ...shown] : [];
   });
@@ -110,7 +115,7 @@ function portLines({ Endpoint }: ServiceObject): string[] {
   ];
 }
 
-function describeMount(mount: Record<string, unknown>): string {
+function describeMount(mount: Mount): string {
   const { Type, Source = '', Target, ReadOnly } = mount;
   return `${Target} from ${Type} ${Source}${ReadOnly ? ' (read-only)' : ''}`;
 }

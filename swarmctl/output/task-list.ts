@@ -1,4 +1,4 @@
-import type { NodeObject, ServiceObject, TaskObject } from '../api-types.ts';
+import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { ApiError, filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import { nodeName, pullProgressNote, pullProgressOf } from '../service/preparing.ts';

@@ -1,4 +1,4 @@
-import type { Info } from '../api-types.ts';
+import type { Info } from '../../common/docker/api-types.ts';
 import type { Context } from '../context.ts';
 
 /** Names, on standard error, the nodes whose releases do not go together. */

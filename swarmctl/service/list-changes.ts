@@ -1,4 +1,4 @@
-import type { EndpointPort } from '../api-types.ts';
+import type { EndpointPort } from '../../common/docker/api-types.ts';
 import type { PortConfig } from '../options/publish.ts';
 
 /** `--X-add` and `--X-rm` of a list of values: no value twice. */

@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../api-types.ts';
+import type { ServiceSpec } from '../../common/docker/api-types.ts';
 import { type Context, describeError } from '../context.ts';
 import { registryAuth } from '../images/registry-auth.ts';
 

@@ -1,9 +1,9 @@
+import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import {
   type PullProgress,
   pullProgressIn,
   pullProgressText,
 } from '../../common/docker/pull-progress.ts';
-import type { NodeObject, ServiceObject, TaskObject } from '../api-types.ts';
 import { naturalCompare } from '../output/human.ts';
 
 /** More would push what matters off the screen. */
@@ -13,7 +13,7 @@ const LOGGED_EVERY_MS = 30_000;
 
 /** While the image of the task comes. */
 export function pullProgressOf({ Status }: TaskObject): PullProgress | undefined {
-  return Status.State === 'preparing' ? pullProgressIn(Status.Message) : undefined;
+  return Status.State === 'preparing' ? pullProgressIn(Status.Message ?? '') : undefined;
 }
 
 /** `(212 of 480 MB, from worker-2)`, or nothing. */

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { NodeObject, ServiceObject, TaskObject } from '../api-types.ts';
+import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';

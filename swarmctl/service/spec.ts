@@ -4,7 +4,7 @@ import type {
   ServiceSpec,
   TaskTemplate,
   UpdateConfig,
-} from '../api-types.ts';
+} from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { definedOnly } from '../options/defined.ts';
 import { healthcheckOf } from '../options/health.ts';

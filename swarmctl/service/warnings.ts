@@ -1,4 +1,4 @@
-import type { ServiceObject } from '../api-types.ts';
+import type { ServiceObject } from '../../common/docker/api-types.ts';
 import type { Context } from '../context.ts';
 
 /** An answer to a request that creates or updates a service. */

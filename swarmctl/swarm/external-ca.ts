@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
+import type { ExternalCa } from '../../common/docker/api-types.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { readLimitedFile } from '../../common/storage/read-limited-file.ts';
-import type { ExternalCa } from '../api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { collectParsed, parseFields } from '../options/parse.ts';
 

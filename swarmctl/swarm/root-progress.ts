@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { NodeObject, Swarm, TlsInfo } from '../api-types.ts';
+import type { NodeObject, Swarm, TlsInfo } from '../../common/docker/api-types.ts';
 import { ApiError } from '../client.ts';
 import { type Context, isConnectionLost } from '../context.ts';
 import { Lines } from '../output/lines.ts';

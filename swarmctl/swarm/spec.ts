@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { Swarm } from '../api-types.ts';
+import type { Swarm } from '../../common/docker/api-types.ts';
 import { type Context, print } from '../context.ts';
 import { parseBoolean, parseCount, parseDuration, parseInteger } from '../options/parse.ts';
 import { type ExternalCaFlag, externalCaOption, readExternalCas } from './external-ca.ts';

@@ -1,4 +1,4 @@
-import type { NodeObject } from '../api-types.ts';
+import type { NodeObject } from '../../common/docker/api-types.ts';
 import type { Context } from '../context.ts';
 
 /**

@@ -115,7 +115,7 @@ test('without a leader commands fail at once, and say what to do', { skip }, asy
   await converges(async () => {
     const { stdout, stderr } = await lab.trySwarmctl('manager-3', 'info');
     assert.match(stdout, /Is Manager: true/);
-    assert.match(stderr, /Only 1 of 3 managers can be reached, and it takes 2 to change anything/);
+    assert.match(stderr, /Only 1 of 3 managers are reachable, and the quorum is 2/);
     assert.match(stderr, /swarmctl swarm recover/);
   });
 });

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
+import type { NetworkObject } from '../../../common/docker/api-types.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
-import type { NetworkObject } from '../../api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
+import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
 import { readLimitedFile } from '../../../common/storage/read-limited-file.ts';
-import type { ServiceMode, ServiceSpec } from '../../api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ServiceObject, TaskObject } from '../../api-types.ts';
+import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { ApiError } from '../../client.ts';
 import { copyOutput, frames, write } from '../../container/copy-output.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import type { EndpointPort, ServiceObject } from '../../../common/docker/api-types.ts';
 import { consecutiveRanges } from '../../../common/ranges.ts';
-import type { EndpointPort, ServiceObject } from '../../api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';

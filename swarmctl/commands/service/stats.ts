@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ServiceObject } from '../../api-types.ts';
+import type { ServiceObject } from '../../../common/docker/api-types.ts';
 import type { Context } from '../../context.ts';
 import { CLEAR_SCREEN, type Stats, usageColumns } from '../../output/container-stats.ts';
 import { type Column, printList } from '../../output/list.ts';

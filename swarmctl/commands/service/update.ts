@@ -1,5 +1,10 @@
 import type { Command } from 'commander';
-import type { ContainerSpec, ServiceObject, ServiceSpec, TaskTemplate } from '../../api-types.ts';
+import type {
+  ContainerSpec,
+  ServiceObject,
+  ServiceSpec,
+  TaskTemplate,
+} from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
@@ -234,7 +239,7 @@ async function changeContainer(
     resolveFiles(context, 'secret', flags.secretAdd),
     resolveFiles(context, 'config', flags.configAdd),
   ]);
-  const list = (before: string[] | undefined, name: string) =>
+  const list = (before: readonly string[] | undefined, name: string) =>
     changeList(before, strings(flags, `${name}Add`), strings(flags, `${name}Rm`));
   const map = (before: Record<string, string> | undefined, name: string) =>
     changeMap(before, toMap(strings(flags, `${name}Add`)), strings(flags, `${name}Rm`));

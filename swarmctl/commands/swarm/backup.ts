@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
+import type { Info } from '../../../common/docker/api-types.ts';
 import { humanSize } from '../../../common/docker/units.ts';
-import type { Info } from '../../api-types.ts';
 import { download } from '../../backup/download.ts';
 import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';

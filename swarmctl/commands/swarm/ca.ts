@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Swarm } from '../../api-types.ts';
+import type { Swarm } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { parseDuration } from '../../options/parse.ts';

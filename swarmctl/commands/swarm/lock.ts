@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Info, Swarm } from '../../api-types.ts';
+import type { Info, Swarm } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { promptSecret } from '../../options/prompt.ts';

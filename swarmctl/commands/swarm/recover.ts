@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import type { Info, NodeObject } from '../../api-types.ts';
+import type { Info, NodeObject } from '../../../common/docker/api-types.ts';
 import { checkBackup } from '../../backup/check-backup.ts';
 import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';

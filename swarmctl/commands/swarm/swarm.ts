@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Info, NodeObject, Swarm } from '../../api-types.ts';
+import type { Info, NodeObject, Swarm } from '../../../common/docker/api-types.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, parseAvailability, parseCount } from '../../options/parse.ts';
 import { printVersionWarnings } from '../../output/version-warnings.ts';

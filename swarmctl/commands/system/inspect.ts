@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { Info } from '../../api-types.ts';
+import type { Info } from '../../../common/docker/api-types.ts';
 import { ApiError } from '../../client.ts';
 import { containerPath } from '../../container/paths.ts';
 import type { Context } from '../../context.ts';

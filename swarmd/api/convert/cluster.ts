@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import { durationNs, msToDuration, nsToDuration } from '../../../common/docker/duration.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -26,7 +27,7 @@ import {
 const protocols = words({ cfssl: Protocol.CFSSL }, { anyCase: true });
 
 /** `ClusterInfo` of GET /info: everything about the swarm but its tokens and keys. */
-export function clusterToApi(cluster: Cluster) {
+export function clusterToApi(cluster: Cluster): Api.ClusterInfo {
   return {
     ID: cluster.id,
     ...metaToApi(cluster.meta),
@@ -40,7 +41,7 @@ export function clusterToApi(cluster: Cluster) {
 }
 
 /** GET /swarm, which shows the join tokens as well. */
-export function swarmToApi(cluster: Cluster) {
+export function swarmToApi(cluster: Cluster): Api.Swarm {
   const tokens = cluster.rootCa?.joinTokens;
   return {
     ...clusterToApi(cluster),
@@ -49,7 +50,7 @@ export function swarmToApi(cluster: Cluster) {
 }
 
 /** The signing certificate and key are never shown. */
-export function clusterSpecToApi(spec: ClusterSpec) {
+export function clusterSpecToApi(spec: ClusterSpec): Api.ClusterSpec {
   const { orchestration, raft, dispatcher, caConfig, taskDefaults } = spec;
   return {
     ...annotationsToApi(spec.annotations),
@@ -143,7 +144,7 @@ function caConfigFromApi(json: JsonReader | undefined): ClusterSpec['caConfig'] 
   };
 }
 
-function externalCaToApi(ca: ExternalCA) {
+function externalCaToApi(ca: ExternalCA): Api.ExternalCa {
   return {
     Protocol: protocols.toWord(ca.protocol),
     URL: ca.url,
@@ -162,7 +163,7 @@ function externalCaFromApi(json: JsonReader): ExternalCA {
 }
 
 /** What nodes show when they are done: what they trust, and who signed for them. */
-function trustToApi({ rootCa }: Cluster) {
+function trustToApi({ rootCa }: Cluster): Api.TlsInfo {
   const issuer = wantedIssuer(rootCa);
   if (!issuer) return {};
   return {

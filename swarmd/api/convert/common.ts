@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import { durationNs, nsToDuration } from '../../../common/docker/duration.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -5,6 +6,9 @@ import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Annotations, Driver, GenericResource, Meta } from '../../../proto/gen/swarm/types.ts';
 import { rfc3339 } from '../http/time.ts';
+
+/** A message with every field present, if only as `undefined`: a converter cannot forget one. */
+export type Complete<T> = { readonly [K in keyof Required<T>]: T[K] };
 
 /** The two directions of an enumeration that the API writes as words. */
 export interface Words<E extends number> {
@@ -56,7 +60,7 @@ export function annotationsFromApi(json: JsonReader): Annotations {
   return { name: json.string('Name'), labels: json.stringMap('Labels'), indices: [] };
 }
 
-export function driverToApi(driver: Driver | undefined) {
+export function driverToApi(driver: Driver | undefined): Api.Driver | undefined {
   if (!driver) return undefined;
   const named = driver.name ? { Name: driver.name } : {};
   return { ...named, ...nonEmptyMap('Options', driver.options) };
@@ -88,7 +92,9 @@ export function uint32FromApi(json: JsonReader, key: string, limit: Limit = CLUS
   return value;
 }
 
-export function genericResourcesToApi(resources: readonly GenericResource[]) {
+export function genericResourcesToApi(
+  resources: readonly GenericResource[],
+): Api.GenericResource[] {
   return resources.map(({ resource }) => {
     if (resource?.$case === 'named') {
       const { kind, value } = resource.named;

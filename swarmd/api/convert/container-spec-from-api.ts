@@ -2,7 +2,7 @@ import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import {
   AppArmorOpts_AppArmorMode as AppArmor,
   type ConfigReference,
-  ContainerSpec,
+  type ContainerSpec,
   type CredentialSpec,
   type FileTarget,
   type HealthConfig,
@@ -11,26 +11,26 @@ import {
   SeccompOpts_SeccompMode as Seccomp,
 } from '../../../proto/gen/swarm/specs.ts';
 import { badRequest } from '../http/errors.ts';
-import { durationFromApi, nonZeroDurationFromApi, uint32FromApi } from './common.ts';
+import { type Complete, durationFromApi, nonZeroDurationFromApi, uint32FromApi } from './common.ts';
 import { appArmorModes, isolations, seccompModes } from './container-words.ts';
 import { mountFromApi } from './mount.ts';
 
 /** Throws SWM_INVALID_ARGUMENT on fields of a wrong type; what they mean is judged elsewhere. */
-export function containerSpecFromApi(json: JsonReader, pidsLimit: number): ContainerSpec {
+export function containerSpecFromApi(json: JsonReader, pidsLimit: number): Complete<ContainerSpec> {
   const privileges = json.object('Privileges');
   const health = json.object('Healthcheck');
-  return ContainerSpec.fromPartial({
+  return {
     image: json.string('Image'),
     labels: json.stringMap('Labels'),
     ...processFromApi(json),
-    ...(privileges ? { privileges: privilegesFromApi(privileges) } : {}),
+    privileges: privileges && privilegesFromApi(privileges),
     stopSignal: json.string('StopSignal'),
     tty: json.boolean('TTY'),
     openStdin: json.boolean('OpenStdin'),
     readOnly: json.boolean('ReadOnly'),
     mounts: json.objects('Mounts').map(mountFromApi),
     stopGracePeriod: durationFromApi(json, 'StopGracePeriod'),
-    ...(health ? { healthcheck: healthFromApi(health) } : {}),
+    healthcheck: health && healthFromApi(health),
     hosts: json.strings('Hosts'),
     dnsConfig: dnsFromApi(json.object('DNSConfig')),
     secrets: json.objects('Secrets').map(secretReferenceFromApi),
@@ -46,7 +46,8 @@ export function containerSpecFromApi(json: JsonReader, pidsLimit: number): Conta
       hard: ulimit.integer('Hard'),
     })),
     oomScoreAdj: json.integer('OomScoreAdj'),
-  });
+    pullOptions: undefined, // comes from the X-Registry-Auth header
+  };
 }
 
 function processFromApi(json: JsonReader) {
@@ -62,7 +63,7 @@ function processFromApi(json: JsonReader) {
   };
 }
 
-function privilegesFromApi(json: JsonReader): Privileges {
+function privilegesFromApi(json: JsonReader): Complete<Privileges> {
   const credentials = json.object('CredentialSpec');
   const selinux = json.object('SELinuxContext');
   const seccomp = json.object('Seccomp');
@@ -99,7 +100,7 @@ function credentialsFromApi(json: JsonReader): CredentialSpec {
   return { source: { $case: 'config', config: config ?? '' } };
 }
 
-function healthFromApi(json: JsonReader): HealthConfig {
+function healthFromApi(json: JsonReader): Complete<HealthConfig> {
   return {
     test: json.words('Test'),
     interval: nonZeroDurationFromApi(json, 'Interval'),
@@ -140,7 +141,7 @@ function configReferenceFromApi(json: JsonReader): ConfigReference {
   return { ...named, target: undefined };
 }
 
-function fileFromApi(json: JsonReader): FileTarget {
+function fileFromApi(json: JsonReader): Complete<FileTarget> {
   return {
     name: json.string('Name'),
     uid: json.string('UID'),

@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type {
   ConfigReference,
   ContainerSpec,
@@ -19,7 +20,7 @@ import { appArmorModes, isolations, seccompModes } from './container-words.ts';
 import { mountToApi } from './mount.ts';
 
 /** A container spec in the API's JSON. Registry credentials are never shown. */
-export function containerSpecToApi(spec: ContainerSpec) {
+export function containerSpecToApi(spec: ContainerSpec): Api.ContainerSpec {
   return {
     Image: spec.image,
     ...nonEmptyMap('Labels', spec.labels),
@@ -61,7 +62,7 @@ function processToApi(spec: ContainerSpec) {
   };
 }
 
-function privilegesToApi(privileges: Privileges) {
+function privilegesToApi(privileges: Privileges): Api.Privileges {
   const { selinuxContext: selinux, seccomp, apparmor } = privileges;
   return {
     CredentialSpec: privileges.credentialSpec ? credentialsToApi(privileges.credentialSpec) : null,
@@ -94,7 +95,7 @@ function credentialsToApi({ source }: CredentialSpec) {
   };
 }
 
-function healthToApi(health: HealthConfig) {
+function healthToApi(health: HealthConfig): Api.Healthcheck {
   return {
     ...nonEmptyList('Test', health.test),
     ...durationToApi('Interval', health.interval),
@@ -105,7 +106,7 @@ function healthToApi(health: HealthConfig) {
   };
 }
 
-function dnsToApi(dns: NonNullable<ContainerSpec['dnsConfig']>) {
+function dnsToApi(dns: NonNullable<ContainerSpec['dnsConfig']>): Api.DnsConfig {
   return {
     ...nonEmptyList('Nameservers', dns.nameservers),
     ...nonEmptyList('Search', dns.search),
@@ -113,7 +114,7 @@ function dnsToApi(dns: NonNullable<ContainerSpec['dnsConfig']>) {
   };
 }
 
-function secretReferenceToApi(reference: ContainerSpec['secrets'][number]) {
+function secretReferenceToApi(reference: ContainerSpec['secrets'][number]): Api.SecretReference {
   return {
     ...optional('File', reference.file && fileToApi(reference.file)),
     SecretID: reference.secretId,
@@ -121,7 +122,11 @@ function secretReferenceToApi(reference: ContainerSpec['secrets'][number]) {
   };
 }
 
-function configReferenceToApi({ target, configId, configName }: ConfigReference) {
+function configReferenceToApi({
+  target,
+  configId,
+  configName,
+}: ConfigReference): Api.ConfigReference {
   return {
     ...(target?.$case === 'file' ? { File: fileToApi(target.file) } : {}),
     ...(target?.$case === 'runtime' ? { Runtime: {} } : {}),
@@ -130,6 +135,6 @@ function configReferenceToApi({ target, configId, configName }: ConfigReference)
   };
 }
 
-function fileToApi(file: FileTarget) {
+function fileToApi(file: FileTarget): Api.FileTarget {
   return { Name: file.name, UID: file.uid, GID: file.gid, Mode: file.mode };
 }

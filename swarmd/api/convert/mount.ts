@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import {
   type BindOptions,
@@ -9,6 +10,7 @@ import {
   type VolumeOptions,
 } from '../../../proto/gen/swarm/specs.ts';
 import {
+  type Complete,
   driverFromApi,
   driverToApi,
   nonEmpty,
@@ -21,7 +23,7 @@ import {
 } from './common.ts';
 import { consistencies, mountTypes, propagations } from './container-words.ts';
 
-export function mountToApi(mount: Mount) {
+export function mountToApi(mount: Mount): Api.Mount {
   const consistency = mount.consistency === Consistency.DEFAULT ? undefined : mount.consistency;
   return {
     Type: mountTypes.toWord(mount.type),
@@ -39,7 +41,7 @@ export function mountToApi(mount: Mount) {
   };
 }
 
-export function mountFromApi(json: JsonReader): Mount {
+export function mountFromApi(json: JsonReader): Complete<Mount> {
   const bind = json.object('BindOptions');
   const volume = json.object('VolumeOptions');
   const tmpfs = json.object('TmpfsOptions');
@@ -69,7 +71,7 @@ function isUntypedVolume(json: JsonReader): boolean {
   return json.string('Type') === '' && !json.string('Source').startsWith('/');
 }
 
-function bindToApi(bind: BindOptions) {
+function bindToApi(bind: BindOptions): Api.Mount['BindOptions'] {
   const usual = bind.propagation === Propagation.RPRIVATE;
   return {
     ...optional('Propagation', usual ? undefined : propagations.toWord(bind.propagation)),
@@ -80,7 +82,7 @@ function bindToApi(bind: BindOptions) {
   };
 }
 
-function bindFromApi(json: JsonReader): BindOptions {
+function bindFromApi(json: JsonReader): Complete<BindOptions> {
   return {
     propagation: propagations.fromField(json, 'Propagation', Propagation.RPRIVATE),
     nonrecursive: json.boolean('NonRecursive'),
@@ -90,7 +92,7 @@ function bindFromApi(json: JsonReader): BindOptions {
   };
 }
 
-function volumeToApi(volume: VolumeOptions) {
+function volumeToApi(volume: VolumeOptions): Api.Mount['VolumeOptions'] {
   return {
     ...onlyTrue('NoCopy', volume.nocopy),
     ...nonEmptyMap('Labels', volume.labels),
@@ -99,7 +101,7 @@ function volumeToApi(volume: VolumeOptions) {
   };
 }
 
-function volumeFromApi(json: JsonReader): VolumeOptions {
+function volumeFromApi(json: JsonReader): Complete<VolumeOptions> {
   return {
     nocopy: json.boolean('NoCopy'),
     labels: json.stringMap('Labels'),
@@ -108,7 +110,7 @@ function volumeFromApi(json: JsonReader): VolumeOptions {
   };
 }
 
-function tmpfsToApi(tmpfs: TmpfsOptions) {
+function tmpfsToApi(tmpfs: TmpfsOptions): Api.Mount['TmpfsOptions'] {
   return {
     ...nonZero('SizeBytes', tmpfs.sizeBytes),
     ...nonZero('Mode', tmpfs.mode),
@@ -117,7 +119,7 @@ function tmpfsToApi(tmpfs: TmpfsOptions) {
 }
 
 /** The API has [["noexec"],["uid","10"]]; the mount command and our spec have "noexec,uid=10". */
-function tmpfsFromApi(json: JsonReader): TmpfsOptions {
+function tmpfsFromApi(json: JsonReader): Complete<TmpfsOptions> {
   const pairs = json.value('Options') ?? [];
   const valid =
     Array.isArray(pairs) &&

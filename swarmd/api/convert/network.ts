@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -17,7 +18,7 @@ import {
 } from './common.ts';
 
 /** GET /networks: a network of the swarm, as the managers know it. */
-export function networkToApi(network: Network) {
+export function networkToApi(network: Network): Api.NetworkObject {
   const spec = network.spec;
   return {
     Name: spec?.annotations?.name ?? '',
@@ -67,7 +68,7 @@ export function familiesFromApi(json: JsonReader): { ipv4: boolean; ipv6: boolea
   const familyOf = (field: string, option: string, otherwise: boolean) => {
     const text = options[option] ?? '';
     if (!['', 'true', 'false'].includes(text)) {
-      throw badRequest(`invalid option ${option}=${text}: it is true or false`);
+      throw badRequest(`invalid option ${option}=${text}: must be true or false`);
     }
     return json.optionalBoolean(field) ?? (text ? text === 'true' : otherwise);
   };

@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { levelOf } from '../../../common/feature-level.ts';
 import type { MemberStatus } from '../../../manager/index.ts';
@@ -19,6 +20,7 @@ import { badRequest } from '../http/errors.ts';
 import {
   annotationsFromApi,
   annotationsToApi,
+  type Complete,
   metaToApi,
   nonEmpty,
   nonEmptyList,
@@ -54,7 +56,7 @@ export const availabilities = words(
 );
 
 /** `member` is what this manager's Raft knows of the node now; it is newer than the store. */
-export function nodeToApi(node: Node, member?: MemberStatus) {
+export function nodeToApi(node: Node, member?: MemberStatus): Api.NodeObject {
   const status = member ? statusOfMember(member) : node.managerStatus;
   return {
     ID: node.id,
@@ -71,7 +73,7 @@ export function nodeToApi(node: Node, member?: MemberStatus) {
 }
 
 /** Throws SWM_INVALID_ARGUMENT unless role and availability are given, as they always must be. */
-export function nodeSpecFromApi(json: JsonReader): NodeSpec {
+export function nodeSpecFromApi(json: JsonReader): Complete<NodeSpec> {
   for (const key of ['Role', 'Availability']) {
     if (json.string(key) === '') throw badRequest(`invalid ${key}: ""`);
   }
@@ -94,7 +96,7 @@ export function nodeWords(node: Node) {
   };
 }
 
-function nodeSpecToApi({ spec }: Node) {
+function nodeSpecToApi({ spec }: Node): Api.NodeSpec {
   return {
     ...annotationsToApi(spec?.annotations),
     Role: roles.toWord(spec?.desiredRole ?? NodeRole.WORKER),
@@ -139,7 +141,7 @@ function descriptionToApi(description: NodeDescription | undefined) {
   };
 }
 
-function tlsInfoToApi(info: NodeTLSInfo) {
+function tlsInfoToApi(info: NodeTLSInfo): Api.TlsInfo {
   return {
     ...nonEmpty('TrustRoot', Buffer.from(info.trustRoot).toString('utf8')),
     ...nonEmpty('CertIssuerSubject', Buffer.from(info.certIssuerSubject).toString('base64')),

@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import {
   bindTargetsOf,
@@ -10,7 +11,7 @@ import {
   PortConfig_Protocol as Protocol,
   PortConfig_PublishMode as PublishMode,
 } from '../../../proto/gen/swarm/types.ts';
-import { nonEmpty, nonZero, onlyTrue, optional, words } from './common.ts';
+import { type Complete, nonEmpty, nonZero, onlyTrue, optional, words } from './common.ts';
 
 const OPTIONS = 'ip=…, iface=…, prefer=local, proxy-protocol=v2 or defaults';
 
@@ -20,7 +21,7 @@ const protocols = words(
 );
 
 /** The last three fields are not Docker's. */
-export function portToApi(port: PortConfig) {
+export function portToApi(port: PortConfig): Api.EndpointPort {
   return {
     ...nonEmpty('Name', port.name),
     Protocol: protocols.toWord(port.protocol),
@@ -36,12 +37,13 @@ export function portToApi(port: PortConfig) {
 /** What a client leaves out that is not Docker's stays undefined: see `withSettledPorts`. */
 export function portFromApi(json: JsonReader): PortConfig {
   const { publishMode, places, preferLocal, proxyProtocol } = modeFromApi(json);
-  const port: PortConfig = {
+  const port: Complete<PortConfig> = {
     name: json.string('Name'),
     protocol: protocols.fromField(json, 'Protocol', Protocol.TCP),
     targetPort: portNumber(json, 'TargetPort'),
     publishedPort: portNumber(json, 'PublishedPort'),
     publishMode,
+    on: undefined,
     preferLocal: json.optionalBoolean('PreferLocal') ?? preferLocal,
     proxyProtocol: proxyVersion(json) ?? proxyProtocol,
   };
@@ -67,7 +69,7 @@ function modeFromApi(json: JsonReader) {
     else if (version) proxyProtocol = Number(version);
     else if (option === 'prefer=local') preferLocal = true;
     else if (option !== 'defaults')
-      json.fail('PublishMode', `ingress or host, and behind it ${OPTIONS}`);
+      json.fail('PublishMode', `ingress or host, optionally followed by ${OPTIONS}`);
   }
   const mode = word.trim().toLowerCase() || 'ingress';
   if (mode !== 'ingress' && mode !== 'host') json.fail('PublishMode', 'one of ingress, host');

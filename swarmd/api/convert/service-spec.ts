@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -16,6 +17,7 @@ import { badRequest } from '../http/errors.ts';
 import {
   annotationsFromApi,
   annotationsToApi,
+  type Complete,
   durationToApi,
   nonEmptyList,
   nonZeroDurationFromApi,
@@ -28,7 +30,7 @@ import { attachmentConfigToApi, taskSpecToApi } from './task-spec-to-api.ts';
 
 const NO_TASK: TaskSpec = { networks: [], forceUpdate: 0, resourceReferences: [] };
 
-export function serviceSpecToApi(spec: ServiceSpec) {
+export function serviceSpecToApi(spec: ServiceSpec): Api.ServiceSpec {
   return {
     ...annotationsToApi(spec.annotations),
     // Clients look into these two without asking whether they are there.
@@ -42,7 +44,7 @@ export function serviceSpecToApi(spec: ServiceSpec) {
 }
 
 /** The spec as sent, with the mode filled in: one replica when nothing is said. */
-export function serviceSpecFromApi(json: JsonReader): ServiceSpec {
+export function serviceSpecFromApi(json: JsonReader): Complete<ServiceSpec> {
   const task = json.object('TaskTemplate');
   const update = json.object('UpdateConfig');
   const rollback = json.object('RollbackConfig');
@@ -67,14 +69,14 @@ export function checkPortCount(json: JsonReader, stored?: ServiceSpec): void {
 
 const resolutionModes = words({ vip: ResolutionMode.VIP, dnsrr: ResolutionMode.DNSRR });
 
-export function endpointSpecToApi(endpoint: EndpointSpec) {
+export function endpointSpecToApi(endpoint: EndpointSpec): Api.EndpointSpec {
   return {
     Mode: resolutionModes.toWord(endpoint.mode),
     ...nonEmptyList('Ports', endpoint.ports.map(portToApi)),
   };
 }
 
-function endpointSpecFromApi(json: JsonReader): EndpointSpec {
+function endpointSpecFromApi(json: JsonReader): Complete<EndpointSpec> {
   return {
     mode: resolutionModes.fromField(json, 'Mode', ResolutionMode.VIP),
     ports: json.objects('Ports').map(portFromApi),
@@ -97,7 +99,7 @@ export function modeOf(spec: ServiceSpec | undefined): (typeof modes)[number] {
   }
 }
 
-function modeToApi(mode: ServiceSpec['mode']) {
+function modeToApi(mode: ServiceSpec['mode']): Api.ServiceMode {
   switch (mode?.$case) {
     case 'global':
       return { Global: {} };
@@ -140,7 +142,7 @@ const failureActions = words({
 });
 const orders = words({ 'stop-first': Order.STOP_FIRST, 'start-first': Order.START_FIRST });
 
-function updateConfigToApi(config: UpdateConfig) {
+function updateConfigToApi(config: UpdateConfig): Api.UpdateConfig {
   return {
     Parallelism: config.parallelism,
     ...durationToApi('Delay', config.delay),
@@ -151,7 +153,7 @@ function updateConfigToApi(config: UpdateConfig) {
   };
 }
 
-function updateConfigFromApi(json: JsonReader): UpdateConfig {
+function updateConfigFromApi(json: JsonReader): Complete<UpdateConfig> {
   const ratio = json.number('MaxFailureRatio');
   if (!(ratio >= 0 && ratio <= 1)) json.fail('MaxFailureRatio', 'between 0 and 1');
   return {

@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { Endpoint, Service } from '../../../proto/gen/swarm/objects.ts';
 import {
   type JobStatus,
@@ -25,13 +26,13 @@ export interface ServiceToApiInit {
   warnings?: readonly string[];
 }
 
-export function serviceToApi(service: Service, init: ServiceToApiInit = {}) {
+export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api.ServiceObject {
   const specToApi = (spec: NonNullable<Service['spec']>) =>
     serviceSpecToApi(init.insertDefaults ? withDefaults(spec) : spec);
   return {
     ID: service.id,
     ...metaToApi(service.meta),
-    ...optional('Spec', service.spec && specToApi(service.spec)),
+    Spec: { Name: '', ...specToApi(service.spec ?? { networks: [] }) },
     ...optional('PreviousSpec', service.previousSpec && specToApi(service.previousSpec)),
     Endpoint: endpointToApi(service.endpoint),
     ...updateStatusToApi(service.updateStatus),

@@ -19,8 +19,8 @@ function numberWarnings(total: number): string[] {
   if (total === 0 || total % 2 !== 0) return [];
   const tolerated = total - quorumOf(total);
   return [
-    `WARNING: Running Swarm with an even number of managers (${total}). It survives the loss of\n` +
-      `         ${tolerated}, as ${total - 1} would, and one manager more would make it ${tolerated + 1}.`,
+    `WARNING: Running Swarm with an even number of managers (${total}). It tolerates the loss of\n` +
+      `         ${tolerated}, the same as ${total - 1} managers. One more manager would raise that to ${tolerated + 1}.`,
   ];
 }
 
@@ -29,14 +29,14 @@ function reachabilityWarnings(total: number, reachable: number): string[] {
   const quorum = quorumOf(total);
   if (reachable < quorum) {
     return [
-      `WARNING: Only ${reachable} of ${total} managers can be reached, and it takes ${quorum} to change anything.\n` +
-        '         Bring managers back, or begin again from one with `swarmctl swarm recover`.',
+      `WARNING: Only ${reachable} of ${total} managers are reachable, and the quorum is ${quorum}.\n` +
+        '         Restart the other managers, or run `swarmctl swarm recover` on one.',
     ];
   }
   if (reachable > quorum) return [];
   return [
     `WARNING: ${total - reachable} of ${total} managers cannot be reached: if one more fails, the swarm loses its quorum.\n` +
-      '         Bring them back, or demote them and promote others.',
+      '         Restart them, or demote them and promote others.',
   ];
 }
 

@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import type { Container } from '../../../worker/index.ts';
@@ -44,14 +45,21 @@ export interface InfoInputs {
   readonly system: SystemInfo;
   readonly containers: readonly Container[];
   readonly images: number;
-  readonly swarm: Record<string, unknown>;
+  readonly swarm: Api.SwarmInfo;
   readonly warnings: readonly string[];
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
 
 /** GET /info. */
-export function infoToApi({ system, containers, images, swarm, warnings, now }: InfoInputs) {
+export function infoToApi({
+  system,
+  containers,
+  images,
+  swarm,
+  warnings,
+  now,
+}: InfoInputs): Api.Info {
   const count = (...states: string[]) =>
     containers.filter(({ state }) => states.includes(state.status)).length;
   return {
@@ -170,7 +178,7 @@ export function swarmInfoToApi(
   facts: SwarmFacts | undefined,
   warnings: readonly string[] = [],
   versionWarnings: readonly string[] = [],
-) {
+): Api.SwarmInfo {
   const managers = state.remoteManagers.map(({ nodeId, addr }) => ({ NodeID: nodeId, Addr: addr }));
   return {
     NodeID: state.nodeId,

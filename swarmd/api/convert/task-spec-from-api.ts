@@ -8,12 +8,17 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements, type Resources } from '../../../proto/gen/swarm/types.ts';
 import { badRequest, notImplemented } from '../http/errors.ts';
-import { driverFromApi, durationFromApi, genericResourcesFromApi } from './common.ts';
+import {
+  type Complete,
+  driverFromApi,
+  durationFromApi,
+  genericResourcesFromApi,
+} from './common.ts';
 import { containerSpecFromApi } from './container-spec-from-api.ts';
 import { restartConditions } from './task-spec-to-api.ts';
 
 /** Throws SWM_NOT_IMPLEMENTED for runtimes other than containers. */
-export function taskSpecFromApi(json: JsonReader): TaskSpec {
+export function taskSpecFromApi(json: JsonReader): Complete<TaskSpec> {
   checkRuntime(json);
   const container = json.object('ContainerSpec');
   const resources = json.object('Resources');
@@ -43,7 +48,7 @@ function unlessEmpty<T>(
   return type.encode(message).finish().length > 0 ? message : undefined;
 }
 
-export function attachmentConfigFromApi(json: JsonReader): NetworkAttachmentConfig {
+export function attachmentConfigFromApi(json: JsonReader): Complete<NetworkAttachmentConfig> {
   return {
     target: json.string('Target'),
     aliases: json.strings('Aliases'),
@@ -55,17 +60,17 @@ export function attachmentConfigFromApi(json: JsonReader): NetworkAttachmentConf
 function checkRuntime(json: JsonReader): void {
   const runtime = json.string('Runtime');
   if (runtime === 'plugin' || json.has('PluginSpec')) {
-    throw notImplemented('services of plugins are not supported: only the runtime "container" is');
+    throw notImplemented('plugin services are not supported: the only runtime is "container"');
   }
   if (json.has('NetworkAttachmentSpec')) {
-    throw badRequest('invalid task spec: network attachments are made by containers, not services');
+    throw badRequest('invalid task spec: NetworkAttachmentSpec is not allowed in a service');
   }
   if (runtime !== '' && runtime !== 'container') {
     throw badRequest(`unsupported runtime: wanted "container", found "${runtime}"`);
   }
 }
 
-function resourcesFromApi(json: JsonReader): ResourceRequirements {
+function resourcesFromApi(json: JsonReader): Complete<ResourceRequirements> {
   const limits = json.object('Limits');
   const reservations = json.object('Reservations');
   return {
@@ -76,7 +81,7 @@ function resourcesFromApi(json: JsonReader): ResourceRequirements {
   };
 }
 
-function amountsFromApi(json: JsonReader): Resources {
+function amountsFromApi(json: JsonReader): Complete<Resources> {
   return {
     nanoCpus: json.integer('NanoCPUs'),
     memoryBytes: json.integer('MemoryBytes'),
@@ -84,7 +89,7 @@ function amountsFromApi(json: JsonReader): Resources {
   };
 }
 
-function restartFromApi(json: JsonReader): RestartPolicy {
+function restartFromApi(json: JsonReader): Complete<RestartPolicy> {
   return {
     condition: restartConditions.fromField(json, 'Condition', Condition.ANY),
     delay: durationFromApi(json, 'Delay'),
@@ -93,7 +98,7 @@ function restartFromApi(json: JsonReader): RestartPolicy {
   };
 }
 
-function placementFromApi(json: JsonReader): Placement {
+function placementFromApi(json: JsonReader): Complete<Placement> {
   return {
     constraints: json.strings('Constraints'),
     preferences: json.objects('Preferences').flatMap((item) => {

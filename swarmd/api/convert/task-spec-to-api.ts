@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type {
   NetworkAttachmentConfig,
   Placement,
@@ -24,7 +25,7 @@ export const restartConditions = words({
   any: Condition.ANY,
 });
 
-export function taskSpecToApi(spec: TaskSpec) {
+export function taskSpecToApi(spec: TaskSpec): Api.TaskTemplate {
   return {
     ...runtimeToApi(spec),
     ...optional('Resources', resourcesToApi(spec)),
@@ -44,7 +45,9 @@ export function runtimeOf(spec: TaskSpec | undefined): string {
   return 'container';
 }
 
-export function attachmentConfigToApi(config: NetworkAttachmentConfig) {
+export function attachmentConfigToApi(
+  config: NetworkAttachmentConfig,
+): Api.NetworkAttachmentConfig {
   return {
     Target: config.target,
     ...nonEmptyList('Aliases', config.aliases),
@@ -62,7 +65,7 @@ function runtimeToApi({ runtime }: TaskSpec) {
 }
 
 /** The limit of processes is a resource in the API and a part of the container in our spec. */
-function resourcesToApi(spec: TaskSpec) {
+function resourcesToApi(spec: TaskSpec): Api.ResourceRequirements | undefined {
   const resources = spec.resources;
   if (!resources) return undefined;
   const pids = spec.runtime?.$case === 'container' ? spec.runtime.container.pidsLimit : 0;
@@ -76,7 +79,7 @@ function resourcesToApi(spec: TaskSpec) {
   };
 }
 
-export function amountsToApi(resources: Resources) {
+export function amountsToApi(resources: Resources): Api.Resources {
   return {
     ...nonZero('NanoCPUs', resources.nanoCpus),
     ...nonZero('MemoryBytes', resources.memoryBytes),
@@ -84,7 +87,7 @@ export function amountsToApi(resources: Resources) {
   };
 }
 
-function restartToApi(policy: RestartPolicy) {
+function restartToApi(policy: RestartPolicy): Api.RestartPolicy {
   return {
     Condition: restartConditions.toWord(policy.condition),
     ...durationToApi('Delay', policy.delay),
@@ -93,7 +96,7 @@ function restartToApi(policy: RestartPolicy) {
   };
 }
 
-function placementToApi(placement: Placement) {
+function placementToApi(placement: Placement): Api.Placement {
   const preferences = placement.preferences.flatMap(({ preference }) =>
     preference?.$case === 'spread'
       ? [{ Spread: { SpreadDescriptor: preference.spread.spreadDescriptor } }]

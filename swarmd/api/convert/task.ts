@@ -1,3 +1,4 @@
+import type * as Api from '../../../common/docker/api-types.ts';
 import type { NetworkAttachment, NodeRejection, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState as State, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import { rfc3339 } from '../http/time.ts';
@@ -33,7 +34,7 @@ export const taskStates = words({
 });
 
 /** A task in the API's JSON; `Rejections` is ours: why no node takes a waiting task. */
-export function taskToApi(task: Task) {
+export function taskToApi(task: Task): Api.TaskObject {
   return {
     ID: task.id,
     ...metaToApi(task.meta),

@@ -103,6 +103,6 @@ function listed(tx: ReadTx, network: Network): ListedNetwork {
     createdAt: meta?.createdAt?.getTime() ?? 0,
     labels: spec?.annotations?.labels ?? {},
     inUse: tx.find('task', byNetwork).length > 0 || tx.find('service', byNetwork).length > 0,
-    json: networkToApi(network),
+    json: { ...networkToApi(network) },
   };
 }

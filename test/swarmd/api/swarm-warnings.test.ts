@@ -18,9 +18,9 @@ test('an even number of managers is told what it is worth', () => {
   assert.match(said(2), /^WARNING: Running Swarm in a two-manager configuration/);
   assert.match(
     said(4),
-    /even number of managers \(4\)[\s\S]* loss of\s+1, as 3 would.* make it 2\.$/,
+    /even number of managers \(4\)[\s\S]* loss of\s+1, the same as 3 managers.* raise that to 2\.$/,
   );
-  assert.match(said(6), /\(6\)[\s\S]*\s2, as 5 would/);
+  assert.match(said(6), /\(6\)[\s\S]*\s2, the same as 5 managers/);
 });
 
 test('the last failure that is tolerated is told before it is the next', () => {
@@ -31,7 +31,7 @@ test('the last failure that is tolerated is told before it is the next', () => {
 });
 
 test('a quorum that is lost is told as lost', () => {
-  assert.match(said(1, 2), /Only 1 of 3 managers can be reached, and it takes 2/);
+  assert.match(said(1, 2), /Only 1 of 3 managers are reachable, and the quorum is 2/);
   assert.match(said(1, 1), /two-manager configuration[\s\S]*Only 1 of 2/);
 });
 

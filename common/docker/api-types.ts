@@ -1,0 +1,212 @@
+// The swarm objects of the Engine API: the daemon's converters return these types, and the CLI reads them.
+
+import type {
+  Driver,
+  EndpointPort,
+  EndpointSpec,
+  GenericResource,
+  Platform,
+  Resources,
+  ServiceSpec,
+  TaskTemplate,
+} from './api-service-spec.ts';
+
+export type * from './api-service-spec.ts';
+
+export interface Versioned {
+  readonly ID: string;
+  readonly Version: { readonly Index: number };
+  readonly CreatedAt: string;
+  readonly UpdatedAt: string;
+}
+
+/** The fields of `GET /info` that the CLI acts on. */
+export interface Info {
+  readonly ID: string;
+  readonly Name: string;
+  readonly Swarm: SwarmInfo;
+  readonly [other: string]: unknown;
+}
+
+export interface SwarmInfo {
+  readonly NodeID: string;
+  readonly NodeAddr: string;
+  readonly LocalNodeState: string;
+  readonly ControlAvailable: boolean;
+  readonly Error?: string;
+  readonly VersionWarnings?: readonly string[];
+  readonly RemoteManagers?: readonly { readonly NodeID: string; readonly Addr: string }[] | null;
+  readonly NodeVersion?: string;
+  readonly NodeFeatureLevel?: number;
+  // Only on managers.
+  readonly Nodes?: number;
+  readonly Managers?: number;
+  readonly FeatureLevel?: number;
+  readonly RequiredFeatureLevel?: number;
+  readonly Cluster?: ClusterInfo | null;
+  readonly Warnings?: readonly string[];
+}
+
+export interface ClusterInfo extends Versioned {
+  readonly Spec: ClusterSpec;
+  readonly TLSInfo?: TlsInfo;
+  readonly RootRotationInProgress?: boolean;
+  readonly DefaultAddrPool?: readonly string[];
+  readonly SubnetSize?: number;
+  readonly DataPathPort?: number;
+}
+
+export interface Swarm extends ClusterInfo {
+  readonly JoinTokens: { readonly Worker: string; readonly Manager: string };
+}
+
+export interface ClusterSpec {
+  readonly Name?: string;
+  readonly Labels: Record<string, string> | null;
+  readonly Orchestration: { readonly TaskHistoryRetentionLimit?: number };
+  readonly Raft: {
+    readonly SnapshotInterval?: number;
+    readonly KeepOldSnapshots?: number;
+    readonly LogEntriesForSlowFollowers?: number;
+    readonly ElectionTick?: number;
+    readonly HeartbeatTick?: number;
+  };
+  readonly Dispatcher: { readonly HeartbeatPeriod?: number };
+  readonly CAConfig: {
+    readonly NodeCertExpiry?: number;
+    readonly ForceRotate?: number;
+    readonly ExternalCAs?: readonly ExternalCa[];
+  };
+  readonly TaskDefaults: { readonly LogDriver?: Driver };
+  readonly EncryptionConfig: { readonly AutoLockManagers?: boolean };
+}
+
+/** The trusted root CA and the issuer. Subject and public key are base64 of DER. */
+export interface TlsInfo {
+  readonly TrustRoot?: string;
+  readonly CertIssuerSubject?: string;
+  readonly CertIssuerPublicKey?: string;
+}
+
+export interface ExternalCa {
+  readonly Protocol: string;
+  readonly URL: string;
+  readonly Options?: Readonly<Record<string, string>>;
+  readonly CACert: string;
+}
+
+export interface NodeSpec {
+  readonly Name?: string;
+  readonly Labels: Record<string, string> | null;
+  readonly Role: string;
+  readonly Availability: string;
+}
+
+export interface NodeObject extends Versioned {
+  readonly Spec: NodeSpec;
+  /** Almost empty for a node that has never registered. */
+  readonly Description: {
+    readonly Hostname?: string;
+    readonly TLSInfo?: TlsInfo;
+    readonly Platform: Platform;
+    readonly Resources: Resources;
+    readonly Engine: {
+      readonly EngineVersion?: string;
+      readonly FeatureLevel?: number;
+      readonly Labels?: Record<string, string>;
+      readonly Plugins?: readonly { readonly Type: string; readonly Name: string }[];
+    };
+  };
+  readonly Status: { readonly State: string; readonly Message?: string; readonly Addr: string };
+  readonly ManagerStatus?: {
+    readonly Leader?: boolean;
+    readonly Reachability: string;
+    readonly Addr: string;
+  };
+}
+
+export interface TaskObject extends Versioned {
+  readonly Name?: string;
+  readonly Labels?: Record<string, string>;
+  /** Absent for a network attachment. */
+  readonly ServiceID?: string;
+  readonly NodeID?: string;
+  readonly Slot?: number;
+  readonly DesiredState: string;
+  readonly Spec: TaskTemplate;
+  readonly Status: {
+    readonly Timestamp: string;
+    readonly State: string;
+    readonly Message?: string;
+    readonly Err?: string;
+    readonly ContainerStatus?: {
+      readonly ContainerID: string;
+      readonly PID: number;
+      readonly ExitCode: number;
+    };
+    readonly PortStatus?: { readonly Ports?: readonly EndpointPort[] };
+  };
+  readonly JobIteration?: { readonly Index: number };
+  readonly NetworksAttachments?: readonly {
+    readonly Network: object;
+    readonly Addresses: readonly string[];
+  }[];
+  readonly GenericResources?: readonly GenericResource[];
+  readonly Volumes?: null;
+  /** Why each node was rejected for a pending task. */
+  readonly Rejections?: readonly {
+    readonly NodeID: string;
+    readonly Filter: string;
+    readonly Wanted: string;
+    readonly Had: string;
+  }[];
+}
+
+export interface ServiceObject extends Versioned {
+  readonly Spec: ServiceSpec & { readonly Name: string };
+  readonly PreviousSpec?: ServiceSpec;
+  readonly Endpoint?: {
+    readonly Spec?: EndpointSpec;
+    readonly Ports?: readonly EndpointPort[];
+    readonly VirtualIPs?: readonly { readonly NetworkID: string; readonly Addr: string }[];
+  };
+  readonly UpdateStatus?: {
+    readonly State?: string;
+    readonly StartedAt?: string;
+    readonly CompletedAt?: string;
+    readonly Message?: string;
+  };
+  readonly ServiceStatus?: {
+    readonly RunningTasks: number;
+    readonly DesiredTasks: number;
+    readonly CompletedTasks?: number;
+  };
+  readonly JobStatus?: {
+    readonly JobIteration: { readonly Index: number };
+    readonly LastExecution?: string;
+  };
+  readonly Warnings?: readonly string[];
+}
+
+export interface NetworkObject {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Driver: string;
+  readonly Scope: string;
+  readonly Created: string;
+  readonly EnableIPv4: boolean;
+  readonly EnableIPv6: boolean;
+  readonly Internal: boolean;
+  readonly Attachable: boolean;
+  readonly Ingress: boolean;
+  readonly IPAM: {
+    readonly Driver: string;
+    readonly Options: object | null;
+    readonly Config: readonly object[] | null;
+  };
+  readonly ConfigFrom: { readonly Network: string };
+  readonly ConfigOnly: boolean;
+  readonly Containers: Record<string, object>;
+  readonly Options: Record<string, string>;
+  readonly Labels: Record<string, string> | null;
+}

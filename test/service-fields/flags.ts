@@ -1,0 +1,35 @@
+/** The flags of both `service create` and `service update`. */
+const COMMON = `
+  --endpoint-mode dnsrr --entrypoint sh --hostname h --init --limit-cpu 1 --limit-memory 1g
+  --limit-pids 9 --log-driver json-file --log-opt k=v --oom-score-adj 1 --read-only --replicas 2
+  --replicas-max-per-node 1 --reserve-cpu 1 --reserve-memory 1g --restart-condition any
+  --restart-delay 1s --restart-max-attempts 2 --restart-window 3s --stop-grace-period 1s
+  --stop-signal SIGINT --tty --user u --workdir /d --cap-add NET_ADMIN --cap-drop CHOWN
+  --health-cmd true --health-interval 1s --health-retries 5 --health-start-interval 4s
+  --health-start-period 3s --health-timeout 2s
+  --update-delay 1s --update-failure-action continue --update-max-failure-ratio 0.5
+  --update-monitor 2s --update-order start-first --update-parallelism 2
+  --rollback-delay 1s --rollback-failure-action continue --rollback-max-failure-ratio 0.5
+  --rollback-monitor 2s --rollback-order start-first --rollback-parallelism 2`;
+
+/** List flags: `service update` spells them `--NAME-add`. */
+const LISTS = `
+  --config source=c,uid=1,gid=2 --secret source=s,uid=1,gid=2 --constraint node.role==worker
+  --container-label k=v --dns 10.0.0.2 --dns-option ndots:2 --dns-search example --env A=1
+  --group g --host db:10.0.0.1 --label k=v --sysctl k=v --ulimit nofile=1:2
+  --network name=net,alias=a,driver-opt=k=v --placement-pref spread=node.labels.a
+  --mount type=bind,source=/a,target=/a,readonly,consistency=cached,bind-propagation=shared
+  --mount target=/b,volume-nocopy,volume-subpath=s,volume-label=k=v,volume-driver=local,volume-opt=k=v
+  --mount type=tmpfs,target=/c,tmpfs-size=1k,tmpfs-mode=700
+  --publish name=p,target=53,published=53,protocol=udp,mode=host,ip=10.0.0.5
+  --publish target=80,prefer=local,proxy-protocol=v2`;
+
+export const CREATE_LINES = [
+  `${COMMON} ${LISTS} --name web nginx arg`,
+  '--mode global nginx',
+  '--mode global-job nginx',
+  '--mode replicated-job nginx',
+];
+
+export const UPDATE_LINE = `${COMMON} ${LISTS.replace(/--[a-z-]+/g, '$&-add')} --args arg --force --image nginx web`;
+export const UPDATE_JOB_LINE = '--replicas 3 --max-concurrent 2 web';
