@@ -25,7 +25,9 @@ test('containers of two nodes are one list, each is reached by any of its names'
   const wrong = await call(cluster, 'GET', '/containers/host1/two/json');
   assert.deepEqual([wrong.status, wrong.json.message], [404, 'No such container: host1/two']);
   const taken = await create(cluster, 'two', 'constraint:node==host1');
-  assert.equal(taken.status, 409);
+  assert.deepEqual([taken.status, taken.json.code], [409, 'SWM_CONFLICT']);
+  const proxied = await call(cluster, 'GET', '/containers/two/logs');
+  assert.deepEqual([proxied.status, proxied.json.code], [400, 'SWM_INVALID_ARGUMENT']);
   assert.equal((await call(cluster, 'DELETE', '/containers/host2/two')).status, 204);
   assert.deepEqual(cluster.worker.node.engine.list(), []);
 });
