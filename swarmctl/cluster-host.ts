@@ -17,6 +17,6 @@ export function clusterHost(host: string): string {
     /^((?:tcp|https):\/\/(?:\[[^\]]+\]|[^:/]+))(?::(\d+))?\/?$/.exec(host) ?? [];
   if (name) return `${name}:${Number(port ?? TLS_PORT) + DISTANCE}`;
   throw new CliError(
-    `${host} has no API of the cluster: use unix:///path, tcp://host:port with TLS, or ssh://user@host`,
+    `${host} does not serve the cluster API: use unix:///path, tcp://host:port with TLS, or ssh://user@host`,
   );
 }

@@ -27,7 +27,7 @@ export async function connectionTo(host: string, tls: TlsFlags): Promise<Connect
     return { options: { agent: new SshAgent(host) }, request };
   }
   const [, scheme, v6, name = v6, port] = HOST.exec(host) ?? [];
-  if (!scheme || !name) throw new CliError(`${host} is not a host: ${FORMS}`);
+  if (!scheme || !name) throw new CliError(`invalid host ${host}: ${FORMS}`);
   const hasFiles = Boolean(tls.tlscacert || tls.tlscert || tls.tlskey);
   if (scheme === 'https' || (scheme === 'tcp' && hasFiles)) {
     return secure({ host: name, port: Number(port ?? TLS_PORT) }, host, tls);
@@ -36,7 +36,7 @@ export async function connectionTo(host: string, tls: TlsFlags): Promise<Connect
   if (scheme === 'tcp' && !isLoopback(name)) {
     const { withTls } = await import('../common/net/tls-files.ts');
     throw new CliError(
-      `${host} is another machine, which has to know who you are: ${withTls(`swarmctl -H ${host}`)} (http:// instead of tcp:// sends everything as it is)`,
+      `${host} is a remote host and requires a TLS client certificate: ${withTls(`swarmctl -H ${host}`)} (http:// instead of tcp:// connects without encryption)`,
     );
   }
   return plain({ host: name, port: Number(port ?? PLAIN_PORT) });

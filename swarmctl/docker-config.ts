@@ -22,6 +22,6 @@ export function readJsonFile<T>(path: string): T | undefined {
   try {
     return JSON.parse(json) as T;
   } catch (error) {
-    throw new CliError(`${path} is no JSON: ${(error as Error).message}`);
+    throw new CliError(`${path} is not valid JSON: ${(error as Error).message}`);
   }
 }

@@ -30,6 +30,6 @@ async function explained(api: ApiClient, error: unknown): Promise<unknown> {
   if (!manager) return error;
   const address = manager.Addr.replace(/:\d+$/, '');
   return new CliError(
-    `this node is a worker, and only managers know of all nodes: ask one with -H ssh://root@${address}`,
+    `this node is a worker, and only managers have data for all nodes: use -H ssh://root@${address}`,
   );
 }

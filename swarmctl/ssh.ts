@@ -19,7 +19,7 @@ export class SshAgent extends Agent {
   constructor(host: string) {
     super({ keepAlive: true });
     const [, user, v6, name = v6, port, socket] = HOST.exec(host) ?? [];
-    if (!name) throw new CliError(`${host} is not a host: use ssh://[USER@]HOST[:PORT][/SOCKET]`);
+    if (!name) throw new CliError(`invalid host ${host}: use ssh://[USER@]HOST[:PORT][/SOCKET]`);
     this.#host = host;
     this.#arguments = [
       ...(user ? ['-l', user] : []),
@@ -68,7 +68,9 @@ class SshConnection extends Duplex {
     ssh.once('close', (code, signal) => {
       if (code === 0) this.push(null);
       else
-        this.destroy(new CliError(`${host}: ${said.trim() || `ssh ended with ${code ?? signal}`}`));
+        this.destroy(
+          new CliError(`${host}: ${said.trim() || `ssh exited with ${code ?? signal}`}`),
+        );
     });
   }
 

@@ -86,12 +86,12 @@ async function contextOf(env: NodeJS.ProcessEnv): Promise<Place> {
   const endpoint = readJsonFile<ContextFile>(path)?.Endpoints?.docker;
   if (!endpoint?.Host) {
     throw new CliError(
-      `the context "${name}" of docker has no host: ${path} is missing or names none (-H names a host, \`docker context use default\` ends the choice)`,
+      `Docker context "${name}" has no host: ${path} is missing or does not set one (use -H, or run \`docker context use default\`)`,
     );
   }
   if (endpoint.SkipTLSVerify) {
     throw new CliError(
-      `the context "${name}" of docker does not check who answers (SkipTLSVerify), and swarmctl always does: name the host with -H, and its certificates`,
+      `Docker context "${name}" disables TLS verification (SkipTLSVerify), which swarmctl does not support: use -H and the --tls flags`,
     );
   }
   const certificates = join(folder, 'contexts', 'tls', id, 'docker');

@@ -101,7 +101,10 @@ export class Daemon implements Startable {
     const listen = apiAddresses(this.#options, { passed: passedSockets, groups });
     const metrics = metricsAddr ? metricsAddress(metricsAddr) : undefined;
     for (const address of listen.filter(isPlainTcp)) {
-      this.#logger.warn({ address }, 'every user of this machine is root through this address');
+      this.#logger.warn(
+        { address },
+        'this address has no authentication: every local user has root access through it',
+      );
     }
     await claimState(stateDir);
     const turns = new TurnQueue({ onTurn: (what) => this.#watch.note(what) });
@@ -158,7 +161,7 @@ export class Daemon implements Startable {
     await api.start();
     this.#api = api;
     const keepImage = async ({ bytes, reference }: WantedImage, signal?: AbortSignal) => {
-      if (!(await hasDiskSpaceFor(stateDir, bytes))) throw new Error('the disk is too full');
+      if (!(await hasDiskSpaceFor(stateDir, bytes))) throw new Error('not enough disk space');
       await engine.images.pull(reference, signal ? { signal } : {});
     };
     if (this.#options.clusterApi === 'true') {
@@ -191,11 +194,8 @@ export class Daemon implements Startable {
     this.#engine?.setInsecureRegistries(running.insecureRegistry);
     this.#systemInfo = await systemInfoWith(running);
     this.#node?.describeAgain();
-    this.#logger.info(
-      { changed: taken.join(', ') || 'nothing' },
-      'the configuration was read again',
-    );
-    if (waiting.length > 0) this.#logger.warn(`${waiting.join(', ')}: needs a restart`);
+    this.#logger.info({ changed: taken.join(', ') || 'nothing' }, 'configuration reloaded');
+    if (waiting.length > 0) this.#logger.warn(`${waiting.join(', ')}: requires a restart`);
   }
 
   /** Containers and networks stay as they are. */
@@ -211,12 +211,13 @@ export class Daemon implements Startable {
   }
 
   async #askForCopy(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void> {
-    if (!this.#clusterApi) throw new Error('this manager may not ask others: cluster-api is off');
+    if (!this.#clusterApi)
+      throw new Error('this manager cannot call other nodes: cluster-api is disabled');
     await this.#clusterApi.copyImage(nodeId, image, signal);
   }
 
   async #serveMetrics(address: ListenAddress): Promise<void> {
-    const role = { who: 'the metrics', option: '--metrics-addr' };
+    const role = { who: 'the metrics endpoint', option: '--metrics-addr' };
     const listener = new Listener(metricsHandler(this.#metrics), address, role);
     await listener.start();
     this.#metricsListener = listener;

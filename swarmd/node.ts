@@ -119,7 +119,7 @@ export class SwarmNode implements SwarmNodeApi {
       const stored = await readNodeRecord(stateDir);
       if (!stored) return;
       if (stored.unfinished) {
-        logger.warn('the daemon ended while a swarm was begun here: what there was is removed');
+        logger.warn('the daemon exited during swarm initialization: removing the incomplete state');
         return await removeMembership(stateDir);
       }
       const record = await relocated(stored, { stateDir, logger });
@@ -132,7 +132,7 @@ export class SwarmNode implements SwarmNodeApi {
   }
 
   async stop(): Promise<void> {
-    const reason = new SwarmError('SWM_UNAVAILABLE', 'the daemon stops');
+    const reason = new SwarmError('SWM_UNAVAILABLE', 'the daemon is shutting down');
     this.#starts.close();
     await this.#changes.interrupt(reason);
     await this.#standing.membership?.stop();
@@ -206,7 +206,7 @@ export class SwarmNode implements SwarmNodeApi {
 
   /** Also ends an attempt to join that is under way. */
   async leave(force: boolean): Promise<void> {
-    const reason = new SwarmError('SWM_UNAVAILABLE', 'this node was told to leave');
+    const reason = new SwarmError('SWM_UNAVAILABLE', 'cancelled by a request to leave the swarm');
     const interrupted = await this.#changes.interrupt(reason);
     await this.#changes.run(async () => {
       await this.#starts.end();
@@ -231,7 +231,8 @@ export class SwarmNode implements SwarmNodeApi {
       const standing = this.#standing;
       if (!standing.locked) throw new SwarmError('SWM_CONFLICT', 'swarm is not locked');
       const membership = await this.#restore(standing.locked.record, parseUnlockKey(key));
-      if (!membership) throw new SwarmError('SWM_INTERNAL', 'the certificate of this node is gone');
+      if (!membership)
+        throw new SwarmError('SWM_INTERNAL', 'the certificate of this node is missing');
       standing.open();
       standing.membership = membership;
       standing.set('pending');
@@ -247,7 +248,7 @@ export class SwarmNode implements SwarmNodeApi {
       const init = { stateDir, record: wanted };
       const { record, unlockKey } = await recoverMembership(this.#components, request, init);
       const membership = await this.#restore(record, unlockKey);
-      if (!membership) throw new SwarmError('SWM_INTERNAL', 'what was recovered is gone');
+      if (!membership) throw new SwarmError('SWM_INTERNAL', 'the recovered state is missing');
       await this.#enter(membership, record, signal);
       return membership.nodeId;
     });
@@ -343,7 +344,7 @@ export class SwarmNode implements SwarmNodeApi {
   ): Promise<string> {
     if (role !== NodeRole.MANAGER) {
       throw new SwarmError('SWM_NOT_MANAGER', `node ${nodeId} is not a manager of its swarm`, {
-        hint: 'run it on a node that was a manager: only managers have the state of the swarm',
+        hint: 'run it on a node that was a manager: only managers store the swarm state',
       });
     }
     await this.#starts.end();

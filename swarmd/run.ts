@@ -66,7 +66,7 @@ function heedSignals(running: Running, started: Promise<void>): void {
     if (stopping) return;
     stopping = true;
     supervisor.stopping();
-    logger.info({ signal }, 'stopping; containers go on running');
+    logger.info({ signal }, 'stopping; containers keep running');
     daemon.stop().then(
       () => process.exit(0),
       (error: unknown) => {
@@ -89,7 +89,7 @@ async function reload({ daemon, logger, supervisor, argv }: Running): Promise<vo
   try {
     await daemon.reload(readOptions(argv));
   } catch (error) {
-    logger.error({ err: error }, 'the configuration cannot be used, and stays as it was');
+    logger.error({ err: error }, 'invalid configuration: keeping the running one');
   }
   supervisor.ready();
 }

@@ -30,8 +30,8 @@ export async function runTearDown(argv: readonly string[]): Promise<number> {
 async function tearDown(logger: Logger, options: DaemonOptions): Promise<void> {
   const { stateDir, runDir, cgroupParent, containerd } = options;
   if (await isSocketListening(join(runDir, 'swarmd.sock'))) {
-    throw new SwarmError('SWM_FAILED_PRECONDITION', 'a swarmd is running on this node', {
-      hint: 'Stop it before: systemctl stop swarmd',
+    throw new SwarmError('SWM_FAILED_PRECONDITION', 'swarmd is running on this node', {
+      hint: 'Stop it first: systemctl stop swarmd',
     });
   }
   // Since the last start of the machine there was no daemon.

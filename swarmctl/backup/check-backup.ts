@@ -13,7 +13,7 @@ const MANIFEST_BYTES_MAX = 64 * 1024 * 1024;
 /** Reads the whole file and compares it with its manifest. Throws a CliError that says what is wrong. */
 export async function checkBackup(path: string): Promise<BackupManifest> {
   const refuse = (what: string): never => {
-    throw new CliError(`${path} is not a whole backup: ${what}`);
+    throw new CliError(`${path} is not a complete backup: ${what}`);
   };
   let contents: { files: BackupFile[]; manifest: BackupManifest | undefined };
   try {
@@ -24,14 +24,16 @@ export async function checkBackup(path: string): Promise<BackupManifest> {
     return refuse(message);
   }
   const { files, manifest } = contents;
-  if (!manifest) return refuse('it has no manifest at its end, so it was cut short');
+  if (!manifest) return refuse('it is truncated: the final manifest is missing');
   const found = new Map(files.map((file) => [file.name, file]));
   for (const { name, size, sha256 } of manifest.files) {
     const file = found.get(name);
     if (!file) refuse(`"${name}" is missing`);
-    else if (file.size !== size || file.sha256 !== sha256) refuse(`"${name}" was changed`);
+    else if (file.size !== size || file.sha256 !== sha256)
+      refuse(`"${name}" does not match its checksum`);
   }
-  if (found.size !== manifest.files.length) refuse('it has files that its manifest does not name');
+  if (found.size !== manifest.files.length)
+    refuse('it contains files that are not in its manifest');
   return manifest;
 }
 

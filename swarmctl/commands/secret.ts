@@ -88,7 +88,7 @@ async function create(
   file: string | undefined,
   flags: CreateFlags,
 ): Promise<void> {
-  if (flags.driver && file) throw new CliError('a secret of a driver has no file');
+  if (flags.driver && file) throw new CliError('a secret that uses --driver cannot have a file');
   if (!flags.driver && !file) throw new CliError('secret file is required');
   const { driver, templateDriver } = flags;
   const { ID } = await context.api.post<{ ID: string }>(`/${kind}s/create`, {

@@ -87,7 +87,7 @@ class TreeWriter {
   #place(name: string): string {
     const [, ...rest] = name.replace(/\/+$/, '').split('/');
     if (!rest.includes('..')) return join(this.#target, ...rest);
-    throw new CliError(`the archive has an entry that leads out of it: ${name}`);
+    throw new CliError(`the archive has an entry outside the destination: ${name}`);
   }
 
   /** Makes a directory, with those above it, unless it is there. */
@@ -100,7 +100,7 @@ class TreeWriter {
     } catch (error) {
       if (errorCode(error) !== 'EEXIST') throw error;
       if (!(await lstat(dir)).isDirectory()) {
-        throw new CliError(`cannot overwrite "${dir}", which is no directory, with one`);
+        throw new CliError(`cannot overwrite non-directory "${dir}" with a directory`);
       }
     }
     this.#entered.add(dir);
@@ -109,7 +109,7 @@ class TreeWriter {
   async #replace(path: string): Promise<void> {
     await rm(path, { force: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ERR_FS_EISDIR') throw error;
-      throw new CliError(`cannot overwrite directory "${path}" with what is none`);
+      throw new CliError(`cannot overwrite directory "${path}" with a non-directory`);
     });
   }
 

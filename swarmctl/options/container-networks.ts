@@ -47,7 +47,7 @@ export function parseContainerNetwork(text: string): NetworkOption {
 
 export function parsePriority(text: string): number {
   if (/^[+-]?\d{1,9}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError(`"${text}" is no priority: say a whole number.`);
+  throw new InvalidArgumentError(`"${text}" is not a valid priority: use an integer.`);
 }
 
 /** Each network with its settings, the first one with those of the separate options. */
@@ -63,7 +63,7 @@ export function endpointsOf(
   for (const key of Object.keys(separate) as (keyof EndpointSettings)[]) {
     if (first.settings[key] === undefined) continue;
     throw new CliError(
-      `conflicting options: ${OPTION_OF[key]} is given for the network, and for itself`,
+      `conflicting options: ${OPTION_OF[key]} is set both in --network and by a separate flag`,
       125,
     );
   }

@@ -44,7 +44,7 @@ function shortForm(text: string): string {
   const fields = Object.fromEntries(parseFields(text));
   const { target, published = '', protocol = 'tcp', mode: _mode, name: _name, ...rest } = fields;
   const [unknown] = Object.keys(rest);
-  if (unknown) throw invalid(text, `"${unknown}" is not understood`);
+  if (unknown) throw invalid(text, `unknown field "${unknown}"`);
   if (!target) throw invalid(text, 'missing mandatory field "target"');
   return `${published}:${target}/${protocol}`;
 }

@@ -15,13 +15,13 @@ export const collectParsed =
 export function parseInteger(value: string): number {
   const number = Number(value);
   if (value.trim() !== '' && Number.isInteger(number)) return number;
-  throw new InvalidArgumentError(`"${value}" is not a whole number.`);
+  throw new InvalidArgumentError(`"${value}" is not an integer.`);
 }
 
 export function parseCount(value: string): number {
   const number = parseInteger(value);
   if (number >= 0) return number;
-  throw new InvalidArgumentError(`"${value}" is below zero.`);
+  throw new InvalidArgumentError(`"${value}" must not be negative.`);
 }
 
 export function parseBoolean(value: string): boolean {

@@ -25,7 +25,7 @@ async function readAnswer(
   const terminal = Boolean(context.input.isTTY);
   const lines = createInterface({ input: context.input, output, terminal });
   const closed = new Promise<never>((_resolve, reject) => {
-    lines.once('close', () => reject(new CliError('there was no answer')));
+    lines.once('close', () => reject(new CliError('no input received')));
   });
   try {
     return await Promise.race([lines.question(question), closed]);

@@ -40,7 +40,7 @@ function parseLong(text: string): PortConfig[] {
     else if (key === 'proxy-protocol') port.ProxyProtocol = proxyProtocol(value, text);
     else if (key === 'iface') addPlace(port, device(value, text));
     else if (key === 'mode' && /^(ingress|host)$/.test(value)) port.PublishMode = value;
-    else throw invalid(text, `"${key}=${value}" is not understood`);
+    else throw invalid(text, `invalid field "${key}=${value}"`);
   }
   if (inside === undefined) throw invalid(text, 'missing mandatory field "target"');
   return numbersOf(outside, inside, text).map((numbers) => ({ ...port, ...numbers }));
@@ -77,7 +77,7 @@ function range(text: string, whole: string): number[] {
   const [from = '', to = from] = text.split(/-(.*)/);
   const first = portNumber(from, whole);
   const last = portNumber(to, whole);
-  if (last < first) throw invalid(whole, `the range ${text} runs backwards`);
+  if (last < first) throw invalid(whole, `the range ${text} ends before it starts`);
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
 
@@ -93,7 +93,7 @@ function addPlace(port: PortConfig, place: string): void {
 
 function device(text: string, whole: string): string {
   if (isDeviceName(text)) return text;
-  throw invalid(whole, `"${text}" is not the name of an interface`);
+  throw invalid(whole, `"${text}" is not a valid interface name`);
 }
 
 function ip(text: string, whole: string): string {
@@ -103,7 +103,7 @@ function ip(text: string, whole: string): string {
 
 function proxyProtocol(text: string, whole: string): number {
   if (text === 'v1' || text === 'v2') return Number(text.slice(1));
-  throw invalid(whole, `proxy-protocol is v1 or v2, not "${text}"`);
+  throw invalid(whole, `proxy-protocol must be v1 or v2, not "${text}"`);
 }
 
 function protocol(text: string, whole: string): string {

@@ -10,6 +10,6 @@ function parse(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {
-    throw new CliError(`the daemon sent something that is no JSON: ${line.slice(0, 200)}`);
+    throw new CliError(`the daemon sent invalid JSON: ${line.slice(0, 200)}`);
   }
 }

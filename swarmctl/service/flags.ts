@@ -188,6 +188,7 @@ export function splitCommand(text: string): string[] {
       ),
     );
   }
-  if (text.slice(end).trim() !== '') throw new InvalidArgumentError(`"${text}" has an open quote.`);
+  if (text.slice(end).trim() !== '')
+    throw new InvalidArgumentError(`"${text}" has an unterminated quote.`);
   return words;
 }

@@ -93,7 +93,7 @@ function restartPolicy(task: TaskTemplate, flags: CommonFlags) {
 function logDriver(task: TaskTemplate, flags: CommonFlags) {
   if (flags.logDriver === undefined && flags.logOpt === undefined) return undefined;
   const name = flags.logDriver ?? task.LogDriver?.Name;
-  if (!name) throw new CliError('--log-opt needs --log-driver');
+  if (!name) throw new CliError('--log-opt requires --log-driver');
   return { Name: name, Options: toMap(flags.logOpt) };
 }
 

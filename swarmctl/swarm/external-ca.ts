@@ -60,5 +60,5 @@ export function readPem(file: string): string {
     throw new CliError(`cannot read ${file}: ${(error as Error).message}`);
   }
   if (text.includes('-----BEGIN ')) return text;
-  throw new CliError(`${file} is not in PEM: it has no line "-----BEGIN …"`);
+  throw new CliError(`${file} is not in PEM format: it has no "-----BEGIN …" line`);
 }

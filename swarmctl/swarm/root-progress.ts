@@ -64,7 +64,7 @@ function away(late: readonly NodeObject[]): string[] {
   const names = down.map(({ ID, Description, Status }) => {
     return `${Description.Hostname || ID} (${Status.State})`;
   });
-  return [`  waiting for nodes that are away: ${names.join(', ')}`];
+  return [`  waiting for unreachable nodes: ${names.join(', ')}`];
 }
 
 /** While roots are rotated both are trusted, and the desired one comes last. */

@@ -11,7 +11,7 @@ export async function warnOfUnreachable(context: Context): Promise<void> {
   if (away.length === 0) return;
   const names = away.map(({ ID, Description }) => Description.Hostname || ID).join(', ');
   context.err.write(
-    `WARNING: keep the old key: managers that are away need it once more: ${names}\n`,
+    `WARNING: keep the old key: these unreachable managers need it for their next unlock: ${names}\n`,
   );
 }
 

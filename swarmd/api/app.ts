@@ -102,7 +102,7 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     const oversized = urlLimitError(request.originalUrl);
     if (oversized) throw oversized;
     checkVersion(request);
-    if (request.url.includes('%00')) throw badRequest('a name in the URL has a zero byte');
+    if (request.url.includes('%00')) throw badRequest('a name in the URL contains a NUL byte');
   });
   app.addHook('onSend', async (_request, reply, payload) => {
     if (payload === undefined || payload === null) reply.removeHeader('content-type');

@@ -28,14 +28,14 @@ export function checkInit(init: InitRequest): void {
 /** The root of a new swarm is made with it, and no other CA can sign for that one. */
 function checkRoot({ caConfig }: ClusterSpec): void {
   const { externalCas = [], signingCaCert, signingCaKey } = caConfig ?? {};
-  const hint = 'Begin the swarm without it, and then use "swarmctl ca --rotate --ca-cert FILE …".';
+  const hint = 'Initialize the swarm without it, then run "swarmctl ca --rotate --ca-cert FILE …".';
   if (signingCaCert?.length || signingCaKey?.length) {
-    const message = 'a new swarm makes its root CA itself, and was given one';
+    const message = 'a root CA cannot be supplied at init: a new swarm generates its own';
     throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
   }
   const unnamed = externalCas.find(({ caCert }) => caCert.length === 0);
   if (!unnamed) return;
-  const message = `the external CA at ${unnamed.url} names no root CA (cacert), and cannot sign for that of a new swarm`;
+  const message = `the external CA at ${unnamed.url} has no cacert, and cannot sign for the root CA that a new swarm generates`;
   throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
 }
 
@@ -43,21 +43,19 @@ function checkPools({ defaultAddrPool, subnetSize }: InitRequest): void {
   checkLimit(CLUSTER_LIMITS.addressPools, 'DefaultAddrPool', defaultAddrPool.length);
   if (subnetSize > MAX_SUBNET_SIZE) {
     const isForIpv6 = defaultAddrPool.some((text) => text.includes(':'));
-    const why = isForIpv6
-      ? ' (it is that of IPv4 subnets: leave it out, those of IPv6 are /64)'
-      : '';
+    const why = isForIpv6 ? ' (it applies to IPv4 only: omit it, IPv6 subnets are always /64)' : '';
     throw badRequest(`subnet size is out of range: ${subnetSize}${why}`);
   }
   for (const text of defaultAddrPool) {
     const pool = parseCidr(text);
     if (!pool) {
       throw badRequest(
-        `invalid default address pool: wanted a subnet such as 10.20.0.0/16, found "${text}"`,
+        `invalid default address pool: expected a subnet such as 10.20.0.0/16, found "${text}"`,
       );
     }
     if (pool.family === 6 && pool.prefix > IPV6_SUBNET_SIZE) {
       throw badRequest(
-        `the default address pool ${text} is too small: subnets of IPv6 are /${IPV6_SUBNET_SIZE}`,
+        `the default address pool ${text} is too small: IPv6 subnets are /${IPV6_SUBNET_SIZE}`,
       );
     }
     if (subnetSize !== 0 && pool.family === 4 && subnetSize < pool.prefix) {

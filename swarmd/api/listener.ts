@@ -66,7 +66,7 @@ export class Listener implements Startable {
       return;
     }
     if (address.kind === 'passed') {
-      await this.#listen({ fd: address.fd }, `the socket ${address.fd} of systemd`);
+      await this.#listen({ fd: address.fd }, `systemd socket ${address.fd}`);
       return;
     }
     // A socket that a killed daemon left behind would be in the way; one that answers is in use.

@@ -57,7 +57,7 @@ export class ImageCopies implements Startable {
   #follow(manager: ManagerApi | undefined): void {
     if (manager === this.#manager) return;
     this.#manager = manager;
-    this.#ending.abort(new Error('this node is no manager any more'));
+    this.#ending.abort(new Error('this node is no longer a manager'));
     this.#ending = new AbortController();
     if (manager) void this.#watch(manager, this.#ending.signal);
   }
@@ -81,7 +81,8 @@ export class ImageCopies implements Startable {
         for (const image of manager.readLocal(localOnlyImages)) void this.#expect(image, signal);
       }
     } catch (error) {
-      if (!signal.aborted) logger.error({ err: error }, 'images without a copy are not noticed');
+      if (!signal.aborted)
+        logger.error({ err: error }, 'stopped watching for local-only images that need a copy');
     } finally {
       for (const stop of stops) stop();
     }
@@ -122,7 +123,7 @@ export class ImageCopies implements Startable {
     for (const place of [own, ...workers].filter((id) => !holders.includes(id))) {
       try {
         await keep(place, image, signal);
-        logger.info({ image: reference, node: place }, 'image copied, since no registry has it');
+        logger.info({ image: reference, node: place }, 'copied a local-only image');
         return;
       } catch (error) {
         signal.throwIfAborted();

@@ -70,8 +70,8 @@ function listeningHost(host: string, advertised: string): string {
   if (isIP(host) === isIP(advertised) || host === '::') return host;
   if (host === '0.0.0.0') return '::';
   throw invalid(
-    `the node would listen on ${host} alone, and be told to the others as ${advertised}`,
-    'give a --listen-addr of the same family, or none',
+    `the node would listen only on ${host} but advertise ${advertised}`,
+    'use a --listen-addr of the same address family, or omit it',
   );
 }
 
@@ -140,7 +140,7 @@ function forOthers(host: string): string {
   if (!isLinkLocal(host)) return host;
   throw invalid(
     `${host} is a link-local address, which other nodes cannot reach without knowing the interface`,
-    'give a global or unique local IPv6 address, or the name of the interface that has one',
+    'use a global or unique local IPv6 address, or the name of an interface that has one',
   );
 }
 
@@ -160,7 +160,10 @@ function addressOf(
   if (pool.length === 0) throw invalid(`interface ${ifname} has no usable IPv4 or IPv6 address`);
   if (pool.length > 1) {
     const list = pool.map((entry) => entry.address).join(' and ');
-    throw invalid(`interface ${ifname} has more than one address (${list})`, 'name one of them');
+    throw invalid(
+      `interface ${ifname} has more than one address (${list})`,
+      'specify one of the addresses',
+    );
   }
   return (pool[0] as InterfaceAddress).address;
 }

@@ -14,7 +14,7 @@ export function parseGenericResources(terms: readonly string[]): GenericResource
   for (const term of terms) {
     const [, kind, value] = TERM.exec(term) ?? [];
     if (!kind || !value) {
-      throw new Error(`A resource is written kind=value (gpu=GPU-1, disk=3), not ${term}.`);
+      throw new Error(`Expected kind=value (gpu=GPU-1, disk=3), not ${term}.`);
     }
     const known = values.get(kind);
     if (known) known.push(value);
@@ -31,7 +31,7 @@ function resourcesOf(kind: string, values: readonly string[]): GenericResource[]
   }
   if (values.some((value) => AMOUNT.test(value)) || new Set(values).size < values.length) {
     throw new Error(
-      `${kind} is one amount or several names that differ, not ${values.join(', ')}.`,
+      `${kind} must be one count or a list of distinct names, not ${values.join(', ')}.`,
     );
   }
   return values.map((value) => ({ resource: { $case: 'named', named: { kind, value } } }));

@@ -1,11 +1,10 @@
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 
-export const REJOIN_HINT =
-  'leave with "swarmctl leave --force", after which this machine can join again';
+export const REJOIN_HINT = 'leave with "swarmctl leave --force", then join the swarm again';
 
 const MANAGER_HINT =
-  'if others manage the swarm, leave with "swarmctl leave --force" and join again; if not, save it with ' +
-  '"swarmctl swarm backup --local", leave, and bring it back with "swarmctl swarm recover FILE"';
+  'if the swarm has other managers, leave with "swarmctl leave --force" and join again; if not, back it up with ' +
+  '"swarmctl swarm backup --local", leave, and restore it with "swarmctl swarm recover FILE"';
 
 /**
  * Why the certificate of a node is not valid `now`, and what helps; '' when it is. Nobody talks to such a
@@ -21,7 +20,7 @@ export function certificateProblem(
   const what =
     now < notBefore ? `is not valid before ${iso(notBefore)}` : `has expired (${iso(notAfter)})`;
   // The clock first: to set it costs nothing, and to leave costs the node its tasks.
-  const clock = `the clock here says ${iso(now)}: if that is wrong, set it, and the node comes back`;
+  const clock = `the system clock reads ${iso(now)}: if that is wrong, correct it and the node will reconnect`;
   const remedy = role === NodeRole.MANAGER ? MANAGER_HINT : REJOIN_HINT;
   return `the certificate of this node ${what}; ${clock}. Otherwise, ${remedy}`;
 }

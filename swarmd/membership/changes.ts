@@ -26,8 +26,8 @@ export class Changes {
    */
   async run<T>(change: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.#underWay) {
-      throw new SwarmError('SWM_UNAVAILABLE', 'this node is joining or leaving a swarm just now', {
-        hint: 'look at `swarmctl info` and repeat',
+      throw new SwarmError('SWM_UNAVAILABLE', 'this node is currently joining or leaving a swarm', {
+        hint: 'check `swarmctl info` and retry',
       });
     }
     const abort = new AbortController();

@@ -174,8 +174,8 @@ export class ManagerSupervisor {
   #tryLater(mode: () => ManagerMode, error: unknown): void {
     const { clock, logger } = this.#components;
     const err = errorMessage(error);
-    logger.warn({ err }, 'the manager could not start, and is tried again');
-    this.#trouble = `the manager of this node could not start, and is tried again: ${err}`;
+    logger.warn({ err }, 'the manager failed to start; retrying');
+    this.#trouble = `the manager on this node failed to start and will be retried: ${err}`;
     this.#init.onChange();
     if (this.#queue.closed) return;
     this.#retry?.cancel();

@@ -132,7 +132,7 @@ export class Membership {
   async start(): Promise<void> {
     const { clock, engine, logger, random } = this.#components;
     const err = this.#certificateTrouble();
-    if (err) logger.error({ err }, 'this node cannot talk to the others');
+    if (err) logger.error({ err }, 'invalid node certificate: cannot connect to other nodes');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
     this.#components.netdriver.onEspNonce(() => this.describeAgain());
     this.#components.netdriver.onHostRoutes(() => this.describeAgain());
@@ -182,7 +182,10 @@ export class Membership {
     await this.#keeper.leaveRaft(force).catch((error: unknown) => {
       if (!force) throw error;
       const details = { err: errorMessage(error) };
-      this.#components.logger.warn(details, 'left without the consent of the other managers');
+      this.#components.logger.warn(
+        details,
+        'left the swarm without confirmation from the other managers',
+      );
     });
     await this.#halt();
     await this.#agent?.stop({ leave: true });
@@ -215,7 +218,7 @@ export class Membership {
     const { logger, netdriver } = this.#components;
     const members = await this.#members.load();
     if (!members || this.session) return;
-    logger.info('no manager has answered yet: going on with the nodes that were known last');
+    logger.info('no manager has responded yet: using the last known node list');
     await netdriver.setPeers(members.gossipPeers, members.grantKeys);
   }
 

@@ -105,7 +105,7 @@ export async function clearLeftovers(stateDir: string): Promise<void> {
 /** What to throw for a file without which the membership cannot be taken up. */
 export function damagedMembership(path: string, what: string): SwarmError {
   return damagedFile(path, what, {
-    hint: 'Restore this file, or make this node leave the swarm with --force and join again.',
+    hint: 'Restore this file, or leave the swarm with --force and join again.',
   });
 }
 

@@ -45,9 +45,9 @@ export async function relocated(
   const record = followInterface(stored, listInterfaces());
   if (isDeepStrictEqual(record, stored)) return stored;
   const [was, is] = [stored.advertiseAddr, record.advertiseAddr];
-  if (was !== is) logger.warn({ was, is }, 'this machine has another address now');
+  if (was !== is) logger.warn({ was, is }, 'the address of this machine has changed');
   await writeNodeRecord(stateDir, record).catch((error: unknown) => {
-    logger.warn({ err: errorMessage(error) }, 'the address of this node was not stored');
+    logger.warn({ err: errorMessage(error) }, 'failed to store the address of this node');
   });
   return record;
 }
@@ -60,9 +60,9 @@ export function requireSameAddressFamily(stored: NodeRecord, next: NodeRecord): 
   const familyOf = ({ dataPathAddr }: NodeRecord) => (isIPv6(dataPathAddr) ? 'IPv6' : 'IPv4');
   const [was, is] = [familyOf(stored), familyOf(next)];
   if (was === is) return;
-  const message = `this node is in its swarm by ${was}, and cannot change to ${is} while it is one of its managers`;
+  const message = `this node joined its swarm over ${was}, and cannot change to ${is} while it is a manager`;
   throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
-    hint: 'Save the swarm with "swarmctl swarm backup", leave it, and use "swarmctl swarm recover" with --advertise-addr.',
+    hint: 'Back up the swarm with "swarmctl swarm backup", leave it, and run "swarmctl swarm recover" with --advertise-addr.',
   });
 }
 
@@ -70,8 +70,8 @@ export function requireSameAddressFamily(stored: NodeRecord, next: NodeRecord): 
 export function managerAddr(addr: string): string {
   const parsed = splitHostPort(addr, 2377);
   if (!parsed?.host) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `"${addr}" is not an address of a manager`, {
-      hint: 'give it as HOST:PORT, as `swarmctl join-token worker` prints it',
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `"${addr}" is not a valid manager address`, {
+      hint: 'use HOST:PORT, as printed by `swarmctl join-token worker`',
     });
   }
   return joinHostPort(parsed.host, parsed.port);

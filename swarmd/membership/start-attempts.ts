@@ -79,7 +79,7 @@ export class StartAttempts {
         return standing.membership;
       } catch (error) {
         if (isFinal(error)) return undefined;
-        logger.error({ err: errorMessage(error) }, 'the files of the membership cannot be read');
+        logger.error({ err: errorMessage(error) }, 'cannot read the swarm membership files');
         standing.set('error', errorMessage(error));
       }
       await sleep(clock, RETRY_MS, signal).catch(() => undefined);

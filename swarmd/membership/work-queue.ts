@@ -22,7 +22,7 @@ export class WorkQueue {
   /** What fails is logged. */
   add(work: () => Promise<void>): void {
     this.run(work).catch((error: unknown) => {
-      this.#logger.error({ err: errorMessage(error) }, 'the node could not follow');
+      this.#logger.error({ err: errorMessage(error) }, 'failed to apply a membership change');
     });
   }
 

@@ -106,7 +106,7 @@ export class EventLoopWatch implements Startable {
       gcMs: Math.round(gcMs),
       works: [...this.#works],
     };
-    const message = 'the event loop served nobody for too long';
+    const message = 'the event loop stalled';
     // Nothing that could be done about it here.
     if (cause === 'processor') logger.debug(details, message);
     else logger.warn(details, message);

@@ -22,7 +22,7 @@ export function metricsHandler(metrics: Metrics) {
     if (request.method !== 'GET' || request.url?.split('?')[0] !== '/metrics') {
       response
         .writeHead(404, { 'content-type': 'text/plain' })
-        .end('there is only /metrics here\n');
+        .end('only /metrics is served here\n');
       return;
     }
     metrics.scrape().then(

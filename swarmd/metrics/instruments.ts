@@ -20,129 +20,165 @@ export function createInstruments(registry: Registry) {
   return {
     /** As in `NodeUsage`, under the same names. */
     node: {
-      cpuSeconds: counter('swarm_node_cpu_seconds_total', 'Time that processors were busy.'),
+      cpuSeconds: counter('swarm_node_cpu_seconds_total', 'CPU time used on the node, in seconds.'),
       cpus: gauge('swarm_node_cpus', 'Processors.'),
-      memoryBytes: gauge('swarm_node_memory_used_bytes', 'Memory that is not available.'),
+      memoryBytes: gauge(
+        'swarm_node_memory_used_bytes',
+        'Memory in use on the node (total minus available), in bytes.',
+      ),
       memorySizeBytes: gauge('swarm_node_memory_size_bytes', 'Memory.'),
-      diskUsedBytes: gauge('swarm_node_disk_used_bytes', 'Used where the state folder is.'),
-      diskSizeBytes: gauge('swarm_node_disk_size_bytes', 'Size of that file system.'),
-      receivedBytes: counter('swarm_node_network_receive_bytes_total', 'Came from the network.'),
-      sentBytes: counter('swarm_node_network_transmit_bytes_total', 'Went to the network.'),
-      readBytes: counter('swarm_node_disk_read_bytes_total', 'Read from disks.'),
-      writtenBytes: counter('swarm_node_disk_written_bytes_total', 'Written to disks.'),
+      diskUsedBytes: gauge(
+        'swarm_node_disk_used_bytes',
+        'Space used on the file system of the state directory, in bytes.',
+      ),
+      diskSizeBytes: gauge(
+        'swarm_node_disk_size_bytes',
+        'Size of the file system of the state directory, in bytes.',
+      ),
+      receivedBytes: counter(
+        'swarm_node_network_receive_bytes_total',
+        'Network bytes received by the node.',
+      ),
+      sentBytes: counter(
+        'swarm_node_network_transmit_bytes_total',
+        'Network bytes transmitted by the node.',
+      ),
+      readBytes: counter('swarm_node_disk_read_bytes_total', 'Bytes read from disk by the node.'),
+      writtenBytes: counter(
+        'swarm_node_disk_written_bytes_total',
+        'Bytes written to disk by the node.',
+      ),
     },
     /** As in `ContainerUsage`, under the same names. */
     container: {
       cpuSeconds: counter(
         'swarm_container_cpu_seconds_total',
-        'Processor time of a container.',
+        'CPU time used by a container, in seconds.',
         ...CONTAINER_LABELS,
       ),
       memoryBytes: gauge(
         'swarm_container_memory_used_bytes',
-        'Memory of a container, without file cache that can be dropped.',
+        'Memory used by a container, excluding reclaimable page cache, in bytes.',
         ...CONTAINER_LABELS,
       ),
       memoryLimitBytes: gauge(
         'swarm_container_memory_limit_bytes',
-        'What it may have, 0 for all.',
+        'Memory limit of a container in bytes, or 0 if unlimited.',
         ...CONTAINER_LABELS,
       ),
       receivedBytes: counter(
         'swarm_container_network_receive_bytes_total',
-        'Came to a container from its networks.',
+        'Network bytes received by a container.',
         ...CONTAINER_LABELS,
       ),
       sentBytes: counter(
         'swarm_container_network_transmit_bytes_total',
-        'Went from a container to its networks.',
+        'Network bytes transmitted by a container.',
         ...CONTAINER_LABELS,
       ),
       readBytes: counter(
         'swarm_container_disk_read_bytes_total',
-        'Read from disks by a container.',
+        'Bytes read from disk by a container.',
         ...CONTAINER_LABELS,
       ),
       writtenBytes: counter(
         'swarm_container_disk_written_bytes_total',
-        'Written to disks by a container.',
+        'Bytes written to disk by a container.',
         ...CONTAINER_LABELS,
       ),
       processes: gauge(
         'swarm_container_processes',
-        'Processes and threads of a container.',
+        'Number of processes and threads in a container.',
         ...CONTAINER_LABELS,
       ),
     },
     eventLoop: {
       delay: new Histogram({
         name: 'swarm_event_loop_delay_seconds',
-        help: 'Longest time in each tenth of a second, or second without work, for which the event loop served nobody.',
+        help: 'Longest event loop delay in each sampling period (100 ms, or 1 s when idle), in seconds.',
         buckets: DELAY_BUCKETS,
         registers,
       }),
       stretches: new Counter({
         name: 'swarm_event_loop_stretches_total',
-        help: 'Times of more than 50 ms for which the event loop served nobody, by cause.',
+        help: 'Event loop stalls longer than 50 ms, by cause.',
         labelNames: ['cause'],
         registers,
       }),
       longest: gauge(
         'swarm_event_loop_delay_max_seconds',
-        'Longest time since the last scrape for which the event loop served nobody.',
+        'Longest event loop delay since the last scrape, in seconds.',
       ),
       work: gauge(
         'swarm_event_loop_work_max_seconds',
-        'The same, without waits for a processor and the longest pause of the collector.',
+        'Longest event loop delay since the last scrape, excluding CPU wait time and the longest GC pause, in seconds.',
       ),
       gcPause: new Histogram({
         name: 'swarm_gc_pause_seconds',
-        help: 'Pauses of the garbage collector, by kind.',
+        help: 'Garbage collection pauses in seconds, by kind.',
         labelNames: ['kind'],
         buckets: GC_BUCKETS,
         registers,
       }),
       longestGcPause: gauge(
         'swarm_gc_pause_max_seconds',
-        'Longest pause of the garbage collector since the last scrape.',
+        'Longest garbage collection pause since the last scrape, in seconds.',
       ),
     },
     /** As in `ManagerStats`, under the same names. */
     log: {
-      term: gauge('swarm_raft_term', 'Term of Raft.'),
-      commitIndex: gauge('swarm_raft_commit_index', 'Last entry that is committed.'),
-      appliedIndex: gauge('swarm_raft_applied_index', 'Last entry that the store has.'),
-      firstIndex: gauge('swarm_raft_first_index', 'First entry that is kept in the log.'),
-      lastIndex: gauge('swarm_raft_last_index', 'Last entry of the log.'),
-      snapshotIndex: gauge('swarm_raft_snapshot_index', 'Last entry in the newest snapshot.'),
-      logBytes: gauge('swarm_raft_log_bytes', 'Memory of the entries that are kept.'),
-      pendingBytes: gauge('swarm_raft_pending_bytes', 'Proposals that are not yet applied.'),
+      term: gauge('swarm_raft_term', 'Current Raft term.'),
+      commitIndex: gauge('swarm_raft_commit_index', 'Index of the last committed Raft entry.'),
+      appliedIndex: gauge(
+        'swarm_raft_applied_index',
+        'Index of the last Raft entry applied to the store.',
+      ),
+      firstIndex: gauge(
+        'swarm_raft_first_index',
+        'Index of the first entry retained in the Raft log.',
+      ),
+      lastIndex: gauge('swarm_raft_last_index', 'Index of the last entry in the Raft log.'),
+      snapshotIndex: gauge(
+        'swarm_raft_snapshot_index',
+        'Index of the last entry in the newest Raft snapshot.',
+      ),
+      logBytes: gauge('swarm_raft_log_bytes', 'Memory used by retained Raft entries, in bytes.'),
+      pendingBytes: gauge(
+        'swarm_raft_pending_bytes',
+        'Size of proposals not yet applied, in bytes.',
+      ),
     },
     raft: {
-      isLeader: gauge('swarm_raft_is_leader', '1 on the manager that leads.'),
-      hasLeader: gauge('swarm_raft_has_leader', '1 while this manager knows of a leader.'),
-      applyLag: gauge('swarm_raft_apply_lag_entries', 'Entries committed and not yet applied.'),
+      isLeader: gauge('swarm_raft_is_leader', '1 if this manager is the Raft leader, otherwise 0.'),
+      hasLeader: gauge(
+        'swarm_raft_has_leader',
+        '1 if this manager knows of a Raft leader, otherwise 0.',
+      ),
+      applyLag: gauge(
+        'swarm_raft_apply_lag_entries',
+        'Number of Raft entries committed but not yet applied.',
+      ),
       members: gauge(
         'swarm_raft_members',
-        'Managers, by their part and whether they answer.',
+        'Number of managers, by Raft role and reachability.',
         'role',
         'reachable',
       ),
       proposal: new Histogram({
         name: 'swarm_raft_proposal_seconds',
-        help: 'Time from a proposal of this manager until it is committed and applied here.',
+        help: 'Latency from a proposal on this manager until it is committed and applied here, in seconds.',
         buckets: PROPOSAL_BUCKETS,
         registers,
       }),
     },
     store: {
-      objects: gauge('swarm_store_objects', 'Objects of the swarm, by kind.', 'kind'),
-      tasks: gauge('swarm_store_tasks', 'Tasks, by observed state.', 'state'),
+      objects: gauge('swarm_store_objects', 'Number of objects in the store, by kind.', 'kind'),
+      tasks: gauge('swarm_store_tasks', 'Number of tasks, by observed state.', 'state'),
     },
     network: {
       repairs: new Counter({
         name: 'swarm_network_repairs_total',
-        help: 'Things of the network that others had changed and this node repaired, by kind.',
+        help: 'External changes to the network configuration that this node repaired, by kind.',
         labelNames: ['kind'],
         registers,
       }),
@@ -150,14 +186,23 @@ export function createInstruments(registry: Registry) {
     process: {
       cpu: new Counter({
         name: 'process_cpu_seconds_total',
-        help: 'Processor time of the daemon.',
+        help: 'CPU time used by the daemon, in seconds.',
         registers,
       }),
-      start: gauge('process_start_time_seconds', 'When the daemon started, seconds of Unix.'),
-      rss: gauge('process_resident_memory_bytes', 'Resident memory of the daemon.'),
-      heapUsed: gauge('nodejs_heap_size_used_bytes', 'JavaScript heap in use.'),
-      heapTotal: gauge('nodejs_heap_size_total_bytes', 'JavaScript heap.'),
-      external: gauge('nodejs_external_memory_bytes', 'Memory of buffers outside the heap.'),
+      start: gauge(
+        'process_start_time_seconds',
+        'Start time of the daemon, in seconds since the Unix epoch.',
+      ),
+      rss: gauge('process_resident_memory_bytes', 'Resident memory of the daemon, in bytes.'),
+      heapUsed: gauge('nodejs_heap_size_used_bytes', 'JavaScript heap in use, in bytes.'),
+      heapTotal: gauge(
+        'nodejs_heap_size_total_bytes',
+        'Total size of the JavaScript heap, in bytes.',
+      ),
+      external: gauge(
+        'nodejs_external_memory_bytes',
+        'Memory used by buffers outside the JavaScript heap, in bytes.',
+      ),
     },
   };
 }

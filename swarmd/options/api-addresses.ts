@@ -54,7 +54,7 @@ export function apiAddresses(
     if (passed.length > 0) return passed.map((fd) => ({ kind: 'passed', fd }));
     throw invalid(
       'systemd passed no socket for fd://',
-      'Start swarmd by a unit that has a socket unit, or listen on unix:///run/swarm/swarmd.sock.',
+      'Start swarmd through a socket unit, or listen on unix:///run/swarm/swarmd.sock.',
     );
   });
 }
@@ -88,7 +88,10 @@ export function isPlainTcp(address: ListenAddress): boolean {
 export function metricsAddress(text: string): ListenAddress {
   const address = splitHostPort(text, DEFAULT_METRICS_PORT);
   if (address?.host) return { kind: 'tcp', ...address };
-  throw invalid(`${text} is not a host:port for metrics`, 'Write --metrics-addr 127.0.0.1:9323.');
+  throw invalid(
+    `invalid metrics address ${text}: expected host:port`,
+    'Use, for example, --metrics-addr 127.0.0.1:9323.',
+  );
 }
 
 function identityOf(flags: TlsFlags, hosts: readonly string[]): TlsIdentity | undefined {
@@ -102,7 +105,7 @@ function identityOf(flags: TlsFlags, hosts: readonly string[]): TlsIdentity | un
   }
   if (!tls || remote) return tls;
   const line = withTls(command, flags);
-  throw invalid('the --tls flags are for tcp hosts, and no -H names one', `Write ${line}`);
+  throw invalid('the --tls flags require a tcp:// address in -H', `Use ${line}`);
 }
 
 type Host =
@@ -131,7 +134,7 @@ function tcpAddress(
   if (isLoopback(host)) return { kind: 'tcp', host, port };
   throw invalid(
     `${text} without client certificates would let anyone on the network control this machine`,
-    `Write ${withTls(`swarmd -H ${text}`)}, or listen on tcp://${joinHostPort('127.0.0.1', port)}.`,
+    `Use ${withTls(`swarmd -H ${text}`)}, or listen on tcp://${joinHostPort('127.0.0.1', port)}.`,
   );
 }
 
@@ -142,7 +145,7 @@ function groupId(group: string | undefined, groups: string): number | undefined 
   const id = entries.find(([name]) => name === wanted)?.[2] ?? wanted;
   if (/^\d+$/.test(id)) return Number(id);
   if (group === undefined) return undefined;
-  throw invalid(`there is no group ${group}`, `Make it with "groupadd --system ${group}".`);
+  throw invalid(`group ${group} does not exist`, `Create it with "groupadd --system ${group}".`);
 }
 
 function invalid(message: string, hint?: string): SwarmError {

@@ -45,8 +45,7 @@ export class ConfigFile {
     const [broken] = [...errors, ...warnings];
     if (broken) throw this.#fault(broken.pos[0], broken.message);
     if (contents === null || (isScalar(contents) && contents.value === '')) return new Map();
-    if (!isMap(contents))
-      throw this.#fault(contents.range[0], 'an option is written "name: value"');
+    if (!isMap(contents)) throw this.#fault(contents.range[0], 'expected "name: value"');
     const found = new Map<DaemonOption, unknown>();
     for (const { key, value } of contents.items) {
       const option = options.find((one) => one.key === textOf(key));
@@ -95,7 +94,7 @@ export class ConfigFile {
       return node.items.map((item) => ({ text: textOf(item), at: item.range[0] }));
     }
     const right = `${option.isList ? 'a list' : 'one value'}, as in "${option.key}: ${option.example}"`;
-    throw this.#fault(node.range[0], `${option.key} is ${right}`);
+    throw this.#fault(node.range[0], `${option.key} must be ${right}`);
   }
 
   #fault(at: number, message: string): SwarmError {
@@ -109,5 +108,5 @@ function textOf(node: ParsedNode): string {
 }
 
 function unknown(name: string, options: readonly DaemonOption[]): string {
-  return `there is no option "${name}"; there are ${options.map(({ key }) => key).join(', ')}`;
+  return `unknown option "${name}"; valid options are ${options.map(({ key }) => key).join(', ')}`;
 }

@@ -158,28 +158,28 @@ export function createDaemonCommand(): Command {
 }
 
 function checkLabel(value: string): void {
-  if (!/^[^=]+=/.test(value)) throw new Error('A label is written key=value.');
+  if (!/^[^=]+=/.test(value)) throw new Error('Expected key=value.');
 }
 
 function checkRegistry(value: string): void {
   if (/^[^/\s]+$/.test(value) || ipaddr.isValidCIDR(value)) return;
-  throw new Error('A registry is written host[:port], or as a CIDR.');
+  throw new Error('Expected host[:port] or a CIDR.');
 }
 
 function checkPort(value: string): void {
   const number = Number(value);
   if (/^\d+$/.test(value) && number >= 1 && number <= 65535) return;
-  throw new Error('A port is a number from 1 to 65535.');
+  throw new Error('Expected a port from 1 to 65535.');
 }
 
 function checkTruth(value: string): void {
-  if (!['true', 'false'].includes(value)) throw new Error('It is true or false.');
+  if (!['true', 'false'].includes(value)) throw new Error('Expected true or false.');
 }
 
 function checkBalancer(value: string): void {
-  if (!BALANCERS.some((one) => one === value)) throw new Error('It is nftables or ipvs.');
+  if (!BALANCERS.some((one) => one === value)) throw new Error('Expected nftables or ipvs.');
 }
 
 function checkLevel(value: string): void {
-  if (!LEVELS.includes(value)) throw new Error(`A level is one of ${LEVELS.join(', ')}.`);
+  if (!LEVELS.includes(value)) throw new Error(`Expected one of ${LEVELS.join(', ')}.`);
 }

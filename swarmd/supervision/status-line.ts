@@ -1,16 +1,16 @@
 import type { SwarmNodeState } from '../api/node-api.ts';
 
 const PHASES: Readonly<Record<SwarmNodeState['localNodeState'], string>> = {
-  inactive: 'In no swarm',
+  inactive: 'Not in a swarm',
   pending: 'Joining or starting',
-  active: 'Worker of a swarm',
+  active: 'Swarm worker',
   locked: 'Locked: run "swarmctl swarm unlock"',
-  error: 'Could not start its part in the swarm',
+  error: 'Swarm component failed to start',
 };
 
 /** How a node stands to swarms, in one sentence. */
 export function statusLine({ localNodeState, role, error }: SwarmNodeState): string {
   const isManager = localNodeState === 'active' && role === 'manager';
-  const phase = isManager ? 'Manager of a swarm' : PHASES[localNodeState];
+  const phase = isManager ? 'Swarm manager' : PHASES[localNodeState];
   return error ? `${phase}: ${error}` : phase;
 }

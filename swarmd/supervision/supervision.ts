@@ -46,9 +46,9 @@ export function takeSupervision(env: NodeJS.ProcessEnv, pid: number): Supervisio
 function notUnix(): SwarmError {
   return new SwarmError(
     'SWM_INVALID_ARGUMENT',
-    'systemd passed a socket that is no Unix socket: the API would be open to other machines',
+    'systemd passed a socket that is not a Unix socket: the API would be exposed to other machines',
     {
-      hint: 'Listen on a path in the socket unit, and on other machines with "swarmd -H tcp://…".',
+      hint: 'Use a path in the socket unit, and "swarmd -H tcp://…" for remote access.',
     },
   );
 }

@@ -64,7 +64,7 @@ export class Supervisor {
     try {
       this.#components.send(notifySocket, text);
     } catch (error) {
-      this.#components.logger.warn({ err: errorMessage(error) }, 'systemd could not be told');
+      this.#components.logger.warn({ err: errorMessage(error) }, 'failed to notify systemd');
     }
   }
 }

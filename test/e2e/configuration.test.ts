@@ -42,12 +42,12 @@ test('labels of the file are known to the managers, also those of a reload', { s
   await write('label: {rack: a2}\\ngossip-port: 7947');
   await reload();
   await hasLabels({ rack: 'a2' });
-  await logs(/"gossip-port: needs a restart"/);
+  await logs(/"gossip-port: requires a restart"/);
 });
 
 test('a file with a mistake changes nothing, and the log says where it is', { skip }, async () => {
   await write('label: {rack: a3}\\nlog-levl: info');
   await reload();
-  await logs(/swarmd\.yaml:2:1: there is no option/);
+  await logs(/swarmd\.yaml:2:1: unknown option/);
   await hasLabels({ rack: 'a2' });
 });

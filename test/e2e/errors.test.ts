@@ -63,7 +63,7 @@ test('who joins in vain can leave', { skip }, async () => {
     const joining = lab.trySwarmctl('worker-1', 'join', '--token', token, '192.168.77.11:2377');
     await converges(async () => assert.equal(await state('worker-1'), 'pending'));
     await lab.swarmctl('worker-1', 'leave');
-    assert.match((await joining).stderr, /this node was told to leave/);
+    assert.match((await joining).stderr, /cancelled by a request to leave the swarm/);
     assert.equal(await state('worker-1'), 'inactive');
   } finally {
     await lab.verb('thaw', 'manager');

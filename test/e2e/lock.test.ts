@@ -90,7 +90,7 @@ test('a manager that was away meanwhile asks for the key from before', { skip },
   );
   const rotate = ['swarm', 'unlock-key', '--rotate', '-q'];
   const rotated = await lab.trySwarmctl('manager-1', ...rotate);
-  assert.match(rotated.stderr, /keep the old key: .* need it once more: manager-3/);
+  assert.match(rotated.stderr, /keep the old key: .* need it for their next unlock: manager-3/);
   key = rotated.stdout;
   await lab.verb('restart', 'manager-3');
   const refused = await unlock('manager-3', key);

@@ -14,7 +14,7 @@ test('the cluster is beside the API of the node that is named', async () => {
     'ssh://manager-1:22/srv/swarmd.sock': 'ssh://manager-1:22/srv/cluster.sock',
   };
   for (const [host, cluster] of Object.entries(places)) assert.equal(clusterHost(host), cluster);
-  assert.throws(() => clusterHost('http://10.0.0.1:2375'), /has no API of the cluster/);
+  assert.throws(() => clusterHost('http://10.0.0.1:2375'), /does not serve the cluster API/);
   const line = ['--cluster', '-H', 'tcp://a:2376', 'ps', '--all'];
   const { rest, target } = await findTarget(line, {});
   const cluster = await new ApiClient(target.host, target).ofCluster();

@@ -24,7 +24,7 @@ test('a node elsewhere: only with certificates, or with a word that it is unencr
   const partial = await said('-H', 'tcp://10.0.0.1:2376', '--tlscert', 'cert.pem');
   assert.match(partial, /^--tlscacert and --tlskey are missing/);
   assert.ok(partial.includes(complete), partial);
-  assert.match(await said('-H', 'fd://'), /fd:\/\/ is not a host: use unix:/);
+  assert.match(await said('-H', 'fd://'), /invalid host fd:\/\/: use unix:/);
   assert.match(await said('-H', 'http://[::1]:1'), /connection refused/);
 });
 
@@ -76,7 +76,7 @@ test('what the docker command is told counts here too', async (t) => {
     const meta = { Name: 'far', Endpoints: { docker } };
     await writeFile(join(dir, 'contexts/meta', id, 'meta.json'), JSON.stringify(meta));
   };
-  assert.match(await said({ DOCKER_CONTEXT: 'far' }), /the context "far" of docker has no host/);
+  assert.match(await said({ DOCKER_CONTEXT: 'far' }), /Docker context "far" has no host/);
   await writeFile(join(dir, 'config.json'), '{"currentContext":"far"}');
   await context({ Host: 'tcp://127.0.0.1:2' });
   assert.match(await said({}), /tcp:\/\/127\.0\.0\.1:2: connection refused/);
@@ -87,7 +87,7 @@ test('what the docker command is told counts here too', async (t) => {
   await rm(join(certificates, 'key.pem'));
   assert.match(await said({}), new RegExp(`${certificates}/key\\.pem: there is no such file`));
   await context({ Host: 'tcp://127.0.0.1:2', SkipTLSVerify: true });
-  assert.match(await said({}), /does not check who answers \(SkipTLSVerify\)/);
+  assert.match(await said({}), /disables TLS verification \(SkipTLSVerify\)/);
 });
 
 test('the code that a refusal of a manager begins with is left out', async (t) => {

@@ -107,5 +107,5 @@ testCases('what changes the state of containers', [
     routes: { 'POST /containers/prune': { json: { ContainersDeleted: null, SpaceReclaimed: 0 } } },
     stdout: /Total reclaimed space: 0B\n$/,
   },
-  { args: ['container', 'prune'], code: 1, stdout: /^WARNING!/, stderr: 'there was no answer\n' },
+  { args: ['container', 'prune'], code: 1, stdout: /^WARNING!/, stderr: 'no input received\n' },
 ]);

@@ -174,7 +174,7 @@ describe('out of a container', () => {
   for (const [how, entries] of evil) {
     test(`an archive that leads out of its place: ${how}`, async () => {
       await gives('d', DIR, { name: 'd/', type: 'directory' }, ...entries);
-      await refuses(/leads out of it/, 'web:/d', join(dir, 'd'));
+      await refuses(/entry outside the destination/, 'web:/d', join(dir, 'd'));
     });
   }
 
@@ -206,7 +206,7 @@ describe('out of a container', () => {
         await copies('web:/d', join(dir, 'to'));
       }
       await gives('d', DIR, ...entries);
-      await refuses(/which is no directory/, 'web:/d', join(dir, 'to'));
+      await refuses(/cannot overwrite non-directory/, 'web:/d', join(dir, 'to'));
       assert.deepEqual(await readdir(elsewhere), []);
       assert.equal(lstatSync(elsewhere).mode & 0o777, 0o700);
     });

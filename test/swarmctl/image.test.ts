@@ -136,13 +136,13 @@ testCases('images', [
     args: ['build', join(dir, 'nothing')],
     code: 1,
     asked: [],
-    stderr: /^cannot build from .*nothing: there is no such folder\n$/,
+    stderr: /^cannot build from .*nothing: no such directory\n$/,
   },
   {
     args: ['build', '-f', '/Dockerfile', dir],
     code: 1,
     asked: [],
-    stderr: /^the Dockerfile \/Dockerfile has to be in the folder/,
+    stderr: /^the Dockerfile \/Dockerfile must be inside the build context/,
   },
   {
     args: ['rmi', '-f', '--no-prune', 'host:5000/a/b:v1'],

@@ -108,6 +108,6 @@ describe('registry logins', () => {
   });
 
   test('a file that is broken', async () => {
-    await assert.rejects(loginFor('alpine', 'nonsense'), /config\.json is no JSON/);
+    await assert.rejects(loginFor('alpine', 'nonsense'), /config\.json is not valid JSON/);
   });
 });

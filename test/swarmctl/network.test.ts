@@ -64,7 +64,7 @@ testCases('networks', [
   {
     args: ['network', 'create', '--aux-address', 'r=10.9.0.9', 'net'],
     code: 1,
-    stderr: '--gateway, --ip-range and --aux-address need a --subnet\n',
+    stderr: '--gateway, --ip-range and --aux-address require --subnet\n',
   },
   {
     args: [
@@ -115,7 +115,11 @@ testCases('networks', [
     },
     stdout: 'id\n',
   },
-  { args: ['network', 'create', '--gateway', '10.9.0.1', 'x'], code: 1, stderr: /need a --subnet/ },
+  {
+    args: ['network', 'create', '--gateway', '10.9.0.1', 'x'],
+    code: 1,
+    stderr: /require --subnet/,
+  },
   {
     args: ['network', 'connect', '--ip', '10.0.0.9', '--alias', 'db', 'net', 'web'],
     routes: { 'POST /networks/net/connect': {} },

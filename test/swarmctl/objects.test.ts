@@ -179,7 +179,8 @@ testCases('the lock of the swarm', [
       'GET /nodes': { json: [manager('m1', 'reachable'), manager('m2', 'unreachable')] },
     },
     stdout: 'new\n',
-    stderr: 'WARNING: keep the old key: managers that are away need it once more: m2\n',
+    stderr:
+      'WARNING: keep the old key: these unreachable managers need it for their next unlock: m2\n',
   },
   {
     args: ['swarm', 'update', '--autolock=false'],
@@ -243,7 +244,7 @@ test('the key is not shown while it is typed, and ctrl-c gives up', async () => 
     assert.deepEqual(await unlock('SWMKEY-1-x\r'), { code: 0, stdout, stderr: '' });
     assert.deepEqual(engine.sent('POST /swarm/unlock'), { UnlockKey: 'SWMKEY-1-x' });
     const { code, stderr } = await unlock('SWM\x03');
-    assert.deepEqual([code, stderr], [1, 'there was no answer\n']);
+    assert.deepEqual([code, stderr], [1, 'no input received\n']);
     assert.equal(engine.asked.includes('POST /swarm/unlock'), false);
   } finally {
     await engine.stop();

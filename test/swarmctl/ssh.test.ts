@@ -55,7 +55,7 @@ test('ssh://: what ssh says when it fails is the reason', async (t) => {
     await said('ssh://me@node-1'),
     'ssh://me@node-1: me@node-1: Permission denied (publickey).\n',
   );
-  assert.match(await said('ssh://-oProxyCommand=x'), /is not a host: use ssh:/);
+  assert.match(await said('ssh://-oProxyCommand=x'), /invalid host ssh:\S+: use ssh:/);
 });
 
 test('the end of ssh:// says when there is no daemon', async () => {

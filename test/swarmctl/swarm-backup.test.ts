@@ -62,13 +62,13 @@ test('a backup is verified, for its owner alone, and replaces nothing', async (t
   const saved = await run(engine, args);
   assert.equal(saved.code, 0, saved.stderr);
   assert.match(saved.stdout, /^Saved and verified .*b\.tar/);
-  assert.match(saved.stdout, /cluster c1, as manager n1 knew it at .* \(log index 77\)/);
+  assert.match(saved.stdout, /cluster c1, from manager n1 at .* \(log index 77\)/);
   assert.match(saved.stdout, /2 nodes, 1 service\n/);
-  assert.match(saved.stderr, /It is not encrypted/);
+  assert.match(saved.stderr, /The backup is not encrypted/);
   assert.deepEqual(await readFile(path), body);
   assert.equal((await stat(path)).mode & 0o777, 0o600);
   const again = await run(engine, args);
-  assert.match(again.stderr, /b\.tar exists: --force replaces it/);
+  assert.match(again.stderr, /b\.tar already exists: use --force to overwrite it/);
   assert.equal((await run(engine, [...args, '--force', '--local'])).code, 0);
   assert.equal(engine.requests.at(-1)?.query['local'], '1');
 });
@@ -76,8 +76,8 @@ test('a backup is verified, for its owner alone, and replaces nothing', async (t
 test('what is not whole is no backup, and leaves none behind', async (t) => {
   const { engine, dir, path } = await setUp(t);
   for (const [init, message] of [
-    [{ cut: true }, /it was cut short/],
-    [{ changed: true }, /"raft\/keys\.json" was changed/],
+    [{ cut: true }, /it is truncated/],
+    [{ changed: true }, /"raft\/keys\.json" does not match its checksum/],
   ] as const) {
     const body = await archive(init);
     engine.serve({ 'GET /info': { json: INFO }, 'GET /swarm/backup': { body } });
@@ -99,7 +99,7 @@ test('recovering shows its plan, and asks', async (t) => {
   const args = ['swarm', 'recover', path, '--advertise-addr', '10.9.0.1'];
   const refused = await run(engine, args, { stdin: 'n\n' });
   assert.match(refused.stdout, /becomes the only manager of the swarm in the backup/);
-  assert.match(refused.stdout, /manager n2 \(10\.0\.0\.2:2377\) is a member no more/);
+  assert.match(refused.stdout, /manager n2 \(10\.0\.0\.2:2377\) is removed from the Raft cluster/);
   assert.match(refused.stdout, /is at 10\.9\.0\.1 now/);
   assert.deepEqual(engine.asked, ['GET /info']);
   assert.deepEqual([refused.code, refused.stderr], [1, 'Nothing was changed.\n']);
@@ -118,11 +118,11 @@ test('a node of a swarm recovers no backup, and one outside needs one', async (t
   await writeFile(path, await archive());
   engine.serve({ 'GET /info': { json: INFO } });
   const without = await run(engine, ['swarm', 'recover']);
-  assert.match(without.stderr, /name the backup to recover from/);
+  assert.match(without.stderr, /specify a backup file to recover from/);
   engine.serve({ 'GET /info': { json: { Swarm: { LocalNodeState: 'active' } } } });
   const member = await run(engine, ['swarm', 'recover', path]);
-  assert.match(member.stderr, /a backup is recovered on a node that is in none/);
-  assert.match((await run(engine, ['swarm', 'recover'])).stderr, /not a manager that serves/);
+  assert.match(member.stderr, /run `swarmctl leave` before recovering from a backup/);
+  assert.match((await run(engine, ['swarm', 'recover'])).stderr, /not an active manager/);
   engine.serve({ 'GET /info': { json: { Swarm: { LocalNodeState: 'locked' } } } });
   const locked = await run(engine, ['swarm', 'recover']);
   assert.equal(
@@ -132,7 +132,7 @@ test('a node of a swarm recovers no backup, and one outside needs one', async (t
   const damaged = { LocalNodeState: 'error', Error: '/x/keys.json is damaged.' };
   engine.serve({ 'GET /info': { json: { Swarm: damaged } } });
   const broken = await run(engine, ['swarm', 'recover']);
-  assert.match(broken.stderr, /only managers have the state of the swarm\n\/x\/keys\.json is dam/);
+  assert.match(broken.stderr, /only managers store the swarm state\n\/x\/keys\.json is dam/);
 });
 
 test('without a leader, a backup is refused with the one that is to be had', async (t) => {
@@ -142,7 +142,7 @@ test('without a leader, a backup is refused with the one that is to be had', asy
   const refused = await run(engine, ['swarm', 'backup', '-o', path]);
   assert.equal(
     refused.stderr,
-    'Error response from daemon: The swarm does not have a leader.\n--local saves what this manager knows.\n',
+    "Error response from daemon: The swarm does not have a leader.\nUse --local to back up this manager's local state.\n",
   );
 });
 
@@ -150,7 +150,7 @@ test('what is no file is neither written to nor recovered from', async (t) => {
   const { engine, dir } = await setUp(t);
   engine.serve({ 'GET /info': { json: INFO } });
   const backup = (path: string) => run(engine, ['swarm', 'backup', '--force', '-o', path]);
-  assert.equal((await backup(dir)).stderr, `${dir} is a directory: name a file in it\n`);
+  assert.equal((await backup(dir)).stderr, `${dir} is a directory: specify a file name\n`);
   assert.equal((await backup('/dev/null')).stderr, '/dev/null is not a file\n');
   const recovering = await run(engine, ['swarm', 'recover', '--yes', join(dir, 'none.tar')]);
   assert.match(recovering.stderr, /^cannot read .*none\.tar: ENOENT/);
@@ -175,11 +175,11 @@ test('a survivor goes on with its own state', async (t) => {
     'POST /swarm/init': { json: 'n1' },
   });
   const done = await run(engine, ['swarm', 'recover'], { stdin: 'y\n' });
-  assert.match(done.stdout, /manager n2 \(10\.0\.0\.2:2377\) is a member no more/);
+  assert.match(done.stdout, /manager n2 \(10\.0\.0\.2:2377\) is removed from the Raft cluster/);
   assert.doesNotMatch(done.stdout, /WARNING/);
   assert.match(
     done.stdout,
-    /Swarm recovered[\s\S]*Lost managers that come back join it by themselves/,
+    /Swarm recovered[\s\S]*Lost managers that come back rejoin automatically/,
   );
   assert.deepEqual(engine.sent('POST /swarm/init'), {
     ForceNewCluster: true,

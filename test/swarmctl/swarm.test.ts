@@ -267,7 +267,7 @@ testCases('the swarm', [
       `desired root digest: sha256:${digestOf('-----BEGIN CERTIFICATE-----\nnew\n-----END CERTIFICATE-----\n')}`,
       '  rotated TLS certificates:  0/2 nodes',
       '  rotated CA certificates:   0/2 nodes',
-      '  waiting for nodes that are away: host10 (down)',
+      '  waiting for unreachable nodes: host10 (down)',
       '  rotated TLS certificates:  2/2 nodes',
       '  rotated CA certificates:   1/2 nodes',
       '  rotated CA certificates:   2/2 nodes',

@@ -225,7 +225,7 @@ test('no daemon: what was tried, and how to name another', async () => {
   const wrong = await run(undefined, ['-H', 'nonsense', 'ps']);
   assert.equal(
     wrong.stderr,
-    'nonsense is not a host: use unix:///path, tcp://host:port or ssh://user@host\n',
+    'invalid host nonsense: use unix:///path, tcp://host:port or ssh://user@host\n',
   );
   const fromEnv = await run(undefined, ['ps'], { env: { SWARM_HOST: 'unix:///other.sock' } });
   assert.match(fromEnv.stderr, /unix:\/\/\/other\.sock/);

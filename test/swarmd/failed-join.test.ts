@@ -51,7 +51,10 @@ test('nor one that leaves while nobody answers it', async (t) => {
     open = () => resolve(undefined);
   });
   const second = startable(t, await tempDir(t), () => passed);
-  const joining = assert.rejects(join(second, remote, tokens(first).worker), /told to leave/);
+  const joining = assert.rejects(
+    join(second, remote, tokens(first).worker),
+    /cancelled by a request to leave/,
+  );
   await eventually(() => assert.equal(nodesIn(first).length, 2));
   const leaving = second.leave(true);
   open();

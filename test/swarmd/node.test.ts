@@ -56,7 +56,10 @@ test('a certificate that is not valid by the clock is told, and what helps', asy
     /^the certificate of this node has expired \(.*Z\); .*backup --local.*recover FILE"$/,
   );
   later = -24 * 3_600_000;
-  assert.match(node.state().error, /is not valid before .*Z; the clock here says .*Z: .* set it/);
+  assert.match(
+    node.state().error,
+    /is not valid before .*Z; the system clock reads .*Z: .* correct it/,
+  );
   later = 0;
   assert.equal(node.state().error, '');
 });
@@ -84,7 +87,7 @@ test('an attempt to join is ended by leaving, which is no failure', async (t) =>
   const node = startable(t, await tempDir(t));
   const joining = assert.rejects(join(node, deaf, tokens(first).worker), {
     code: 'SWM_UNAVAILABLE',
-    message: 'this node was told to leave',
+    message: 'cancelled by a request to leave the swarm',
   });
   await eventually(() => assert.ok(asked > 0));
   await node.leave(false);
@@ -156,7 +159,9 @@ test('a daemon that stops does not wait for a locked manager that does not start
   const node = startable(t, stateDir, () => joining.passed);
   await node.start();
   assert.equal(node.state().localNodeState, 'locked');
-  const refused = assert.rejects(node.unlock(unlockKey), { message: 'the daemon stops' });
+  const refused = assert.rejects(node.unlock(unlockKey), {
+    message: 'the daemon is shutting down',
+  });
   await eventually(() => assert.equal(node.state().localNodeState, 'pending'));
   await node.stop();
   await refused;

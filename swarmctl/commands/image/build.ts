@@ -85,18 +85,19 @@ async function buildContext(
   file: string | undefined,
 ): Promise<{ dockerfile: string | undefined; tar: Readable }> {
   if (folder === '-') {
-    if (context.input.isTTY) throw new CliError('standard input is a terminal, not a tar');
+    if (context.input.isTTY)
+      throw new CliError('expected a tar archive on stdin, but stdin is a terminal');
     return { dockerfile: file, tar: context.input };
   }
   const isFolder = await stat(folder).then(
     (stats) => stats.isDirectory(),
     () => false,
   );
-  if (!isFolder) throw new CliError(`cannot build from ${folder}: there is no such folder`);
+  if (!isFolder) throw new CliError(`cannot build from ${folder}: no such directory`);
   // As with docker, a path from here and not from the folder.
   const dockerfile = file && relative(resolve(folder), resolve(file)).split(sep).join('/');
   if (dockerfile?.startsWith('../../')) {
-    throw new CliError(`the Dockerfile ${file} has to be in the folder ${folder}, which is sent`);
+    throw new CliError(`the Dockerfile ${file} must be inside the build context ${folder}`);
   }
   const omits = ignoredIn(folder, ['.dockerignore', dockerfile ?? 'Dockerfile']);
   const options = { name: '.', followLink: true, keepOwner: false, omits };

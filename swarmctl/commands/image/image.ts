@@ -60,7 +60,8 @@ function addPush(parent: Command, context: Context): void {
     .action(async (name: string, flags: { allTags?: boolean; quiet?: boolean }) => {
       const image = parseImage(name);
       if (image.digest) throw new CliError('cannot push a digest reference');
-      if (flags.allTags && image.tag) throw new CliError('--all-tags is for a name without a tag');
+      if (flags.allTags && image.tag)
+        throw new CliError('--all-tags requires an image name without a tag');
       if (!image.tag && !flags.allTags && !flags.quiet) print(context, 'Using default tag: latest');
       const answer = await context.api.stream('POST', imagePath(repositoryOf(image), 'push'), {
         query: { tag: flags.allTags ? undefined : versionOf(image) },

@@ -162,7 +162,7 @@ function createBody(name: string, flags: CreateFlags): object {
 function ipamConfig({ auxAddress, gateway, ipRange, subnet: subnets }: CreateFlags): object[] {
   const reserved = Object.entries(toMap(auxAddress));
   if (subnets.length === 0 && gateway.length + ipRange.length + reserved.length > 0) {
-    throw new CliError('--gateway, --ip-range and --aux-address need a --subnet');
+    throw new CliError('--gateway, --ip-range and --aux-address require --subnet');
   }
   // What is in none goes with the first one, and the daemon says what is wrong with it.
   const homeOf = (text: string) =>
@@ -175,7 +175,7 @@ function ipamConfig({ auxAddress, gateway, ipRange, subnet: subnets }: CreateFla
       all.filter((text) => homeOf(text) === i),
     ) as [string[], string[]];
     if (ranges.length + gateways.length > 0) {
-      throw new CliError('every --gateway and --ip-range needs a --subnet that it belongs to');
+      throw new CliError('every --gateway and --ip-range must be within a --subnet');
     }
     const own = reserved.filter(([, address]) => homeOf(address) === i);
     return {

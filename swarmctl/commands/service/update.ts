@@ -188,7 +188,7 @@ async function changeTask(
   flags: UpdateFlags,
 ): Promise<TaskTemplate> {
   const container = task.ContainerSpec;
-  if (!container) throw new CliError('only services of containers can be changed');
+  if (!container) throw new CliError('only container services can be updated');
   const { Placement: placement } = task;
   const spread = (preference: Preference) => preference.Spread.SpreadDescriptor;
   return {

@@ -39,8 +39,8 @@ async function backup(context: Context, flags: BackupFlags): Promise<void> {
   for (const line of describeBackup(manifest)) print(context, `  ${line}`);
   context.err.write(
     manifest.locked
-      ? 'It is locked: recovering it takes the unlock key that the managers have now.\n'
-      : 'It is not encrypted: whoever has this file has every secret of the swarm. (--autolock locks it.)\n',
+      ? 'The backup is encrypted: recovery requires the current unlock key.\n'
+      : 'The backup is not encrypted: anyone with this file can read every secret in the swarm. Enable --autolock to encrypt backups.\n',
   );
 }
 
@@ -50,7 +50,9 @@ async function source(context: Context, { local }: BackupFlags): Promise<Readabl
     return await context.api.stream('GET', '/swarm/backup', { query });
   } catch (error) {
     if (!(error instanceof ApiError) || !/does not have a leader/.test(error.message)) throw error;
-    throw new CliError(`${describeError(error)}\n--local saves what this manager knows.`);
+    throw new CliError(
+      `${describeError(error)}\nUse --local to back up this manager's local state.`,
+    );
   }
 }
 
@@ -58,9 +60,9 @@ async function source(context: Context, { local }: BackupFlags): Promise<Readabl
 async function checkFree(path: string, force: boolean): Promise<void> {
   const there = await stat(path).catch(() => undefined);
   if (!there) return;
-  if (there.isDirectory()) throw new CliError(`${path} is a directory: name a file in it`);
+  if (there.isDirectory()) throw new CliError(`${path} is a directory: specify a file name`);
   if (!there.isFile()) throw new CliError(`${path} is not a file`);
-  if (!force) throw new CliError(`${path} exists: --force replaces it`);
+  if (!force) throw new CliError(`${path} already exists: use --force to overwrite it`);
 }
 
 /** What is in a backup, for people. */
@@ -70,7 +72,7 @@ export function describeBackup(manifest: BackupManifest): string[] {
     .filter(([kind, count]) => count > 0 && kind !== 'cluster')
     .map(([kind, count]) => `${count} ${kind}${count === 1 ? '' : 's'}`);
   return [
-    `cluster ${clusterId}, as manager ${nodeId} knew it at ${createdAt} (log index ${index})`,
+    `cluster ${clusterId}, from manager ${nodeId} at ${createdAt} (log index ${index})`,
     counts.join(', '),
   ];
 }

@@ -40,7 +40,7 @@ async function fromBackup(context: Context, file: string, flags: RecoverFlags): 
   const { Swarm: swarm } = await context.api.get<Info>('/info');
   if (swarm.LocalNodeState !== 'inactive') {
     throw new CliError(
-      'this node is part of a swarm: a backup is recovered on a node that is in none (`swarmctl leave` first)',
+      'this node is part of a swarm: run `swarmctl leave` before recovering from a backup',
     );
   }
   const manifest = await checkBackup(file);
@@ -68,10 +68,12 @@ function consequences({ membership, nodeId }: BackupManifest, flags: RecoverFlag
   const others = membership.members.filter((member) => member.nodeId !== nodeId);
   const addr = flags.advertiseAddr ?? 'the address of this machine';
   return [
-    `node ${nodeId} was reached elsewhere and is at ${addr} now; its old machine must stay off`,
-    ...others.map((member) => `manager ${member.nodeId} (${member.addr}) is a member no more`),
-    'what was written after the backup is lost; tasks that are found running elsewhere are reconciled',
-    'workers come back by themselves if a manager is at an address they know; others must join again',
+    `node ${nodeId} moves to ${addr}; its old machine must stay off`,
+    ...others.map(
+      (member) => `manager ${member.nodeId} (${member.addr}) is removed from the Raft cluster`,
+    ),
+    'changes made after the backup are lost; tasks still running on other nodes are reconciled',
+    'workers reconnect automatically if a manager is at an address they know; other workers must rejoin',
   ];
 }
 
@@ -87,12 +89,12 @@ async function fromSurvivor(context: Context, flags: RecoverFlags): Promise<void
   }
   print(context, `This node (${swarm.NodeID}) becomes the only manager of its swarm:`);
   const addr = flags.advertiseAddr ?? swarm.NodeAddr;
-  print(context, `  - it is reached at ${addr}`);
+  print(context, `  - its address is ${addr}`);
   for (const { NodeID, Addr } of swarm.RemoteManagers ?? []) {
     if (NodeID !== swarm.NodeID)
-      print(context, `  - manager ${NodeID} (${Addr}) is a member no more`);
+      print(context, `  - manager ${NodeID} (${Addr}) is removed from the Raft cluster`);
   }
-  print(context, '  - nothing that was acknowledged and has reached this manager is lost');
+  print(context, '  - every acknowledged write that reached this manager is kept');
   await agree(context, flags);
   const body = {
     ForceNewCluster: true,
@@ -102,20 +104,18 @@ async function fromSurvivor(context: Context, flags: RecoverFlags): Promise<void
   };
   recovered(context, await context.api.post<string>('/swarm/init', { body }));
   const lost =
-    'Lost managers that come back join it by themselves, and keep their labels: they need not leave.';
+    'Lost managers that come back rejoin automatically and keep their labels; they do not need to leave first.';
   print(context, lost);
 }
 
 function whyNoSurvivor({ LocalNodeState: state, Error: error }: Info['Swarm']): string {
   switch (state) {
     case 'inactive':
-      return 'this node is part of no swarm: name the backup to recover from';
+      return 'this node is not part of a swarm: specify a backup file to recover from';
     case 'locked':
       return 'this manager is locked: unlock it first, with `swarmctl swarm unlock`';
     default:
-      return `this node is not a manager that serves: only managers have the state of the swarm${
-        error ? `\n${error}` : ''
-      }`;
+      return `this node is not an active manager: only managers store the swarm state${error ? `\n${error}` : ''}`;
   }
 }
 
@@ -130,6 +130,6 @@ function recovered(context: Context, id: string): void {
   print(context, `Swarm recovered: current node (${id}) is its only manager.`);
   print(
     context,
-    'Add others with `swarmctl join-token manager`, and remove lost ones with `node rm`.',
+    'Add managers with `swarmctl join-token manager`, and remove lost nodes with `swarmctl node rm`.',
   );
 }

@@ -27,16 +27,16 @@ export function rejectBrowserRequests(
 function browserFault(headers: IncomingHttpHeaders, secure: boolean): string | undefined {
   const site = headers['sec-fetch-site'];
   if (site !== undefined && site !== 'none' && site !== 'same-origin') {
-    return 'requests of web pages are not answered';
+    return 'requests from web browsers are rejected';
   }
   if (secure) return undefined;
   const { host, origin } = headers;
   // A page whose name was made to lead to this machine still sends that name.
   if (host !== undefined && !isLocalName(host)) {
-    return `${host} is no name of this machine: use 127.0.0.1 or localhost`;
+    return `${host} is not a local host name: use 127.0.0.1 or localhost`;
   }
   if (origin === undefined || origin === `http://${host}`) return undefined;
-  return 'requests of web pages are not answered';
+  return 'requests from web browsers are rejected';
 }
 
 /** Addresses cannot be made to lead elsewhere, so that any is right. */

@@ -108,7 +108,7 @@ function knownWords(
   const given = values.filter((value) => value !== '');
   const unknown = given.find((value) => !all.includes(value.toLowerCase()));
   if (unknown === undefined) return given.map((value) => value.toLowerCase());
-  throw badRequest(`Invalid ${key} filter: '${unknown}': it is one of ${all.join(', ')}`);
+  throw badRequest(`Invalid ${key} filter: '${unknown}': must be one of ${all.join(', ')}`);
 }
 
 /** `name` or `name=value`. */

@@ -37,7 +37,7 @@ export class Query {
     if (text === '') return undefined;
     if (!/^-?\d{1,15}$/.test(text)) {
       throw badRequest(
-        `invalid value for ${key}: wanted an integer of at most 15 digits, found "${text}"`,
+        `invalid value for ${key}: expected an integer of at most 15 digits, found "${text}"`,
       );
     }
     return Number(text);
@@ -51,7 +51,7 @@ export class Query {
     try {
       return JSON.parse(text);
     } catch {
-      throw badRequest(`invalid value for ${key}: wanted JSON, found "${text}"`);
+      throw badRequest(`invalid value for ${key}: expected JSON, found "${text}"`);
     }
   }
 

@@ -56,5 +56,5 @@ function decode(text: string, header = 'X-Registry-Auth'): Record<string, unknow
   } catch {
     // Falls through to the same answer.
   }
-  throw badRequest(`invalid ${header} header: it is not base 64 of a JSON object`);
+  throw badRequest(`invalid ${header} header: expected a base64-encoded JSON object`);
 }

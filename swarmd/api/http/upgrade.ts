@@ -122,7 +122,7 @@ function nextChunk(socket: Duplex): Promise<Buffer> {
     };
     const onEnd = () => {
       settle();
-      reject(badRequest('the connection ended before the request did'));
+      reject(badRequest('the connection closed before the request was complete'));
     };
     socket.on('data', onData).on('close', onEnd).on('end', onEnd).resume();
   });

@@ -23,7 +23,9 @@ export function checkIpam(configs: readonly IPAMConfig[], families: Families): v
 function faultsOf(config: IPAMConfig, families: Families): string[] {
   if (config.subnet === '') {
     const needs = Boolean(config.range || config.gateway || Object.keys(config.reserved).length);
-    return needs ? ['invalid subnet : it is needed for an ip-range, a gateway or an address'] : [];
+    return needs
+      ? ['invalid subnet : a subnet is required for an ip-range, gateway or auxiliary address']
+      : [];
   }
   const subnet = parseCidr(config.subnet);
   if (!subnet) return [`invalid subnet ${config.subnet}: invalid CIDR block notation`];

@@ -84,7 +84,7 @@ function noManagerFor({ node }: ApiComponents): SwarmError {
     if (error instanceof SwarmError) return error;
     throw error;
   }
-  return new SwarmError('SWM_UNAVAILABLE', 'the manager of this node has just changed; try again');
+  return new SwarmError('SWM_UNAVAILABLE', 'the manager on this node has just changed; try again');
 }
 
 async function createInSwarm({ node }: ApiComponents, json: JsonReader) {
@@ -166,7 +166,9 @@ function localDriver(driver: string): 'bridge' {
     throw forbidden(`only one instance of "${driver}" network is allowed`);
   }
   if (driver !== 'bridge') {
-    throw notFound(`could not find network driver "${driver}": this node has overlay and bridge`);
+    throw notFound(
+      `could not find network driver "${driver}": supported drivers are overlay and bridge`,
+    );
   }
   return driver;
 }

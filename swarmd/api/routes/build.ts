@@ -21,7 +21,7 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
     return progressReply(reply, async (emit) => {
       const progress = quiet ? () => {} : emit;
       if (options.cacheFrom.length > 0) {
-        progress({ stream: 'cachefrom: the steps that were built on this node are reused\n' });
+        progress({ stream: 'cachefrom: using the local build cache of this node\n' });
       }
       const { id, names } = await builder.build(request.raw, options, { progress, signal });
       if (quiet) return emit({ stream: `${id}\n` });
@@ -34,7 +34,8 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
   app.post('/build/prune', async (request) => {
     const query = new Query(request);
     const kept = KEPT_SPACE.find((key) => query.integer(key));
-    if (kept) throw notImplemented(`${kept}: the build cache is removed as a whole`);
+    if (kept)
+      throw notImplemented(`${kept} is not supported: the build cache can only be pruned entirely`);
     // Whether `all` is asked for or not: nothing refers to a part of the cache. It has no labels.
     const filters = new Filters(request, PRUNE_FILTERS);
     const until = untilOf(filters, clock.now()) ?? Number.POSITIVE_INFINITY;

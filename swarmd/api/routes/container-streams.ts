@@ -109,7 +109,7 @@ async function wait(
   );
   openStream(reply, 'application/json');
   const answer = await ended;
-  if (signal.aborted) logger.debug(`nobody waits for container ${id} any more`);
+  if (signal.aborted) logger.debug(`the client stopped waiting for container ${id}`);
   else reply.raw.end(`${JSON.stringify(answer)}\n`);
 }
 

@@ -131,7 +131,7 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.delete<ByName>('/containers/:name', async (request, reply) => {
     const query = new Query(request);
-    if (query.flag('link')) throw badRequest('a link is removed by its names: CONTAINER/ALIAS');
+    if (query.flag('link')) throw badRequest('specify the link to remove as CONTAINER/ALIAS');
     const options = { force: query.flag('force'), volumes: query.flag('v') };
     await engine.remove(request.params.name, options);
     return reply.code(204).send();

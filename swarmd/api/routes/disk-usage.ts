@@ -39,7 +39,7 @@ function buildCache({ bytes, createdAt, usedAt }: BuildCache) {
     {
       ID: 'cache',
       Type: 'regular',
-      Description: 'layers of earlier builds',
+      Description: 'cached layers of previous builds',
       InUse: false,
       Shared: false,
       Size: bytes,

@@ -53,7 +53,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
   app.post('/images/load', (request, reply) => {
     if (new Query(request).has('platform')) {
       throw notImplemented(
-        'images are loaded for the platform of this node: load without --platform',
+        '--platform is not supported by load: images are loaded for the platform of this node',
       );
     }
     // Docker has all failures of it in the stream, where its clients look for them.
@@ -209,7 +209,9 @@ async function importImage(
   const query = new Query(request);
   const source = query.string('fromSrc');
   if (source !== '-') {
-    throw notImplemented(`${source} is not fetched: send it, as with curl … | docker import -`);
+    throw notImplemented(
+      `importing from a URL is not supported (${source}): pipe it in, as in curl … | docker import -`,
+    );
   }
   await progressReply(reply, async (emit) => {
     const id = await node.engine.images.import(request.raw, {
@@ -232,7 +234,7 @@ async function save(
   names: readonly string[],
   request: FastifyRequest,
 ): Promise<AsyncIterable<Buffer>> {
-  if (names.length === 0) throw badRequest('no image was named');
+  if (names.length === 0) throw badRequest('no image specified');
   if (new Query(request).has('platform')) {
     for (const name of names) await find(components, name, request);
   }

@@ -13,7 +13,9 @@ export const pluginRoutes: RouteGroup = (app) => {
   app.all<ByWildcard>('/plugins/*', async ({ method, params }) => {
     const path = params['*'];
     if (['create', 'privileges', 'pull'].includes(path)) {
-      throw notImplemented('this engine has no plugins: volumes, networks and logs are its own');
+      throw notImplemented(
+        'plugins are not supported: only the built-in volume, network and log drivers are available',
+      );
     }
     const name = method === 'DELETE' ? path : path.replace(/\/[^/]*$/, '');
     throw notFound(`plugin "${name}" not found`);

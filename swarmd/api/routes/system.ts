@@ -75,7 +75,7 @@ export const systemRoutes: RouteGroup = (app, components) => {
   });
 
   app.post('/session', async () => {
-    throw notImplemented('this engine has no BuildKit: build with DOCKER_BUILDKIT=0');
+    throw notImplemented('BuildKit is not supported: build with DOCKER_BUILDKIT=0');
   });
 };
 

@@ -34,7 +34,7 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
   app.post('/volumes/create', async (request, reply) => {
     const body = await readOptionalJson(request);
     if (body?.has('ClusterVolumeSpec')) {
-      throw notImplemented('cluster volumes are not supported: they need a storage plugin');
+      throw notImplemented('cluster volumes are not supported: they require a storage plugin');
     }
     const name = body?.string('Name') ?? '';
     const driver = body?.string('Driver') ?? '';

@@ -91,9 +91,9 @@ test('what a build cannot do is refused with the reason', async () => {
     [{ version: '2' }, 501, /DOCKER_BUILDKIT=0/],
     [{ cachefrom: '{}' }, 400, /cachefrom/],
     [{ squash: '1' }, 501, /not squashed/],
-    [{ buildargs: '{' }, 400, /wanted JSON/],
+    [{ buildargs: '{' }, 400, /expected JSON/],
     [{ buildargs: '{"A":1}' }, 400, /must be a string/],
-    [{ memory: 'much' }, 400, /wanted an integer/],
+    [{ memory: 'much' }, 400, /expected an integer/],
   ];
   for (const [fields, status, message] of refused) {
     const answer = await call('POST', query(fields));

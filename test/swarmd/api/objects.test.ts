@@ -50,7 +50,7 @@ test('filters with a few values refuse all others', async () => {
     assert.equal(status, 400);
     return json.message;
   };
-  const role = "Invalid role filter: 'boss': it is one of worker, manager";
+  const role = "Invalid role filter: 'boss': must be one of worker, manager";
   assert.equal(await refusal('nodes', { role: { boss: true } }), role);
   assert.match(await refusal('nodes', { membership: { x: true } }), /^Invalid membership filter/);
   assert.match(await refusal('services', { mode: { x: true } }), /^Invalid mode filter: 'x'/);

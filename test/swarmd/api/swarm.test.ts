@@ -75,13 +75,13 @@ test('init refuses what can never be right', async () => {
   const caConfig = (CAConfig: object) => refusal({ Spec: { CAConfig } });
   assert.match(
     await caConfig({ ExternalCAs: [{ Protocol: 'cfssl', URL: 'https://ca.example/sign' }] }),
-    /the external CA at https:\/\/ca.example\/sign names no root CA/,
+    /the external CA at https:\/\/ca.example\/sign has no cacert/,
   );
   assert.match(
     await caConfig({ ExternalCAs: [{ Protocol: 'cfssl', URL: 'http://ca.example/sign' }] }),
     /invalid URL of an external CA/,
   );
-  assert.match(await caConfig({ SigningCACert: 'x' }), /makes its root CA itself/);
+  assert.match(await caConfig({ SigningCACert: 'x' }), /a root CA cannot be supplied at init/);
 });
 
 const ALREADY =

@@ -38,7 +38,7 @@ export async function testCluster(t: TestContext, clock = systemClock): Promise<
     logger: silentLogger,
     route: (request, response) => worker.app.routing(request, response),
     keepImage: async ({ bytes, reference }) => {
-      if (bytes > DISK_BYTES) throw new Error('the disk is too full');
+      if (bytes > DISK_BYTES) throw new Error('not enough disk space');
       await worker.node.engine.images.pull(reference, {});
     },
   });

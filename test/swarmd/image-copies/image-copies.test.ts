@@ -52,7 +52,7 @@ async function cluster(
     });
     node.become({ nodeId, role: 'manager' }, manager);
     const keep = async (place: string) => {
-      if (full.has(place)) throw new Error('the disk is too full');
+      if (full.has(place)) throw new Error('not enough disk space');
       holders.add(place);
     };
     return new ImageCopies({ node, clock, logger: silentLogger, keep });

@@ -111,7 +111,7 @@ const refused: [string, Partial<AddressRequest>, InterfaceAddress[], RegExp][] =
     'to listen by IPv4 alone and be known by IPv6',
     { listenAddr: '10.1.0.5:2377', advertiseAddr: 'fd00::5' },
     [ETH0],
-    /would listen on 10\.1\.0\.5 alone/,
+    /would listen only on 10\.1\.0\.5 but/,
   ],
   ['a data path with a port', { dataPathAddr: 'eth0:1' }, [ETH0], /data path address must be/],
 ];

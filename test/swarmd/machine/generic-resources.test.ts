@@ -12,9 +12,9 @@ test('what a node offers is named one by one, or an amount', () => {
   assert.deepEqual(offered, [gpu('GPU-1'), gpu('GPU-2'), disks]);
   const refuses = (message: RegExp, ...terms: string[]) =>
     assert.throws(() => parseGenericResources(terms), message);
-  refuses(/written kind=value/, 'gpu');
-  refuses(/written kind=value/, 'gpu=1=2');
-  refuses(/gpu is one amount or several names that differ, not GPU-1, 2/, 'gpu=GPU-1', 'gpu=2');
+  refuses(/Expected kind=value/, 'gpu');
+  refuses(/Expected kind=value/, 'gpu=1=2');
+  refuses(/gpu must be one count or a list of distinct names, not GPU-1, 2/, 'gpu=GPU-1', 'gpu=2');
   refuses(/not GPU-1, GPU-1/, 'gpu=GPU-1', 'gpu=GPU-1');
 });
 

@@ -5,7 +5,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import { Changes } from '../../../swarmd/membership/changes.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
-const REASON = new SwarmError('SWM_UNAVAILABLE', 'this node was told to leave');
+const REASON = new SwarmError('SWM_UNAVAILABLE', 'cancelled by a request to leave the swarm');
 
 test('changes come one at a time', async () => {
   const { changes } = bench();
@@ -13,7 +13,7 @@ test('changes come one at a time', async () => {
   const running = changes.run(first.change);
   await assert.rejects(
     changes.run(async () => 'second'),
-    { code: 'SWM_UNAVAILABLE', message: 'this node is joining or leaving a swarm just now' },
+    { code: 'SWM_UNAVAILABLE', message: 'this node is currently joining or leaving a swarm' },
   );
   first.end('first');
   assert.equal(await running, 'first');

@@ -27,7 +27,7 @@ test('one that lost its log while it was demoted comes in when it is promoted ag
   bench.outcome = REFUSED;
   await bench.keeper.start(RESTART);
   assert.equal(bench.keeper.manager, undefined, 'the node starts all the same, and may hear of it');
-  assert.match(bench.keeper.trouble, /is tried again: Permission denied/);
+  assert.match(bench.keeper.trouble, /will be retried: Permission denied/);
   await passing(bench, () => assert.ok(bench.made.length >= 3));
   // Promoted again: its certificate says manager, as before, so nobody tells it anything.
   bench.outcome = undefined;

@@ -13,7 +13,7 @@ test('a manager replicates an image to a worker, or gets its error', async (t) =
   await api.copyImage(WORKER_ID, { reference, bytes: DISK_BYTES }, signal);
   assert.equal(await count(), before + 1);
   const large = { reference, bytes: DISK_BYTES + 1 };
-  await assert.rejects(api.copyImage(WORKER_ID, large, signal), /the disk is too full/);
+  await assert.rejects(api.copyImage(WORKER_ID, large, signal), /not enough disk space/);
   cut();
   await assert.rejects(api.copyImage(WORKER_ID, { reference, bytes: 1 }, signal), /is unreachable/);
 });

@@ -66,7 +66,7 @@ test('who may reach the API: every address with every set of flags', async (t) =
     }
     const unix = outcome(['unix:///x.sock'], flags);
     if (set === 0) assert.equal(unix, 'file');
-    else assert.match(unix, set === 7 ? /no -H names one/ : / (is|are) missing/);
+    else assert.match(unix, set === 7 ? /require a tcp:\/\/ address in -H/ : / (is|are) missing/);
   }
   assert.equal(outcome([], {}), 'file');
   for (const wrong of ['fd://3', 'unix://x.sock', 'tcp://1.2.3.4:99999', '0.0.0.0:2375']) {
@@ -128,7 +128,7 @@ test('the socket is for the group that is named, or else for swarm where there i
   assert.equal(gidOf(undefined, 'root:x:0:\n'), undefined);
   assert.equal(gidOf('adm', groups), 4);
   assert.equal(gidOf('1234', groups), 1234);
-  assert.throws(() => gidOf('admins', groups), { message: 'there is no group admins' });
+  assert.throws(() => gidOf('admins', groups), { message: 'group admins does not exist' });
 });
 
 test('the cluster is served to whom the node is, and never without certificates', async (t) => {

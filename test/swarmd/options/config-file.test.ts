@@ -33,21 +33,27 @@ node-generic-resource:
 });
 
 const FAULTS: readonly [text: string, message: RegExp][] = [
-  ['\n  labels: {a: b}', /^swarmd.yaml:2:3: there is no option "labels"; there are state-dir, /],
-  ['config: other.yaml', /^swarmd.yaml:1:1: there is no option "config"/],
-  ['log-level: info\ngossip-port: 99999', /^swarmd.yaml:2:14: gossip-port: A port is a number/],
-  ['log-level: loud', /:1:12: log-level: A level is one of trace, debug, info, warn, error/],
-  ['balancer: haproxy', /:1:11: balancer: It is nftables or ipvs/],
-  ['log-level: [info]', /:1:12: log-level is one value, as in "log-level: info"$/],
-  ['log-level:', /: log-level is one value/],
+  [
+    '\n  labels: {a: b}',
+    /^swarmd.yaml:2:3: unknown option "labels"; valid options are state-dir, /,
+  ],
+  ['config: other.yaml', /^swarmd.yaml:1:1: unknown option "config"/],
+  ['log-level: info\ngossip-port: 99999', /^swarmd.yaml:2:14: gossip-port: Expected a port from 1/],
+  ['log-level: loud', /:1:12: log-level: Expected one of trace, debug, info, warn, error/],
+  ['balancer: haproxy', /:1:11: balancer: Expected nftables or ipvs/],
+  ['log-level: [info]', /:1:12: log-level must be one value, as in "log-level: info"$/],
+  ['log-level:', /: log-level must be one value/],
   ['label: {a: {b: c}}', /:1:12: label is a list, as in "label: {rack: a12, disk: ssd}"$/],
-  ['label: rack', /:1:8: label: A label is written key=value/],
+  ['label: rack', /:1:8: label: Expected key=value/],
   ['insecure-registry: {a: b}', /:1:20: insecure-registry is a list/],
   ['host:\n  - unix:///a.sock\n  - 0.0.0.0:2375', /:3:5: host: cannot listen on 0.0.0.0:2375/],
-  ['node-generic-resource: {gpu: [a, a]}', /:1:34: node-generic-resource: gpu is one amount or/],
+  [
+    'node-generic-resource: {gpu: [a, a]}',
+    /:1:34: node-generic-resource: gpu must be one count or/,
+  ],
   ['log-level: info\nlog-level: warn', /^swarmd.yaml:2:1: Map keys must be unique/],
   ['label: [a=b', /^swarmd.yaml:\d+:\d+: Flow sequence/],
-  ['- log-level', /^swarmd.yaml:1:1: an option is written "name: value"/],
+  ['- log-level', /^swarmd.yaml:1:1: expected "name: value"/],
 ];
 
 for (const [text, message] of FAULTS) {

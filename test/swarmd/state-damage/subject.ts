@@ -150,7 +150,7 @@ async function settled(run: DaemonRun, isManager: boolean): Promise<Observation>
 /** An error must name the file, or the database it is of, say what to do, and end the attempts. */
 async function refused(run: DaemonRun, file: string, error: string): Promise<Outcome> {
   const before = run.cpuSeconds;
-  const attempts = count(run.output, 'could not start|is damaged');
+  const attempts = count(run.output, 'could not start|failed to start|is damaged');
   await pause(SETTLE_MS);
   const share = (run.cpuSeconds - before) / (SETTLE_MS / 1_000);
   if (run.exitCode !== undefined) return { verdict: 'WRONG', text: 'reported, and then ended' };
@@ -160,7 +160,7 @@ async function refused(run: DaemonRun, file: string, error: string): Promise<Out
       text: `takes ${Math.round(100 * share)} % of a processor: ${error}`,
     };
   }
-  if (count(run.output, 'could not start|is damaged') > attempts) {
+  if (count(run.output, 'could not start|failed to start|is damaged') > attempts) {
     return { verdict: 'WRONG', text: `tries again and again: ${error}` };
   }
   return { verdict: isClear(error, file) ? 'refused' : 'WRONG', text: error };

@@ -30,5 +30,5 @@ test('a socket that systemd passes is taken, unless other machines could reach i
   const tcp = openSocket({ protocol: 'tcp', address: '127.0.0.1', port: 0 }).fd;
   onEnd(t, () => [unix, tcp].forEach(closeSync));
   assert.equal(takenBy(unix), '[3]\n');
-  assert.match(takenBy(tcp), /systemd passed a socket that is no Unix socket/);
+  assert.match(takenBy(tcp), /systemd passed a socket that is not a Unix socket/);
 });

@@ -31,14 +31,14 @@ function supervised(env: NodeJS.ProcessEnv) {
 
 test('systemd is told of start, reload, end and state, each once', () => {
   const { supervisor, heard } = supervised({ NOTIFY_SOCKET: '@here' });
-  supervisor.status('In no swarm: nothing\nREADY=1');
-  supervisor.status('In no swarm: nothing\nREADY=1');
+  supervisor.status('Not in a swarm: nothing\nREADY=1');
+  supervisor.status('Not in a swarm: nothing\nREADY=1');
   supervisor.ready();
   supervisor.reloading();
   supervisor.ready();
   supervisor.stopping();
   assert.deepEqual(heard, [
-    '@here STATUS=In no swarm: nothing READY=1',
+    '@here STATUS=Not in a swarm: nothing READY=1',
     '@here READY=1',
     '@here RELOADING=1\nMONOTONIC_USEC=123',
     '@here READY=1',
