@@ -14,16 +14,16 @@ export interface PruneFlags {
 export interface PruneInit<T> {
   readonly path: string;
   readonly description: string;
-  /** What --all means; without it there is no such option. */
+  /** Help text of --all; the option exists only if this is set. */
   readonly all?: string;
   readonly warning: (flags: PruneFlags) => string;
-  /** Filters that the options stand for. */
+  /** Filters implied by the flags. */
   readonly filters?: (flags: PruneFlags) => string[];
-  /** What is printed of the answer, by lines. */
+  /** Formats the response as output lines. */
   readonly report: (answer: T) => readonly string[];
 }
 
-/** `prune`: says what it will do, and asks first. */
+/** `prune`: prints a warning and asks for confirmation first. */
 export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T>): void {
   const command = parent
     .command('prune')

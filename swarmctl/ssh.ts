@@ -55,9 +55,9 @@ class SshConnection extends Duplex {
     super();
     this.#ssh = ssh;
     [this.#stdin, this.#stdout, this.#stderr] = ssh.stdio as unknown as [Socket, Socket, Socket];
-    let said = '';
+    let stderrTail = '';
     this.#stderr.on('data', (chunk) => {
-      said = `${said}${chunk}`.slice(-STDERR_MAX);
+      stderrTail = `${stderrTail}${chunk}`.slice(-STDERR_MAX);
     });
     this.#stdout.on('data', (chunk) => {
       if (!this.push(chunk)) this.#stdout.pause();
@@ -69,7 +69,7 @@ class SshConnection extends Duplex {
       if (code === 0) this.push(null);
       else
         this.destroy(
-          new CliError(`${host}: ${said.trim() || `ssh exited with ${code ?? signal}`}`),
+          new CliError(`${host}: ${stderrTail.trim() || `ssh exited with ${code ?? signal}`}`),
         );
     });
   }

@@ -12,9 +12,9 @@ export interface Target extends TlsFlags {
   readonly ofCluster: boolean;
 }
 
-type Place = Omit<Target, 'ofCluster'>;
+type Endpoint = Omit<Target, 'ofCluster'>;
 
-const FLAGS: Readonly<Record<string, keyof Place>> = {
+const FLAGS: Readonly<Record<string, keyof Endpoint>> = {
   '-H': 'host',
   '--host': 'host',
   '--tlscacert': 'tlscacert',
@@ -31,7 +31,7 @@ export async function findTarget(
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<{ target: Target; rest: readonly string[] }> {
-  const given: { -readonly [K in keyof Place]?: string } = {};
+  const given: { -readonly [K in keyof Endpoint]?: string } = {};
   let ofCluster = false;
   let rest = argv;
   for (;;) {
@@ -74,7 +74,7 @@ interface ContextFile {
 }
 
 /** What `docker context use` chose, or $DOCKER_CONTEXT. */
-async function contextOf(env: NodeJS.ProcessEnv): Promise<Place> {
+async function contextOf(env: NodeJS.ProcessEnv): Promise<Endpoint> {
   const folder = dockerConfigDirectory(env);
   const config = () => readJsonFile<{ currentContext?: string }>(join(folder, 'config.json'));
   const name = env['DOCKER_CONTEXT'] || config()?.currentContext || 'default';

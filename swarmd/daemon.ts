@@ -179,7 +179,7 @@ export class Daemon implements Startable {
       keep: (nodeId, image, signal) =>
         nodeId === node.state().nodeId
           ? keepImage(image, signal)
-          : this.#askForCopy(nodeId, image, signal),
+          : this.#requestCopy(nodeId, image, signal),
     });
     if (members) await this.#imageCopies.start();
     if (metrics) await this.#serveMetrics(metrics);
@@ -193,7 +193,7 @@ export class Daemon implements Startable {
     this.#logger.level = running.logLevel;
     this.#engine?.setInsecureRegistries(running.insecureRegistry);
     this.#systemInfo = await systemInfoWith(running);
-    this.#node?.describeAgain();
+    this.#node?.refreshDescription();
     this.#logger.info({ changed: taken.join(', ') || 'nothing' }, 'configuration reloaded');
     if (waiting.length > 0) this.#logger.warn(`${waiting.join(', ')}: requires a restart`);
   }
@@ -210,7 +210,7 @@ export class Daemon implements Startable {
     await this.#watch.stop();
   }
 
-  async #askForCopy(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void> {
+  async #requestCopy(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void> {
     if (!this.#clusterApi)
       throw new Error('this manager cannot call other nodes: cluster-api is disabled');
     await this.#clusterApi.copyImage(nodeId, image, signal);

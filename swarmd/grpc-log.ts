@@ -3,8 +3,8 @@ import { setLogger } from '@grpc/grpc-js';
 import type { Logger } from '../common/logger.ts';
 
 /**
- * What grpc-js has to say goes to `logger`, and not to stderr; it has one logger in a process. Its errors
- * are warnings here: what failed by them is reported by whoever called.
+ * Sends grpc-js logs to `logger` instead of stderr; grpc-js has one logger per process. Its errors are
+ * logged as warnings, because the caller reports the failed call.
  */
 export function setGrpcLogger(logger: Logger): void {
   const own = logger.child({ module: 'grpc' });

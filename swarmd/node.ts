@@ -57,7 +57,7 @@ export class SwarmNode implements SwarmNodeApi {
   readonly #init: SwarmNodeInit;
   readonly #factory: MembershipFactory;
   readonly #changes: Changes;
-  readonly #standing = new NodeState();
+  readonly #status = new NodeState();
   readonly #starts: StartAttempts;
 
   constructor(components: MembershipComponents, init: SwarmNodeInit) {
@@ -66,12 +66,12 @@ export class SwarmNode implements SwarmNodeApi {
     this.#changes = new Changes(components);
     this.#factory = new MembershipFactory(components, {
       ...init,
-      managers: () => this.#standing.membership?.managers,
-      onChange: () => this.#standing.tell(),
+      managers: () => this.#status.membership?.managers,
+      onChange: () => this.#status.notify(),
     });
     this.#starts = new StartAttempts({
       ...components,
-      standing: this.#standing,
+      status: this.#status,
       reload: ({ record, unlockKey }) => this.#restore(record, unlockKey),
       isFinal: (error) => this.#isUnreadable(error),
     });
@@ -86,7 +86,7 @@ export class SwarmNode implements SwarmNodeApi {
   }
 
   get manager(): ManagerApi | undefined {
-    return this.#standing.manager;
+    return this.#status.manager;
   }
 
   systemInfo(): SystemInfo {
@@ -94,16 +94,16 @@ export class SwarmNode implements SwarmNodeApi {
   }
 
   /** To be called when `systemInfo` has changed. */
-  describeAgain(): void {
-    this.#standing.membership?.describeAgain();
+  refreshDescription(): void {
+    this.#status.membership?.refreshDescription();
   }
 
   state(): SwarmNodeState {
-    return this.#standing.state();
+    return this.#status.state();
   }
 
   onState(listener: () => void): () => void {
-    return this.#standing.onChange(listener);
+    return this.#status.onChange(listener);
   }
 
   /**
@@ -113,7 +113,7 @@ export class SwarmNode implements SwarmNodeApi {
   async start(): Promise<void> {
     const { stateDir } = this.#init;
     const { logger } = this.#components;
-    const standing = this.#standing;
+    const status = this.#status;
     await clearLeftovers(stateDir);
     try {
       const stored = await readNodeRecord(stateDir);
@@ -123,9 +123,9 @@ export class SwarmNode implements SwarmNodeApi {
         return await removeMembership(stateDir);
       }
       const record = await relocated(stored, { stateDir, logger });
-      standing.set('pending');
-      standing.membership = await this.#restore(record);
-      if (standing.membership) this.#starts.begin(standing.membership);
+      status.set('pending');
+      status.membership = await this.#restore(record);
+      if (status.membership) this.#starts.begin(status.membership);
     } catch (error) {
       if (!this.#isUnreadable(error)) throw error;
     }
@@ -135,15 +135,15 @@ export class SwarmNode implements SwarmNodeApi {
     const reason = new SwarmError('SWM_UNAVAILABLE', 'the daemon is shutting down');
     this.#starts.close();
     await this.#changes.interrupt(reason);
-    await this.#standing.membership?.stop();
+    await this.#status.membership?.stop();
   }
 
   init(request: InitRequest): Promise<string> {
     return this.#changes.run(async (signal) => {
-      const standing = this.#standing;
-      if (standing.locked) throw unlockKeyNeeded();
-      if (standing.damage) throw standing.damage;
-      const { membership: present } = standing;
+      const status = this.#status;
+      if (status.locked) throw unlockKeyNeeded();
+      if (status.damage) throw status.damage;
+      const { membership: present } = status;
       if (request.forceNewCluster && present) {
         return this.#forceNewCluster(request, present, signal);
       }
@@ -176,9 +176,9 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#changes.runWithin(JOIN_TIMEOUT_MS, async (signal) => {
       const record = nodeRecord(request, 0, request.remoteAddrs.map(managerAddr));
       const { stateDir } = this.#init;
-      const standing = this.#standing;
+      const status = this.#status;
       await removeMembership(stateDir);
-      standing.set('pending');
+      status.set('pending');
       let securityConfig: SecurityConfig | undefined;
       try {
         securityConfig = await SecurityConfig.join(this.#factory.securityComponents(record), {
@@ -191,13 +191,13 @@ export class SwarmNode implements SwarmNodeApi {
         const mode: ManagerMode = { type: 'join', remotes: record.managers };
         await this.#enter(this.#factory.create(record, securityConfig, mode), record, signal);
       } catch (error) {
-        if (!standing.membership) {
+        if (!status.membership) {
           await removeMembership(stateDir);
           // If it got a certificate, it uses it to have its node removed again.
           await securityConfig?.withdraw();
           // The request may have been answered already, saying that joining goes on in the background.
           const why = signal.aborted ? '' : `joining a swarm failed: ${errorMessage(error)}`;
-          standing.set('inactive', why);
+          status.set('inactive', why);
         }
         throw error;
       }
@@ -210,32 +210,32 @@ export class SwarmNode implements SwarmNodeApi {
     const interrupted = await this.#changes.interrupt(reason);
     await this.#changes.run(async () => {
       await this.#starts.end();
-      const standing = this.#standing;
-      const { membership } = standing;
-      if (standing.damage && !force) throw standing.damage;
-      if (standing.locked || standing.damage) return this.#leaveUnopened();
+      const status = this.#status;
+      const { membership } = status;
+      if (status.damage && !force) throw status.damage;
+      if (status.locked || status.damage) return this.#leaveUnopened();
       if (!membership) {
         if (interrupted) return;
         throw new SwarmError('SWM_NOT_MANAGER', 'This node is not part of a swarm');
       }
       await membership.leave(force);
-      standing.membership = undefined;
+      status.membership = undefined;
       await removeMembership(this.#init.stateDir);
-      standing.set('inactive');
+      status.set('inactive');
     });
   }
 
   /** A manager that has no quorum yet is unlocked all the same: it serves when it has one. */
   unlock(key: string): Promise<void> {
     return this.#changes.run(async (signal) => {
-      const standing = this.#standing;
-      if (!standing.locked) throw new SwarmError('SWM_CONFLICT', 'swarm is not locked');
-      const membership = await this.#restore(standing.locked.record, parseUnlockKey(key));
+      const status = this.#status;
+      if (!status.locked) throw new SwarmError('SWM_CONFLICT', 'swarm is not locked');
+      const membership = await this.#restore(status.locked.record, parseUnlockKey(key));
       if (!membership)
         throw new SwarmError('SWM_INTERNAL', 'the certificate of this node is missing');
-      standing.open();
-      standing.membership = membership;
-      standing.set('pending');
+      status.open();
+      status.membership = membership;
+      status.set('pending');
       this.#starts.begin(membership);
       await this.#attempted(signal);
     });
@@ -256,11 +256,11 @@ export class SwarmNode implements SwarmNodeApi {
 
   /** Resolves once the first attempt to start succeeded; rejects when it failed. */
   async #attempted(signal: AbortSignal): Promise<void> {
-    const standing = this.#standing;
+    const status = this.#status;
     let unsubscribe = () => {};
     const attempted = new Promise<void>((resolve) => {
       unsubscribe = this.onState(() => {
-        if (standing.phase !== 'pending') resolve();
+        if (status.phase !== 'pending') resolve();
       });
     });
     try {
@@ -268,29 +268,29 @@ export class SwarmNode implements SwarmNodeApi {
     } finally {
       unsubscribe();
     }
-    if (standing.phase === 'active') return;
-    const message = `swarm component could not be started: ${standing.error || standing.phase}`;
+    if (status.phase === 'active') return;
+    const message = `swarm component could not be started: ${status.error || status.phase}`;
     throw new SwarmError('SWM_UNAVAILABLE', message);
   }
 
   /** Starts a new membership whole, or leaves nothing of it behind. */
   async #enter(membership: Membership, record: NodeRecord, signal: AbortSignal): Promise<void> {
-    const standing = this.#standing;
+    const status = this.#status;
     await writeNodeRecord(this.#init.stateDir, record);
-    standing.set('pending');
-    standing.membership = membership;
+    status.set('pending');
+    status.membership = membership;
     try {
       await membership.start();
       await membership.ready(signal);
       await membership.keep();
-      standing.set('active');
+      status.set('active');
     } catch (error) {
-      standing.membership = undefined;
+      status.membership = undefined;
       await membership.leave(true).catch((failure: unknown) => {
         this.#components.logger.warn({ err: errorMessage(failure) }, 'undoing a failed join');
       });
       await removeMembership(this.#init.stateDir);
-      standing.set('inactive');
+      status.set('inactive');
       throw error;
     }
   }
@@ -299,7 +299,7 @@ export class SwarmNode implements SwarmNodeApi {
   #isUnreadable(error: unknown): boolean {
     if (!isSwarmError(error, 'SWM_DAMAGED', 'SWM_NEWER_FORMAT')) return false;
     this.#components.logger.error({ err: error.message }, 'the swarm state cannot be loaded');
-    this.#standing.damaged(error);
+    this.#status.damaged(error);
     return true;
   }
 
@@ -310,19 +310,19 @@ export class SwarmNode implements SwarmNodeApi {
     } catch (error) {
       if (!isSwarmError(error, 'SWM_LOCKED')) throw error;
       const identity = await SecurityConfig.peek(swarmDir(this.#init.stateDir));
-      this.#standing.lock({ nodeId: identity?.nodeId ?? '', record });
+      this.#status.lock({ nodeId: identity?.nodeId ?? '', record });
       return undefined;
     }
   }
 
   /** Loads and starts the membership on disk again, after a change of it failed. */
   async #goBackTo(record: NodeRecord, unlockKey: Uint8Array | undefined): Promise<void> {
-    const standing = this.#standing;
+    const status = this.#status;
     try {
-      standing.membership = await this.#restore(record, unlockKey);
-      if (standing.membership) this.#starts.begin(standing.membership);
+      status.membership = await this.#restore(record, unlockKey);
+      if (status.membership) this.#starts.begin(status.membership);
     } catch (error) {
-      if (!this.#isUnreadable(error)) standing.set('error', errorMessage(error));
+      if (!this.#isUnreadable(error)) status.set('error', errorMessage(error));
     }
   }
 
@@ -331,9 +331,9 @@ export class SwarmNode implements SwarmNodeApi {
     const { engine, logger, netdriver } = this.#components;
     await sweepContainers({ engine, logger }, new Set());
     await netdriver.leaveSwarm();
-    this.#standing.open();
+    this.#status.open();
     await removeMembership(this.#init.stateDir);
-    this.#standing.set('inactive');
+    this.#status.set('inactive');
   }
 
   /** What the request leaves open stays as it is. */
@@ -348,9 +348,9 @@ export class SwarmNode implements SwarmNodeApi {
       });
     }
     await this.#starts.end();
-    const standing = this.#standing;
-    const old = standing.membership;
-    if (!old) throw standing.damage ?? unlockKeyNeeded();
+    const status = this.#status;
+    const old = status.membership;
+    if (!old) throw status.damage ?? unlockKeyNeeded();
     const { advertiseAddr, listenAddr, dataPathAddr, dataPathPort } = old.record;
     const kept = {
       advertiseAddr: request.advertiseAddr || advertiseAddr,
@@ -360,11 +360,11 @@ export class SwarmNode implements SwarmNodeApi {
     const record = nodeRecord(kept, request.dataPathPort || dataPathPort, []);
     requireSameAddressFamily(old.record, record);
     await old.stop();
-    standing.set('pending');
+    status.set('pending');
     let membership: Membership | undefined;
     try {
       membership = await this.#factory.load(record, old.unlockKey, { type: 'force-new-cluster' });
-      standing.membership = membership;
+      status.membership = membership;
       await membership.start();
       await membership.ready(signal);
     } catch (error) {
@@ -372,7 +372,7 @@ export class SwarmNode implements SwarmNodeApi {
       await this.#goBackTo(old.record, (membership ?? old).unlockKey);
       throw error;
     }
-    standing.set('active');
+    status.set('active');
     await writeNodeRecord(this.#init.stateDir, membership.record);
     return membership.nodeId;
   }

@@ -9,7 +9,7 @@ import { explain } from './explain.ts';
 import { setGrpcLogger } from './grpc-log.ts';
 import { readOptions } from './options/read-options.ts';
 import { statusLine } from './supervision/status-line.ts';
-import { takeSupervision } from './supervision/supervision.ts';
+import { consumeSupervisionEnv } from './supervision/supervision.ts';
 import { Supervisor } from './supervision/supervisor.ts';
 
 const STDOUT = 1;
@@ -33,7 +33,7 @@ export async function run(argv: readonly string[]): Promise<void> {
   try {
     const options = readOptions(argv);
     logger.level = options.logLevel;
-    const supervision = takeSupervision(process.env, process.pid);
+    const supervision = consumeSupervisionEnv(process.env, process.pid);
     const monotonicUs = () => process.hrtime.bigint() / 1_000n;
     const supervisor = new Supervisor(
       { clock: systemClock, logger, monotonicUs, send: sendDatagram },
@@ -48,7 +48,7 @@ export async function run(argv: readonly string[]): Promise<void> {
       options,
     );
     const started = daemon.start().then(() => supervisor.ready());
-    heedSignals({ daemon, logger, supervisor, argv }, started);
+    handleSignals({ daemon, logger, supervisor, argv }, started);
     await started;
   } catch (error) {
     logger.fatal({ err: error }, 'swarmd could not start');
@@ -59,7 +59,7 @@ export async function run(argv: readonly string[]): Promise<void> {
   }
 }
 
-function heedSignals(running: Running, started: Promise<void>): void {
+function handleSignals(running: Running, started: Promise<void>): void {
   const { daemon, logger, supervisor } = running;
   let stopping = false;
   const stop = (signal: string) => {

@@ -1,7 +1,7 @@
 import type { YieldTurn } from '../common/async/yield-turn.ts';
 
 export interface TurnQueueInit {
-  /** Called with the name of the work that goes on now. */
+  /** Called with the name of the job that resumes. */
   readonly onTurn?: (what: string) => void;
 }
 
@@ -11,8 +11,8 @@ interface Waiting {
 }
 
 /**
- * Turns of the event loop for all the long works of a process: one of them goes on per turn, in the
- * order of their asking. Slices of works that run beside each other so never add up to one stretch.
+ * Shares event loop turns among the long-running jobs of a process: one job resumes per turn, in FIFO
+ * order, so the slices of concurrent jobs never add up to one stall.
  */
 export class TurnQueue {
   readonly #onTurn: (what: string) => void;
@@ -22,10 +22,10 @@ export class TurnQueue {
     this.#onTurn = init.onTurn ?? (() => undefined);
   }
 
-  /** Resolves in a turn of the event loop that no other work has. */
+  /** Resolves in an event loop turn reserved for this job. */
   readonly next: YieldTurn = (what = 'unnamed work') =>
     new Promise((resolve) => {
-      // Whoever asks during its own turn gets a later one: immediates do not run twice in a turn.
+      // A job that yields during its own turn gets a later one: immediates do not run twice in a turn.
       if (this.#waiting.push({ what, resolve }) === 1) setImmediate(this.#grant);
     });
 

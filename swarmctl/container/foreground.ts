@@ -39,7 +39,7 @@ export async function runInForeground(
   const stops: (() => void)[] = [];
   try {
     await init.start?.();
-    stops.push(...accompany(context, container, init));
+    stops.push(...startForwarding(context, container, init));
     if ((await session) === 'ended') return await waiting.exitCode;
     context.err.write(`${READ_ESCAPE}\n`);
     return 0;
@@ -51,7 +51,11 @@ export async function runInForeground(
   }
 }
 
-function accompany(context: Context, container: string, init: ForegroundInit): (() => void)[] {
+function startForwarding(
+  context: Context,
+  container: string,
+  init: ForegroundInit,
+): (() => void)[] {
   const resize = (query: { h: number; w: number }) =>
     context.api.post(containerPath(container, 'resize'), { query });
   const kill = (signal: string) =>

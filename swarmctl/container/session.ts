@@ -65,17 +65,17 @@ export function followSize(
   init: { readonly redraw?: boolean } = {},
 ): () => void {
   let last: Promise<unknown> = Promise.resolve();
-  const tell = (more = 0) => {
+  const sendSize = (more = 0) => {
     const { rows = 0, columns = 0 } = out;
     if (rows === 0 || columns === 0) return;
     const size = { h: rows + more, w: columns + more };
     // A process that has just ended has no terminal any more, and nobody needs to know.
     last = last.then(() => resize(size)).catch(() => {});
   };
-  const onResize = () => tell();
+  const onResize = () => sendSize();
   if (!isTerminal) return () => {};
-  if (init.redraw) tell(1);
-  tell();
+  if (init.redraw) sendSize(1);
+  sendSize();
   out.on('resize', onResize);
   return () => out.off('resize', onResize);
 }

@@ -16,41 +16,44 @@ export async function copyIn(
   to: { readonly container: string; readonly path: string },
   options: CopyOptions,
 ): Promise<void> {
-  const { path, stat: there } = await followLink(context, to.container, absolute(to.path));
+  const { path, stat: existing } = await followLink(context, to.container, absolute(to.path));
   const put = (directory: string, body: NodeJS.ReadableStream) =>
     upload(context, to.container, directory, body, options);
   if (from === '-') {
-    if (there && isDirectory(there)) return put(path, context.input);
+    if (existing && isDirectory(existing)) return put(path, context.input);
     throw new CliError(`destination "${to.container}:${to.path}" must be a directory`);
   }
   const source = await statLocal(from, options.followLink);
-  const place = placeFor(source, from, { path, isThere: there !== undefined, given: to.path }, () =>
-    Boolean(there && isDirectory(there)),
+  const destination = resolveDestination(
+    source,
+    from,
+    { path, exists: existing !== undefined, given: to.path },
+    () => Boolean(existing && isDirectory(existing)),
   );
   const tree = packTree(from, {
-    name: place.name,
+    name: destination.name,
     followLink: options.followLink || meansDirectory(from),
     keepOwner: options.archive,
   });
-  await put(place.directory, tree);
+  await put(destination.directory, tree);
 }
 
-interface Place {
+interface Destination {
   readonly directory: string;
   /** Of the thing itself in there; '.' is the directory. */
   readonly name: string;
 }
 
-function placeFor(
+function resolveDestination(
   source: Stats,
   from: string,
-  to: { readonly path: string; readonly isThere: boolean; readonly given: string },
+  to: { readonly path: string; readonly exists: boolean; readonly given: string },
   isDirectoryThere: () => boolean,
-): Place {
+): Destination {
   if (isDirectoryThere()) {
     return { directory: to.path, name: meansContent(from) ? '.' : basename(resolve(from)) };
   }
-  if (to.isThere && source.isDirectory()) {
+  if (to.exists && source.isDirectory()) {
     throw new CliError(`cannot copy a directory over the file ${to.given}`);
   }
   if (!source.isDirectory() && meansDirectory(to.given)) {

@@ -34,12 +34,12 @@ export async function copyOut(
   }
   // A link that was followed keeps the name it was asked for by.
   const name = options.followLink ? basename(from.path) : basename(path);
-  const { target, within } = await placeFor(statOf(answer), { ...from, name }, to);
+  const { target, within } = await resolveDestination(statOf(answer), { ...from, name }, to);
   return unpackTree(answer, target, { keepOwner: options.archive, within });
 }
 
 /** Where the thing itself goes: into a directory that exists, else under the name that is given. */
-async function placeFor(
+async function resolveDestination(
   source: PathStat,
   from: { readonly path: string; readonly name: string },
   to: string,

@@ -3,12 +3,12 @@ import { Writable } from 'node:stream';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 
-/** A line of what the caller types, or of what comes through a pipe. */
+/** Reads one line from the terminal or a pipe. */
 export function prompt(context: Context, question: string): Promise<string> {
   return readAnswer(context, question, context.out);
 }
 
-/** As `ask`, without showing what is typed. */
+/** Like `prompt`, without echo. */
 export async function promptSecret(context: Context, question: string): Promise<string> {
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   context.out.write(question);

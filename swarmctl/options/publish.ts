@@ -35,10 +35,10 @@ function parseLong(text: string): PortConfig[] {
     else if (key === 'published') outside = value;
     else if (key === 'protocol') port.Protocol = protocol(value, text);
     else if (key === 'name') port.Name = value;
-    else if (key === 'ip') addPlace(port, ip(value, text));
+    else if (key === 'ip') addBindTarget(port, ip(value, text));
     else if (key === 'prefer' && value === 'local') port.PreferLocal = true;
     else if (key === 'proxy-protocol') port.ProxyProtocol = proxyProtocol(value, text);
-    else if (key === 'iface') addPlace(port, device(value, text));
+    else if (key === 'iface') addBindTarget(port, device(value, text));
     else if (key === 'mode' && /^(ingress|host)$/.test(value)) port.PublishMode = value;
     else throw invalid(text, `invalid field "${key}=${value}"`);
   }
@@ -87,8 +87,8 @@ function portNumber(text: string, whole: string): number {
   throw invalid(whole, `invalid containerPort: ${text}`);
 }
 
-function addPlace(port: PortConfig, place: string): void {
-  port.HostAddresses = [...(port.HostAddresses ?? []), place];
+function addBindTarget(port: PortConfig, bindTarget: string): void {
+  port.HostAddresses = [...(port.HostAddresses ?? []), bindTarget];
 }
 
 function device(text: string, whole: string): string {

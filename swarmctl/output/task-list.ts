@@ -17,16 +17,16 @@ interface TaskRow {
   readonly task: TaskObject;
   readonly name: string;
   readonly node: string;
-  /** `(212 of 480 MB, from worker-2)` while the image comes, or nothing. */
+  /** Pull progress such as `(212 of 480 MB, from worker-2)`, or empty. */
   readonly arrival: string;
-  /** An older task of the slot above it. */
+  /** An older task in the same slot as the previous row. */
   readonly older: boolean;
 }
 
 const ERROR_LENGTH = 30;
 const ID_LENGTH = 12;
 
-/** Tasks of the given filters as `service ps` and `node ps` show them: by slot, the newest first. */
+/** Prints the matching tasks for `service ps` and `node ps`: by slot, newest first. */
 export async function printTasks(
   context: Context,
   filters: readonly string[],

@@ -31,7 +31,7 @@ export async function waitForRotation(
       screen.show(lines);
       if (done) return;
     } catch (error) {
-      if (!isPassing(error) || ++outage > OUTAGE_LIMIT_POLLS) throw error;
+      if (!isTransient(error) || ++outage > OUTAGE_LIMIT_POLLS) throw error;
     }
     await delay(POLL_MS);
   }
@@ -51,14 +51,14 @@ function rotationProgress(swarm: Swarm, nodes: readonly NodeObject[]): RotationP
       `desired root digest: ${desiredDigest(wanted?.TrustRoot ?? '')}`,
       `  rotated TLS certificates:  ${renewed.length}/${nodes.length} nodes`,
       `  rotated CA certificates:   ${allRenewed ? trusting.length : 0}/${nodes.length} nodes`,
-      ...away(late),
+      ...unreachableLines(late),
     ],
     done: allRenewed && trusting.length === nodes.length,
   };
 }
 
 /** They are waited for: without its new certificate, a node could not come back. */
-function away(late: readonly NodeObject[]): string[] {
+function unreachableLines(late: readonly NodeObject[]): string[] {
   const down = late.filter(({ Status }) => Status.State !== 'ready');
   if (down.length === 0) return [];
   const names = down.map(({ ID, Description, Status }) => {
@@ -81,6 +81,6 @@ function hasIssuer(info: TlsInfo | undefined, wanted: TlsInfo | undefined): bool
   );
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return isConnectionLost(error) || (error instanceof ApiError && error.status === 503);
 }

@@ -7,9 +7,11 @@ import type { Context } from '../context.ts';
  */
 export async function warnOfUnreachable(context: Context): Promise<void> {
   const nodes = await context.api.get<NodeObject[]>('/nodes').catch(() => []);
-  const away = nodes.filter(({ ManagerStatus }) => ManagerStatus?.Reachability === 'unreachable');
-  if (away.length === 0) return;
-  const names = away.map(({ ID, Description }) => Description.Hostname || ID).join(', ');
+  const unreachable = nodes.filter(
+    ({ ManagerStatus }) => ManagerStatus?.Reachability === 'unreachable',
+  );
+  if (unreachable.length === 0) return;
+  const names = unreachable.map(({ ID, Description }) => Description.Hostname || ID).join(', ');
   context.err.write(
     `WARNING: keep the old key: these unreachable managers need it for their next unlock: ${names}\n`,
   );

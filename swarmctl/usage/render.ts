@@ -3,13 +3,13 @@ import type { Readings } from './readings.ts';
 import { type Sort, sorted } from './rows.ts';
 import { VIEWS, type ViewName } from './views.ts';
 
-/** What is chosen by keys. */
-export interface Choice {
+/** The view and sort order selected with the keyboard. */
+export interface Selection {
   readonly view: ViewName;
   readonly sort: Sort;
 }
 
-const KEYS: Readonly<Record<string, Partial<Choice>>> = {
+const KEYS: Readonly<Record<string, Partial<Selection>>> = {
   n: { view: 'nodes' },
   s: { view: 'services' },
   t: { view: 'tasks' },
@@ -21,29 +21,35 @@ const KEYS: Readonly<Record<string, Partial<Choice>>> = {
 };
 const HELP = '[n]odes [s]ervices [t]asks  sort [c]pu [m]emory net[w]ork [d]isk n[a]me  [q]uit';
 
-export function choose(choice: Choice, key: string): Choice {
-  return { ...choice, ...KEYS[key] };
+export function applyKey(selection: Selection, key: string): Selection {
+  return { ...selection, ...KEYS[key] };
 }
 
-/** The lines of a terminal, all of them as wide as it is. */
+/** The lines of one frame, each as wide as the terminal. */
 export function renderScreen(
   readings: Readings,
-  { view, sort }: Choice,
+  { view, sort }: Selection,
   { columns, rows: height }: { readonly columns: number; readonly rows: number },
 ): { readonly lines: string[]; readonly headerAt: number } {
   const all = sorted(VIEWS[view].rows(readings), sort);
-  const away = unreachableNodes(readings).join('; ');
-  const room = Math.max(0, height - (away ? 4 : 3));
-  const rows = all.slice(0, room);
+  const unreachable = unreachableNodes(readings).join('; ');
+  const maxRows = Math.max(0, height - (unreachable ? 4 : 3));
+  const rows = all.slice(0, maxRows);
   const part = rows.length < all.length ? `, the first ${rows.length} of ${all.length}` : '';
   const table = usageTable(rows, VIEWS[view].columns, columns);
-  const empty = Array<string>(room - rows.length).fill('');
+  const empty = Array<string>(maxRows - rows.length).fill('');
   const title = `${view} by ${sort}${part}`;
-  const lines = [title, ...table, ...empty, ...(away ? [shortened(away, columns)] : []), HELP];
+  const lines = [
+    title,
+    ...table,
+    ...empty,
+    ...(unreachable ? [shortened(unreachable, columns)] : []),
+    HELP,
+  ];
   return { lines: lines.map((line) => line.slice(0, columns).padEnd(columns)), headerAt: 1 };
 }
 
-/** Why numbers are missing. */
+/** Explains missing readings. */
 export function unreachableNodes({ now }: Readings): string[] {
   return now.flatMap(({ error }) => (error === undefined ? [] : [error.replace(/\p{Cc}/gu, ' ')]));
 }

@@ -149,6 +149,6 @@ function refuseSchema(): never {
 
 /** Errors of the catalogue explain themselves; only of a fault of ours the stack is worth its lines. */
 function loggedError(error: unknown): unknown {
-  const isForeseen = isSwarmError(error) && error.code !== 'SWM_INTERNAL';
-  return isForeseen ? error.message : error;
+  const isExpected = isSwarmError(error) && error.code !== 'SWM_INTERNAL';
+  return isExpected ? error.message : error;
 }

@@ -43,7 +43,7 @@ export class Listener implements Startable {
     this.#role = role;
     this.#server = serverFor(address, role === API ? HEADER_LIMIT : {});
     // Others may be open to everybody, and keep the limits of Node.
-    if (role === API) takeApiRequests(this.#server, route);
+    if (role === API) handleApiRequests(this.#server, route);
     else this.#server.on('request', route);
     this.#server.on('connection', (socket: Socket) => {
       this.#sockets.add(socket);
@@ -100,11 +100,11 @@ export class Listener implements Startable {
 /** A server of the API for connections that it is given, from wherever they come. */
 export function unboundApiServer(route: RequestListener): Server {
   const server = createServer(HEADER_LIMIT);
-  takeApiRequests(server, route);
+  handleApiRequests(server, route);
   return server;
 }
 
-function takeApiRequests(server: Server, route: RequestListener): void {
+function handleApiRequests(server: Server, route: RequestListener): void {
   const responses = new WeakMap<Duplex, ServerResponse>();
   server.on('request', (request, response) => {
     responses.set(request.socket, response);

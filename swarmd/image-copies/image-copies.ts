@@ -23,7 +23,7 @@ const SETTLE_MS = 5_000;
 const TURN_MS = 15_000;
 const BYTES_PER_MS = 10_000;
 /** Of the workers: two are enough, but some may not answer. */
-const WORKERS_ASKED = 5;
+const CANDIDATES_MAX = 5;
 
 /**
  * While this node is a manager, it sees to it that an image which a service needs and no registry has is
@@ -115,8 +115,8 @@ export class ImageCopies implements Startable {
     const image = known?.find((one) => one.reference === reference);
     if (!image) return;
     const own = node.state().nodeId;
-    const workers = image.workers.slice(0, WORKERS_ASKED);
-    const users = image.users.slice(0, WORKERS_ASKED);
+    const workers = image.workers.slice(0, CANDIDATES_MAX);
+    const users = image.users.slice(0, CANDIDATES_MAX);
     const asked = new Set([...image.managers, ...users, ...workers]);
     const holders = await node.engine.images.holders(reference, [...asked]);
     if (holders.length >= COPIES) return;

@@ -4,17 +4,17 @@ import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { nodeOrder } from '../../worker/index.ts';
 import { imageOf, imagesOf } from '../api/service-images.ts';
 
-/** An image that a service needs and that no registry has, as the nodes with its tasks have told. */
+/** An image that a service needs and no registry has, as reported by the nodes that run its tasks. */
 export interface LocalOnlyImage {
   readonly reference: string;
   readonly bytes: number;
-  /** Those that are up and run it. */
+  /** Nodes that are up and run the image. */
   readonly users: readonly string[];
-  /** Those that are up, in the order in which they are to keep a copy. */
+  /** Managers that are up, in order of preference for keeping a copy. */
   readonly managers: readonly string[];
   /**
-   * Where the only manager finds room for a second copy, in order: workers that may get a task with the
-   * image, and so may know it. Empty when there are more managers.
+   * Candidates for the second copy in a single-manager swarm, in order: workers that are eligible for a
+   * task with the image, and so may access it. Empty with several managers.
    */
   readonly workers: readonly string[];
 }
@@ -33,7 +33,7 @@ export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
     }
   }
   const workers = up.filter(({ role }) => role !== NodeRole.MANAGER).map(({ id }) => id);
-  /** Those that another such task could go to. */
+  /** Nodes that could receive another such task. */
   const openTo = (task: Task) => {
     const closed = new Set(explainPlacement(tx, task).rejections.map(({ nodeId }) => nodeId));
     return workers.filter((id) => !closed.has(id));
@@ -52,7 +52,7 @@ export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
   }));
 }
 
-/** Whether such an image may have a copy less since, or be new. */
+/** Whether a local-only image may have lost a copy, or be new. */
 export function mayLackCopies({ changes, restored }: Commit): boolean {
   return (
     restored ||

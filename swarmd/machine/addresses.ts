@@ -117,12 +117,14 @@ function resolveListen(text: string, own: OwnAddresses): HostPort {
 
 function resolveAdvertise(text: string, listen: HostPort, own: OwnAddresses): HostPort {
   if (text === '') {
-    const host = isUnspecifiedAddress(listen.host) ? theOnlyAddress(own) : forOthers(listen.host);
+    const host = isUnspecifiedAddress(listen.host)
+      ? theOnlyAddress(own)
+      : requireRoutable(listen.host);
     return { host, port: listen.port };
   }
   const parsed = splitHostPort(text, listen.port);
   if (!parsed || parsed.host === '' || isUnspecifiedAddress(parsed.host)) throw invalid(ADVERTISE);
-  if (isIP(parsed.host)) return { host: forOthers(parsed.host), port: parsed.port };
+  if (isIP(parsed.host)) return { host: requireRoutable(parsed.host), port: parsed.port };
   return { host: addressOf(parsed.host, own, ADVERTISE), port: parsed.port };
 }
 
@@ -130,13 +132,13 @@ function resolveDataPath(text: string, advertised: string, own: OwnAddresses): s
   if (text === '') return advertised;
   const host = canonicalHost(text.replace(/^\[(.*)\]$/, '$1'));
   if (isUnspecifiedAddress(host)) throw invalid(DATA_PATH);
-  if (isIP(host)) return forOthers(host);
+  if (isIP(host)) return requireRoutable(host);
   if (host.includes(':')) throw invalid(DATA_PATH);
   return addressOf(host, own, DATA_PATH);
 }
 
 /** Throws for an address that leads somewhere else on each machine. */
-function forOthers(host: string): string {
+function requireRoutable(host: string): string {
   if (!isLinkLocal(host)) return host;
   throw invalid(
     `${host} is a link-local address, which other nodes cannot reach without knowing the interface`,

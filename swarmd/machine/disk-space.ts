@@ -1,27 +1,27 @@
 import { statfs } from 'node:fs/promises';
 
-/** What a manager needs to begin: LevelDB rewrites its newest log, and a snapshot may be due. */
-const ROOM_BYTES = 32 * 1024 * 1024;
-/** Of a file system that is small as a whole. */
-const ROOM_SHARE = 1 / 20;
+/** Free space a manager needs to start: LevelDB rewrites its newest log, and a snapshot may be due. */
+const MIN_FREE_BYTES = 32 * 1024 * 1024;
+/** The requirement on a small file system, as a share of its size. */
+const MIN_FREE_SHARE = 1 / 20;
 const FILES_MIN = 100;
 
-/** Of a file system, whatever is stored for the sake of other nodes. */
+/** Share of a file system kept free when storing data for other nodes. */
 const FREE_SHARE = 1 / 10;
 
-/** Whether so many bytes more would leave a good part of the file system of `dir` free. */
+/** Whether the file system of `dir` would keep `FREE_SHARE` free after storing `bytes` more. */
 export async function hasDiskSpaceFor(dir: string, bytes: number): Promise<boolean> {
   const { bavail, blocks, bsize } = await statfs(dir);
   return bavail * bsize - bytes >= blocks * bsize * FREE_SHARE;
 }
 
-/** Whether there is room in the file system of `dir` for more than a moment, as far as it can be told. */
+/** Best-effort check that the file system of `dir` has enough free space and inodes to keep running. */
 export async function hasDiskSpace(dir: string): Promise<boolean> {
-  const room = await statfs(dir).catch(() => undefined);
-  // Then whoever needs it finds out by trying.
-  if (!room) return true;
-  const { bavail, blocks, bsize, files, ffree } = room;
-  // Some file systems do not count files.
+  const stats = await statfs(dir).catch(() => undefined);
+  // If statfs fails, let the write itself report the problem.
+  if (!stats) return true;
+  const { bavail, blocks, bsize, files, ffree } = stats;
+  // Some file systems do not count inodes.
   if (files > 0 && ffree < FILES_MIN) return false;
-  return bavail * bsize >= Math.min(ROOM_BYTES, blocks * bsize * ROOM_SHARE);
+  return bavail * bsize >= Math.min(MIN_FREE_BYTES, blocks * bsize * MIN_FREE_SHARE);
 }

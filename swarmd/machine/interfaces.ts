@@ -4,7 +4,7 @@ import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { type InterfaceAddress, isLinkLocal } from './addresses.ts';
 
 /** Bridges, tunnels and container links of ours and of Docker: not addresses of the machine. */
-const OURS = /^(swarm|docker|br-|veth|vx-|lb-|virbr|cni)/;
+const VIRTUAL_INTERFACE = /^(swarm|docker|br-|veth|vx-|lb-|virbr|cni)/;
 /** Of linux/if_addr.h: for privacy, and no longer to be used for anything new. */
 const TEMPORARY = 0x01 | 0x20;
 
@@ -17,7 +17,7 @@ export function listInterfaces(): InterfaceAddress[] {
       const address = isIpv6 ? canonicalIpv6(entry.address) : entry.address;
       return {
         ...{ ifname, address, family: isIpv6 ? (6 as const) : (4 as const) },
-        usable: !entry.internal && !OURS.test(ifname) && !isLinkLocal(address),
+        usable: !entry.internal && !VIRTUAL_INTERFACE.test(ifname) && !isLinkLocal(address),
         isTemporary: temporary.has(address),
       };
     }),

@@ -7,8 +7,8 @@ const MANAGER_HINT =
   '"swarmctl swarm backup --local", leave, and restore it with "swarmctl swarm recover FILE"';
 
 /**
- * Why the certificate of a node is not valid `now`, and what helps; '' when it is. Nobody talks to such a
- * node, so that it cannot renew it either. Times are milliseconds since the epoch.
+ * Why a node's certificate is invalid at `now`, with the remedy; '' if it is valid. Peers reject such a
+ * node, so it cannot renew the certificate either. Times are milliseconds since the epoch.
  */
 export function certificateProblem(
   { notBefore, notAfter }: { readonly notBefore: number; readonly notAfter: number },
@@ -19,7 +19,7 @@ export function certificateProblem(
   const iso = (time: number) => new Date(time).toISOString();
   const what =
     now < notBefore ? `is not valid before ${iso(notBefore)}` : `has expired (${iso(notAfter)})`;
-  // The clock first: to set it costs nothing, and to leave costs the node its tasks.
+  // Suggest the clock first: correcting it is free, while leaving costs the node its tasks.
   const clock = `the system clock reads ${iso(now)}: if that is wrong, correct it and the node will reconnect`;
   const remedy = role === NodeRole.MANAGER ? MANAGER_HINT : REJOIN_HINT;
   return `the certificate of this node ${what}; ${clock}. Otherwise, ${remedy}`;

@@ -14,7 +14,7 @@ export interface ChangesComponents {
 /** Changes of this node's membership: one at a time. */
 export class Changes {
   readonly #components: ChangesComponents;
-  #underWay: { readonly ended: Promise<unknown>; readonly abort: AbortController } | undefined;
+  #inProgress: { readonly ended: Promise<unknown>; readonly abort: AbortController } | undefined;
 
   constructor(components: ChangesComponents) {
     this.#components = components;
@@ -25,18 +25,18 @@ export class Changes {
    * given is aborted by `interrupt`.
    */
   async run<T>(change: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    if (this.#underWay) {
+    if (this.#inProgress) {
       throw new SwarmError('SWM_UNAVAILABLE', 'this node is currently joining or leaving a swarm', {
         hint: 'check `swarmctl info` and retry',
       });
     }
     const abort = new AbortController();
     const ended = change(abort.signal);
-    this.#underWay = { ended, abort };
+    this.#inProgress = { ended, abort };
     try {
       return await ended;
     } finally {
-      this.#underWay = undefined;
+      this.#inProgress = undefined;
     }
   }
 
@@ -59,9 +59,9 @@ export class Changes {
    * a change.
    */
   async interrupt(reason: SwarmError): Promise<boolean> {
-    const underWay = this.#underWay;
-    underWay?.abort.abort(reason);
-    await underWay?.ended.catch(() => undefined);
-    return underWay !== undefined;
+    const inProgress = this.#inProgress;
+    inProgress?.abort.abort(reason);
+    await inProgress?.ended.catch(() => undefined);
+    return inProgress !== undefined;
   }
 }

@@ -23,7 +23,7 @@ export interface ManagerSupervisorComponents extends Pacing {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Who this node is; its role says whether it is to have a manager. */
+  /** This node's identity; its role decides whether a manager runs. */
   readonly securityConfig: ManagerComponents['securityConfig'];
   readonly gossip: NonNullable<ManagerComponents['gossip']>;
   readonly onProposed?: ManagerComponents['onProposed'];
@@ -31,22 +31,22 @@ export interface ManagerSupervisorComponents extends Pacing {
 }
 
 export interface ManagerSupervisorInit {
-  /** Of this membership. */
+  /** The state directory of this membership. */
   readonly stateDir: string;
-  /** As it is now: the managers known change. */
+  /** Returns the current value, since the known managers change. */
   readonly record: () => NodeRecord;
-  /** Of the manager that this node was before, if it was one. */
+  /** From this node's previous manager, if any. */
   readonly keys?: KeyFile | undefined;
-  /** Called after the manager came or went, or its trouble changed. */
+  /** Called after the manager started or stopped, or `problem` changed. */
   readonly onChange: () => void;
 }
 
 /**
- * Has this node run a manager exactly while its certificate says that it is one: starts and ends it
- * with the role, begins one anew that the others removed or whose disk failed, and goes on trying
- * where one does not start.
+ * Runs a manager exactly while the node's certificate has the manager role: starts and stops it as
+ * the role changes, restarts one that was removed from Raft or whose disk failed, and retries failed
+ * starts.
  *
- * Invariant: managers come and go one after the other, so that no two use the same files.
+ * Invariant: starts and stops are serialized, so that two managers never use the same files.
  */
 export class ManagerSupervisor {
   readonly #components: ManagerSupervisorComponents;
@@ -54,10 +54,10 @@ export class ManagerSupervisor {
   readonly #queue: WorkQueue;
   #manager: Manager | undefined;
   #starting: Manager | undefined;
-  /** Whoever leaves is removed from the managers, and is not to come in again for it. */
+  /** A leaving node is removed from Raft, and that removal must not trigger a rejoin. */
   #leaving = false;
-  #trouble = '';
-  /** What the last manager of this node had locked its files with; also one that did not start. */
+  #problem = '';
+  /** The unlock key of this node's last manager, even one that failed to start. */
   #unlockKey: Uint8Array | undefined;
   #retry: Timer | undefined;
 
@@ -72,39 +72,39 @@ export class ManagerSupervisor {
     return this.#manager;
   }
 
-  /** What a restart of the manager needs; undefined while it is not locked. */
+  /** The key needed to restart the manager; undefined without autolock. */
   get unlockKey(): Uint8Array | undefined {
     return this.#manager ? this.#manager.heldUnlockKey : this.#unlockKey;
   }
 
-  /** Why there is no manager although there is to be one; '' while all is well. */
-  get trouble(): string {
-    return this.#trouble;
+  /** Why no manager runs although the role requires one; '' otherwise. */
+  get problem(): string {
+    return this.#problem;
   }
 
   /**
-   * Starts the first manager of a run as `mode` says, if the node is to have one, and rejects as it
-   * does. Resolves nevertheless where a restarted one has lost its log and the others do not let it in:
-   * then one of both has yet to hear of the role that this node has now.
+   * Starts the first manager of this run in `mode`, if the role requires one, and rejects if that fails.
+   * Still resolves if a restarted manager has lost its log and the others refuse it: one side has not
+   * yet learned of this node's current role.
    */
   start(mode: ManagerMode): Promise<void> {
     return this.#queue.run(() => this.#start(mode));
   }
 
-  /** Resolves when what has changed so far was followed. */
+  /** Resolves when all changes so far have been applied. */
   get idle(): Promise<void> {
     return this.#queue.idle;
   }
 
-  /** To be called when the certificate has changed: the role may have. */
+  /** Call when the certificate changes, since the role may have changed too. */
   followRole(): void {
     this.#queue.add(() => this.#followRole());
   }
 
-  /** Rejects where the others do not consent and it is not forced; then it stays one of them. */
+  /** Without `force`, rejects if the other managers do not confirm; the node then stays a manager. */
   async leaveRaft(force: boolean): Promise<void> {
     this.#leaving = true;
-    // One that is just starting may have become a member.
+    // A manager that is still starting may already be a Raft member.
     await this.#queue.idle;
     try {
       await this.#manager?.leaveRaft(force);
@@ -114,7 +114,7 @@ export class ManagerSupervisor {
     }
   }
 
-  /** Begins no other manager. */
+  /** Prevents further manager starts. */
   async close(): Promise<void> {
     this.#retry?.cancel();
     const closed = this.#queue.close();
@@ -122,7 +122,7 @@ export class ManagerSupervisor {
     await closed;
   }
 
-  /** Ends the manager; to be called after `close`. */
+  /** Stops the manager; call after `close`. */
   async stop(): Promise<void> {
     const manager = this.#manager;
     await manager?.stop();
@@ -146,8 +146,8 @@ export class ManagerSupervisor {
   }
 
   /**
-   * A manager is started or ended when the role changed. One that the others do not let in yet (a
-   * demotion under way, no quorum) is tried again while the role stays.
+   * Starts or stops the manager after a role change. If the others refuse it for now (a demotion in
+   * progress, no quorum), retries for as long as the role is unchanged.
    */
   async #followRole(): Promise<void> {
     if (this.#isWanted) await this.#tryToStart(() => this.#joining());
@@ -175,7 +175,7 @@ export class ManagerSupervisor {
     const { clock, logger } = this.#components;
     const err = errorMessage(error);
     logger.warn({ err }, 'the manager failed to start; retrying');
-    this.#trouble = `the manager on this node failed to start and will be retried: ${err}`;
+    this.#problem = `the manager on this node failed to start and will be retried: ${err}`;
     this.#init.onChange();
     if (this.#queue.closed) return;
     this.#retry?.cancel();
@@ -185,7 +185,7 @@ export class ManagerSupervisor {
   async #begin(mode: ManagerMode, keys?: KeyFile): Promise<void> {
     const { createManager = newManager, ...components } = this.#components;
     const { listenAddr, advertiseAddr } = this.#init.record();
-    // It may be over before it has started; then that is seen to afterwards.
+    // The manager may end before its start completes; that is handled afterwards.
     let endedEarly: (() => void) | undefined;
     const ended = (follow: () => void) => {
       if (this.#manager === manager) follow();
@@ -210,19 +210,19 @@ export class ManagerSupervisor {
       this.#unlockKey = manager.heldUnlockKey;
     }
     this.#manager = manager;
-    this.#trouble = '';
+    this.#problem = '';
     this.#init.onChange();
     endedEarly?.();
   }
 
-  /** The other managers removed `manager`: it is void. A new one joins if the node is to have one. */
+  /** `manager` was removed from Raft and is obsolete. A new one joins if the role still requires it. */
   async #replace(manager: Manager): Promise<void> {
     if (this.#manager !== manager || this.#leaving) return;
     await this.#end(manager);
     await this.#followRole();
   }
 
-  /** It is begun again from its disk, when there is room on it, and until then left to answer. */
+  /** Restarts the manager from disk once there is free space; until then it keeps answering. */
   #onFailed(manager: Manager): void {
     this.#init.onChange();
     this.#retry?.cancel();
@@ -250,12 +250,12 @@ export class ManagerSupervisor {
     this.#unlockKey = undefined;
   }
 
-  /** What a manager left that ended with an earlier run, as one that was demoted while it was off. */
+  /** Removes the files of a manager from a previous run, e.g. one demoted while it was down. */
   async #forget(): Promise<void> {
     await removeManagerState(this.#init.stateDir);
     this.#unlockKey = undefined;
-    if (this.#trouble === '') return;
-    this.#trouble = '';
+    if (this.#problem === '') return;
+    this.#problem = '';
     this.#init.onChange();
   }
 }

@@ -25,7 +25,7 @@ import { describeNode } from './node-description.ts';
 import { gossipKey, type NodeRecord, swarmDir, tasksDir, writeNodeRecord } from './node-files.ts';
 import { WorkQueue } from './work-queue.ts';
 
-const DESCRIBE_AFTER_MS = 500;
+const DESCRIPTION_DEBOUNCE_MS = 500;
 /** Until then managers are waited for: what this node remembers may be old. */
 const RECALL_AFTER_MS = 2_000;
 
@@ -62,7 +62,7 @@ export class Membership {
   readonly #components: MembershipComponents;
   readonly #init: MembershipInit;
   readonly securityConfig: SecurityConfig;
-  readonly #keeper: ManagerSupervisor;
+  readonly #supervisor: ManagerSupervisor;
   /** What the managers say of this node is applied one after the other. */
   readonly #queue: WorkQueue;
   readonly #members: KnownMembers;
@@ -86,7 +86,7 @@ export class Membership {
     this.#members = new KnownMembers(init);
     const { clock, random, logger, netdriver: gossip, yieldTurn, onProposed } = components;
     const { securityConfig, keys, onChange } = init;
-    this.#keeper = new ManagerSupervisor(
+    this.#supervisor = new ManagerSupervisor(
       { clock, random, logger, gossip, yieldTurn, onProposed, securityConfig },
       { stateDir: swarmDir(init.stateDir), record: () => this.#record, keys, onChange },
     );
@@ -101,12 +101,12 @@ export class Membership {
   }
 
   get manager(): Manager | undefined {
-    return this.#keeper.manager;
+    return this.#supervisor.manager;
   }
 
   /** What a restart of the manager needs; undefined while it is not locked. */
   get unlockKey(): Uint8Array | undefined {
-    return this.#keeper.unlockKey;
+    return this.#supervisor.unlockKey;
   }
 
   get record(): NodeRecord {
@@ -124,22 +124,22 @@ export class Membership {
   }
 
   /** Why managers and this node do not come together, or its manager not up; '' while all is well. */
-  get trouble(): string {
-    return this.#refusal || this.#certificateTrouble() || this.#keeper.trouble;
+  get problem(): string {
+    return this.#refusal || this.#certificateProblem() || this.#supervisor.problem;
   }
 
   /** Starts everything; resolves without waiting for the first session. */
   async start(): Promise<void> {
     const { clock, engine, logger, random } = this.#components;
-    const err = this.#certificateTrouble();
+    const err = this.#certificateProblem();
     if (err) logger.error({ err }, 'invalid node certificate: cannot connect to other nodes');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
-    this.#components.netdriver.onEspNonce(() => this.describeAgain());
-    this.#components.netdriver.onHostRoutes(() => this.describeAgain());
+    this.#components.netdriver.onEspNonce(() => this.refreshDescription());
+    this.#components.netdriver.onHostRoutes(() => this.refreshDescription());
     await this.#joinGossip();
     this.#recalling = clock.setTimer(RECALL_AFTER_MS, () => this.#queue.add(() => this.#recall()));
     await this.securityConfig.start();
-    await this.#keeper.start(this.#init.managerMode);
+    await this.#supervisor.start(this.#init.managerMode);
     this.#agent = await this.#createAgent();
     this.#unsubscribe = [
       this.#agent.onSession((state) => this.#onSession(state)),
@@ -161,10 +161,10 @@ export class Membership {
   }
 
   /** To be called after what this node tells the managers of itself has changed. */
-  describeAgain(): void {
+  refreshDescription(): void {
     // Often several things change one after the other, and each telling is a registration.
     this.#describing?.cancel();
-    this.#describing = this.#components.clock.setTimer(DESCRIBE_AFTER_MS, () =>
+    this.#describing = this.#components.clock.setTimer(DESCRIPTION_DEBOUNCE_MS, () =>
       this.#queue.add(async () => this.#agent?.describe(this.#describe())),
     );
   }
@@ -173,13 +173,13 @@ export class Membership {
   async stop(): Promise<void> {
     await this.#halt();
     await this.#agent?.stop({ leave: false });
-    await this.#keeper.stop();
+    await this.#supervisor.stop();
     await this.securityConfig.stop();
   }
 
   /** Leaves the swarm. What is on disk is the caller's to remove. */
   async leave(force: boolean): Promise<void> {
-    await this.#keeper.leaveRaft(force).catch((error: unknown) => {
+    await this.#supervisor.leaveRaft(force).catch((error: unknown) => {
       if (!force) throw error;
       const details = { err: errorMessage(error) };
       this.#components.logger.warn(
@@ -189,7 +189,7 @@ export class Membership {
     });
     await this.#halt();
     await this.#agent?.stop({ leave: true });
-    await this.#keeper.stop();
+    await this.#supervisor.stop();
     await this.securityConfig.stop();
     await this.#components.netdriver.leaveSwarm();
   }
@@ -199,7 +199,7 @@ export class Membership {
     this.#describing?.cancel();
     this.#recalling?.cancel();
     this.#components.engine.setSwarmAttacher(undefined);
-    await Promise.all([this.#queue.close(), this.#keeper.close()]);
+    await Promise.all([this.#queue.close(), this.#supervisor.close()]);
   }
 
   async #joinGossip(): Promise<void> {
@@ -260,7 +260,7 @@ export class Membership {
     return describeNode(this.#components.systemInfo(), gossip, this.securityConfig);
   }
 
-  #certificateTrouble(): string {
+  #certificateProblem(): string {
     return certificateProblem(this.securityConfig, this.role, this.#components.clock.now());
   }
 
@@ -289,8 +289,8 @@ export class Membership {
 
   /** The certificate or the roots are others: the role may be, and the managers wait to hear of it. */
   #onCertificate(): void {
-    this.#keeper.followRole();
-    this.describeAgain();
+    this.#supervisor.followRole();
+    this.refreshDescription();
   }
 
   async #renewForRole(role: NodeRole): Promise<void> {

@@ -53,10 +53,10 @@ const gossipKeyPath = (stateDir: string) => join(swarmDir(stateDir), 'gossip.key
  */
 export async function readNodeRecord(stateDir: string): Promise<NodeRecord | undefined> {
   const path = recordPath(stateDir);
-  const text = await readIfThere(path);
+  const text = await readIfExists(path);
   if (text === undefined) {
     // What was begun before the record was written never was a membership.
-    if (!(await isThere(tasksDir(stateDir)))) return undefined;
+    if (!(await exists(tasksDir(stateDir)))) return undefined;
     throw damagedMembership(path, 'it is missing');
   }
   const source = { name: path, damaged: (what: string) => damagedMembership(path, what) };
@@ -73,7 +73,7 @@ export async function writeNodeRecord(stateDir: string, record: NodeRecord): Pro
  */
 export async function gossipKey(stateDir: string, make: () => Uint8Array): Promise<Uint8Array> {
   const path = gossipKeyPath(stateDir);
-  const stored = await readIfThere(path);
+  const stored = await readIfExists(path);
   if (stored?.length === 32) return stored;
   const key = make();
   await writeFileAtomic(path, key);
@@ -82,7 +82,7 @@ export async function gossipKey(stateDir: string, make: () => Uint8Array): Promi
 
 /** All at once: a crash leaves the membership whole, or none. */
 export async function removeMembership(stateDir: string): Promise<void> {
-  if (!(await isThere(swarmDir(stateDir)))) return;
+  if (!(await exists(swarmDir(stateDir)))) return;
   const bin = await mkdtemp(join(stateDir, REMOVED));
   await rename(swarmDir(stateDir), join(bin, 'swarm'));
   await rm(bin, { recursive: true, force: true });
@@ -109,7 +109,7 @@ export function damagedMembership(path: string, what: string): SwarmError {
   });
 }
 
-async function readIfThere(path: string): Promise<Buffer | undefined> {
+async function readIfExists(path: string): Promise<Buffer | undefined> {
   try {
     return await readFile(path);
   } catch (error) {
@@ -118,7 +118,7 @@ async function readIfThere(path: string): Promise<Buffer | undefined> {
   }
 }
 
-function isThere(path: string): Promise<boolean> {
+function exists(path: string): Promise<boolean> {
   return access(path).then(
     () => true,
     () => false,

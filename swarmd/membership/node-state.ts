@@ -7,15 +7,15 @@ import { splitHostPort } from '../machine/addresses.ts';
 import type { Membership } from './membership.ts';
 import type { NodeRecord } from './node-files.ts';
 
-/** A manager whose secrets wait for the unlock key. */
+/** A manager whose keys are encrypted until it is unlocked. */
 export interface LockedNode {
   readonly nodeId: string;
   readonly record: NodeRecord;
 }
 
 /**
- * How this machine stands to swarms: in none, in one, or kept out of one that it belongs to, and why.
- * Nothing happens here; whoever changes it says so by `set`, `tell`, `lock` or `damaged`.
+ * This node's swarm state: not a member, a member, or a member that cannot take part, and why.
+ * A passive holder: callers update it with `set`, `notify`, `lock` or `damaged`.
  */
 export class NodeState {
   membership: Membership | undefined;
@@ -38,7 +38,7 @@ export class NodeState {
     return this.#locked;
   }
 
-  /** Why the membership on disk cannot be taken up; until it is left. */
+  /** Why the stored membership cannot be loaded; cleared by leaving. */
   get damage(): SwarmError | undefined {
     return this.#damage;
   }
@@ -56,7 +56,7 @@ export class NodeState {
       nodeAddr: record ? (splitHostPort(record.advertiseAddr, 0)?.host ?? '') : '',
       localNodeState: this.#phase,
       role: this.#role(),
-      error: this.#error || membership?.trouble || textOf(membership?.manager?.failure),
+      error: this.#error || membership?.problem || textOf(membership?.manager?.failure),
       remoteManagers: this.#managers(),
       ...(versionWarnings.length > 0 ? { versionWarnings } : {}),
     };
@@ -70,7 +70,7 @@ export class NodeState {
   set(phase: LocalNodeState, error = ''): void {
     this.#phase = phase;
     this.#error = error;
-    this.tell();
+    this.notify();
   }
 
   lock(node: LockedNode): void {
@@ -84,17 +84,17 @@ export class NodeState {
     this.set('error', textOf(error));
   }
 
-  /** Nothing keeps it out any more: it was unlocked, or what is on disk is to go. */
+  /** Clears the lock and the damage: the node was unlocked, or its stored state is being removed. */
   open(): void {
     this.#locked = undefined;
     this.#damage = undefined;
   }
 
-  tell(): void {
+  notify(): void {
     for (const listener of this.#listeners) listener();
   }
 
-  /** A manager knows them by its log, also without a session. */
+  /** A manager knows the other managers from its Raft log, even without a session. */
   #managers(): SwarmNodeState['remoteManagers'] {
     const members = this.manager?.members() ?? [];
     if (members.length > 0) return members.map(({ nodeId, addr }) => ({ nodeId, addr }));

@@ -9,10 +9,10 @@ const RETRY_MS = 2_000;
 export interface StartAttemptsComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly standing: NodeState;
-  /** Loads the membership from disk again; undefined if it is locked, which `standing` then says. */
+  readonly status: NodeState;
+  /** Loads the membership from disk again; undefined if it is locked, which `status` then says. */
   readonly reload: (last: Membership) => Promise<Membership | undefined>;
-  /** Whether no further attempt can succeed; if so, `standing` says why. */
+  /** Whether no further attempt can succeed; if so, `status` says why. */
   readonly isFinal: (error: unknown) => boolean;
 }
 
@@ -22,7 +22,7 @@ export interface StartAttemptsComponents {
  */
 export class StartAttempts {
   readonly #components: StartAttemptsComponents;
-  #underWay: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
+  #inProgress: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
   #closed = false;
 
   constructor(components: StartAttemptsComponents) {
@@ -33,38 +33,38 @@ export class StartAttempts {
   begin(membership: Membership): void {
     if (this.#closed) return;
     const abort = new AbortController();
-    this.#underWay = { abort, ended: this.#run(membership, abort.signal) };
+    this.#inProgress = { abort, ended: this.#run(membership, abort.signal) };
   }
 
   /** Resolves when the present attempt is over; it may have succeeded. */
   async end(): Promise<void> {
-    this.#underWay?.abort.abort();
-    await this.#underWay?.ended;
+    this.#inProgress?.abort.abort();
+    await this.#inProgress?.ended;
   }
 
   /** The daemon ends: makes no further attempt, and does not wait for the present one. */
   close(): void {
     this.#closed = true;
-    this.#underWay?.abort.abort();
+    this.#inProgress?.abort.abort();
   }
 
   async #run(first: Membership, signal: AbortSignal): Promise<void> {
-    const { clock, logger, standing } = this.#components;
-    let wasOut = false;
+    const { clock, logger, status } = this.#components;
+    let wasRemoved = false;
     let membership: Membership | undefined = first;
     while (membership) {
       try {
         await membership.start();
-        standing.set('active');
+        status.set('active');
         return;
       } catch (error) {
         await membership.stop().catch(() => undefined);
         if (signal.aborted || this.#components.isFinal(error)) return;
         logger.error({ err: errorMessage(error) }, 'the node could not start');
         // A manager that was removed has dropped its log: the next attempt joins again.
-        const isOut: boolean = !wasOut && isSwarmError(error, 'SWM_NOT_MANAGER');
-        wasOut ||= isOut;
-        if (!isOut) standing.set('error', errorMessage(error));
+        const isRemoved: boolean = !wasRemoved && isSwarmError(error, 'SWM_NOT_MANAGER');
+        wasRemoved ||= isRemoved;
+        if (!isRemoved) status.set('error', errorMessage(error));
       }
       await sleep(clock, RETRY_MS, signal).catch(() => undefined);
       membership = await this.#reloaded(membership, signal);
@@ -72,15 +72,15 @@ export class StartAttempts {
   }
 
   async #reloaded(last: Membership, signal: AbortSignal): Promise<Membership | undefined> {
-    const { clock, logger, standing, reload, isFinal } = this.#components;
+    const { clock, logger, status, reload, isFinal } = this.#components;
     while (!signal.aborted) {
       try {
-        standing.membership = await reload(last);
-        return standing.membership;
+        status.membership = await reload(last);
+        return status.membership;
       } catch (error) {
         if (isFinal(error)) return undefined;
         logger.error({ err: errorMessage(error) }, 'cannot read the swarm membership files');
-        standing.set('error', errorMessage(error));
+        status.set('error', errorMessage(error));
       }
       await sleep(clock, RETRY_MS, signal).catch(() => undefined);
     }

@@ -5,16 +5,16 @@ import type { LoopProbe, LoopReading } from './loop-probe.ts';
 
 /** How often the probe is read, milliseconds: while there is work, and after so many periods without. */
 const PERIOD_MS = 100;
-const CALM_PERIOD_MS = 1_000;
-const CALM_PERIODS = 10;
+const IDLE_PERIOD_MS = 1_000;
+const IDLE_PERIODS = 10;
 /** A period is one without work if everybody was served within this time. */
-const CALM_MS = 25;
+const IDLE_DELAY_MS = 25;
 /** The event loop is not to serve nobody for longer than this. */
-const STRETCH_MAX_MS = 50;
+const STALL_MS = 50;
 /** Stretches are told at most this often. */
-const TELL_EVERY_MS = 1_000;
+const LOG_INTERVAL_MS = 1_000;
 /** Names of works that are kept for one period. */
-const WORKS_MAX = 16;
+const JOBS_MAX = 16;
 
 /** What one period was like. Times are milliseconds. */
 export interface LoopPeriod {
@@ -42,9 +42,9 @@ export interface EventLoopWatchComponents {
  */
 export class EventLoopWatch implements Startable {
   readonly #components: EventLoopWatchComponents;
-  #works = new Set<string>();
+  #jobs = new Set<string>();
   #timer: Timer | undefined;
-  #calmPeriods = 0;
+  #idlePeriods = 0;
   #quietUntil = Number.NEGATIVE_INFINITY;
 
   constructor(components: EventLoopWatchComponents) {
@@ -65,20 +65,20 @@ export class EventLoopWatch implements Startable {
 
   /** Something that may take long begins: it is named if this period turns out to be a bad one. */
   note(what: string): void {
-    if (this.#works.size < WORKS_MAX) this.#works.add(what);
-    if (!this.#timer || !this.#isCalm) return;
-    this.#calmPeriods = 0;
+    if (this.#jobs.size < JOBS_MAX) this.#jobs.add(what);
+    if (!this.#timer || !this.#isIdle) return;
+    this.#idlePeriods = 0;
     this.#timer.cancel();
     this.#arm();
   }
 
-  get #isCalm(): boolean {
-    return this.#calmPeriods >= CALM_PERIODS;
+  get #isIdle(): boolean {
+    return this.#idlePeriods >= IDLE_PERIODS;
   }
 
   #arm(): void {
     const { clock } = this.#components;
-    const waitMs = untilNextTick(clock, this.#isCalm ? CALM_PERIOD_MS : PERIOD_MS);
+    const waitMs = untilNextTick(clock, this.#isIdle ? IDLE_PERIOD_MS : PERIOD_MS);
     const dueAt = clock.monotonic() + waitMs;
     this.#timer = clock.setTimer(waitMs, () => {
       this.#look(clock.monotonic() - dueAt);
@@ -91,20 +91,20 @@ export class EventLoopWatch implements Startable {
     const reading = probe.read(lateMs);
     const period = classifyPeriod(reading);
     onPeriod(period, reading);
-    this.#calmPeriods = period.longestMs < CALM_MS ? this.#calmPeriods + 1 : 0;
-    if (period.cause) this.#tell(period);
-    if (this.#works.size > 0) this.#works = new Set();
+    this.#idlePeriods = period.longestMs < IDLE_DELAY_MS ? this.#idlePeriods + 1 : 0;
+    if (period.cause) this.#logStall(period);
+    if (this.#jobs.size > 0) this.#jobs = new Set();
   }
 
-  #tell({ longestMs, workMs, gcMs, cause }: LoopPeriod): void {
+  #logStall({ longestMs, workMs, gcMs, cause }: LoopPeriod): void {
     const { clock, logger } = this.#components;
     if (clock.monotonic() < this.#quietUntil) return;
-    this.#quietUntil = clock.monotonic() + TELL_EVERY_MS;
+    this.#quietUntil = clock.monotonic() + LOG_INTERVAL_MS;
     const details = {
       ms: Math.round(longestMs),
       workMs: Math.round(workMs),
       gcMs: Math.round(gcMs),
-      works: [...this.#works],
+      works: [...this.#jobs],
     };
     const message = 'the event loop stalled';
     // Nothing that could be done about it here.
@@ -122,7 +122,7 @@ export function classifyPeriod({ longestMs, gcPauses, waitedMs }: LoopReading): 
 }
 
 function causeOf(longestMs: number, ownMs: number, workMs: number): LoopPeriod['cause'] {
-  if (longestMs <= STRETCH_MAX_MS) return undefined;
-  if (ownMs <= STRETCH_MAX_MS) return 'processor';
-  return workMs <= STRETCH_MAX_MS ? 'gc' : 'work';
+  if (longestMs <= STALL_MS) return undefined;
+  if (ownMs <= STALL_MS) return 'processor';
+  return workMs <= STALL_MS ? 'gc' : 'work';
 }

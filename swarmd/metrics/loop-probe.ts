@@ -39,7 +39,7 @@ const GC_KINDS = new Map<number, GcPause['kind']>([
 
 /** While turns are shorter, the kernel is asked for waits only so often, milliseconds. */
 const SHORT_MS = 25;
-const CALM_MS = 900;
+const IDLE_MS = 900;
 
 /**
  * The event loop of this process. Node's own `monitorEventLoopDelay` wakes it up hundreds of times a
@@ -55,7 +55,7 @@ export class NodeLoopProbe implements LoopProbe {
     }
   });
   #pauses: GcPause[] = [];
-  #waitedMs = waitedForProcessorMs();
+  #waitedMs = cpuWaitMs();
   #askedAt = 0;
   #turn: NodeJS.Immediate | undefined;
   /** When the last turn ended, and how long the loop had been idle by then. */
@@ -95,10 +95,10 @@ export class NodeLoopProbe implements LoopProbe {
 
   #waitedSince(longestMs: number): number {
     const now = performance.now();
-    if (longestMs < SHORT_MS && now - this.#askedAt < CALM_MS) return 0;
+    if (longestMs < SHORT_MS && now - this.#askedAt < IDLE_MS) return 0;
     this.#askedAt = now;
     const before = this.#waitedMs;
-    this.#waitedMs = waitedForProcessorMs();
+    this.#waitedMs = cpuWaitMs();
     return this.#waitedMs - before;
   }
 }
@@ -107,7 +107,7 @@ export class NodeLoopProbe implements LoopProbe {
 const TICK_MS = 10;
 
 /** Since the thread and the machine began. */
-function waitedForProcessorMs(): number {
+function cpuWaitMs(): number {
   // Time on a run queue, see Documentation/scheduler/sched-stats of Linux; of the main thread.
   const queuedNs = Number(read('/proc/self/schedstat').split(' ')[1] ?? 0);
   // The first line sums up all processors: cpu, user, nice, system, idle, iowait, irq, softirq, steal.

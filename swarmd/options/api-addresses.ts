@@ -12,7 +12,7 @@ import { joinHostPort, splitHostPort } from '../machine/addresses.ts';
 
 const DEFAULT_TLS_PORT = 2376;
 /** As it was between Docker's port and that of first Swarm. */
-const CLUSTER_PORT_DISTANCE = 1_000;
+const CLUSTER_PORT_OFFSET = 1_000;
 /** Docker's for metrics. */
 const DEFAULT_METRICS_PORT = 9323;
 
@@ -23,7 +23,7 @@ export interface ApiFlags extends TlsFlags {
   readonly group?: string | undefined;
 }
 
-export interface ApiSurroundings {
+export interface ApiEnvironment {
   /** File descriptors of the Unix sockets that systemd passed. */
   readonly passed: readonly number[];
   /** The text of /etc/group. */
@@ -40,7 +40,7 @@ const DEFAULT_GROUP = 'swarm';
  */
 export function apiAddresses(
   flags: ApiFlags,
-  { passed, groups }: ApiSurroundings = { passed: [], groups: '' },
+  { passed, groups }: ApiEnvironment = { passed: [], groups: '' },
 ): ListenAddress[] {
   const { host, runDir } = flags;
   const standard = passed.length > 0 ? 'fd://' : `unix://${join(runDir, 'swarmd.sock')}`;
@@ -68,7 +68,7 @@ export function clusterAddresses(
   const path = join(runDir, 'cluster.sock');
   const remote = api.flatMap((address) =>
     address.kind === 'tcp' && address.tls
-      ? [{ ...address, port: address.port + CLUSTER_PORT_DISTANCE }]
+      ? [{ ...address, port: address.port + CLUSTER_PORT_OFFSET }]
       : [],
   );
   return [{ kind: 'unix', path, gid: groupId(group, groups) }, ...remote];

@@ -18,7 +18,7 @@ const FIRST_PASSED = 3;
  * Takes what systemd says out of the environment: the programs that this one starts would believe that
  * they are meant. Throws SWM_INVALID_ARGUMENT for a socket that other machines could reach.
  */
-export function takeSupervision(env: NodeJS.ProcessEnv, pid: number): Supervision {
+export function consumeSupervisionEnv(env: NodeJS.ProcessEnv, pid: number): Supervision {
   const take = (name: string) => {
     const value = env[name];
     delete env[name];

@@ -27,17 +27,17 @@ export class Supervisor {
 
   /** It serves: after its start, and after a reload. */
   ready(): void {
-    this.#tell('READY=1');
+    this.#notify('READY=1');
     this.#watchdog?.cancel();
     this.#feedWatchdog();
   }
 
   reloading(): void {
-    this.#tell(`RELOADING=1\nMONOTONIC_USEC=${this.#components.monotonicUs()}`);
+    this.#notify(`RELOADING=1\nMONOTONIC_USEC=${this.#components.monotonicUs()}`);
   }
 
   stopping(): void {
-    this.#tell('STOPPING=1');
+    this.#notify('STOPPING=1');
   }
 
   /** One sentence, as `systemctl status` shows it. */
@@ -45,7 +45,7 @@ export class Supervisor {
     const line = text.replace(/\s+/g, ' ');
     if (line === this.#status) return;
     this.#status = line;
-    this.#tell(`STATUS=${line}`);
+    this.#notify(`STATUS=${line}`);
   }
 
   /** By a timer of the event loop: a loop that hangs gives no sign of life. */
@@ -53,12 +53,12 @@ export class Supervisor {
     const { watchdogMs } = this.#supervision;
     if (watchdogMs === undefined) return;
     this.#watchdog = this.#components.clock.setTimer(watchdogMs / 2, () => {
-      this.#tell('WATCHDOG=1');
+      this.#notify('WATCHDOG=1');
       this.#feedWatchdog();
     });
   }
 
-  #tell(text: string): void {
+  #notify(text: string): void {
     const { notifySocket } = this.#supervision;
     if (!notifySocket) return;
     try {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ContainerUsage } from '../../common/docker/usage.ts';
 import { shortened, usageTable } from '../../swarmctl/usage/layout.ts';
 import type { NodeReading, Readings } from '../../swarmctl/usage/readings.ts';
-import { choose, renderScreen } from '../../swarmctl/usage/render.ts';
+import { applyKey, renderScreen } from '../../swarmctl/usage/render.ts';
 import { nodeRows, serviceRows, sorted, taskRows } from '../../swarmctl/usage/rows.ts';
 import { VIEWS } from '../../swarmctl/usage/views.ts';
 
@@ -126,6 +126,6 @@ test('a picture fills the terminal, says what it leaves out and who is away, and
 
 test('keys choose what is shown and its order; others do nothing', () => {
   const first = { view: 'nodes', sort: 'cpu' } as const;
-  assert.deepEqual(choose(choose(first, 't'), 'm'), { view: 'tasks', sort: 'memory' });
-  assert.deepEqual(choose(first, 'x'), first);
+  assert.deepEqual(applyKey(applyKey(first, 't'), 'm'), { view: 'tasks', sort: 'memory' });
+  assert.deepEqual(applyKey(first, 'x'), first);
 });

@@ -37,7 +37,7 @@ async function copy(
 ): Promise<void> {
   const [from, to] = [parseAddress(source), parseAddress(destination)];
   const options = { archive: flags.archive ?? false, followLink: flags.followLink ?? false };
-  const say = (text: string) => {
+  const report = (text: string) => {
     if (context.isTerminal && !flags.quiet) context.err.write(`Successfully copied ${text}\n`);
   };
   if (from.container !== undefined && to.container !== undefined) {
@@ -46,9 +46,9 @@ async function copy(
   if (from.container !== undefined) {
     const path = from.path.startsWith('/') ? from.path : `/${from.path}`;
     const bytes = await copyOut(context, { container: from.container, path }, to.path, options);
-    if (to.path !== '-') say(`${humanSize(bytes)} to ${to.path}`);
+    if (to.path !== '-') report(`${humanSize(bytes)} to ${to.path}`);
   } else if (to.container !== undefined) {
     await copyIn(context, from.path, { container: to.container, path: to.path }, options);
-    say(`${source} to ${destination}`);
+    report(`${source} to ${destination}`);
   } else throw new CliError('must specify at least one container source');
 }

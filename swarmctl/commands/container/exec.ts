@@ -28,7 +28,7 @@ interface ExecFlags {
   workdir?: string;
 }
 
-/** A new process has its terminal a moment after its start: until then resizing fails. */
+/** A new process gets its TTY shortly after it starts; resizing fails until then. */
 const RESIZE_ATTEMPTS = 10;
 const RESIZE_PAUSE_MS = 20;
 
@@ -97,7 +97,7 @@ async function join(
 ): Promise<void> {
   const body = { Detach: false, Tty: session.tty };
   const connection = await context.api.hijack(`/exec/${id}/start`, { body }).catch(notStarted);
-  const resize = (query: TerminalSize) => patiently(() => resizeExec(context, id, query));
+  const resize = (query: TerminalSize) => withRetries(() => resizeExec(context, id, query));
   const stopResizing = session.tty ? followSize(context, resize) : () => {};
   try {
     if ((await runSession(context, connection, session)) === 'detached') {
@@ -115,7 +115,7 @@ function resizeExec(context: Context, id: string, query: TerminalSize): Promise<
   return context.api.post(`/exec/${id}/resize`, { query: { ...query } });
 }
 
-async function patiently(action: () => Promise<unknown>): Promise<void> {
+async function withRetries(action: () => Promise<unknown>): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       await action();
@@ -127,7 +127,7 @@ async function patiently(action: () => Promise<unknown>): Promise<void> {
   }
 }
 
-/** 126 or 127 where the command is at fault, as a shell says it. */
+/** Exit code 126 or 127 if the command cannot be run, as in a shell. */
 function notStarted(error: unknown): never {
   const code = startExitCode(error);
   throw new CliError(describeError(error), code === EXIT_NOT_RUN ? 1 : code);

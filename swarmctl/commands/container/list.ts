@@ -39,7 +39,7 @@ interface ListFlags {
   trunc: boolean;
 }
 
-/** `ps` beside the other short commands, `ls` below `container`. */
+/** Registered as `ps` at the top level and as `ls` under `container`. */
 export function register(parent: Command, context: Context): void {
   const below = parent.name() === 'container';
   parent
@@ -135,7 +135,7 @@ function imageOf({ Image, ImageID }: ContainerSummary, trunc: boolean): string {
   return Image.replace(/@sha256:[0-9a-f]{64}$/, '');
 }
 
-/** Names with a slash inside are links of other containers, or, where there is no other, a node's. */
+/** A name with an inner slash is a link alias or, if it is the only name, has a node prefix. */
 function namesOf({ Names }: ContainerSummary, trunc: boolean): string {
   const plain = Names.map((name) => name.replace(/^\//, ''));
   const own = plain.filter((name) => !name.includes('/'));

@@ -13,7 +13,7 @@ import { requireTerminal } from '../../container/session.ts';
 import { startWaiting } from '../../container/wait.ts';
 import { type Context, print } from '../../context.ts';
 
-/** `run` and `create`. Options end at the image: what follows is the container's. */
+/** `run` and `create`. Options end at the image; later arguments go to the container. */
 export function register(parent: Command, context: Context): void {
   const run = parent
     .command('run')
@@ -66,7 +66,7 @@ async function runContainer(
   });
   const start = () =>
     context.api.post(containerPath(id, 'start')).catch(async (error) => {
-      // What never ran would only be in the way of the next try with the same name.
+      // A container that never started would block a retry with the same name.
       await context.api.delete(containerPath(id), { force: 1 }).catch(() => undefined);
       throw notRun(error, startExitCode(error));
     });
@@ -86,7 +86,7 @@ async function runContainer(
   });
 }
 
-/** Standard output and error, and with --interactive the input, unless others are named. */
+/** Defaults to stdout and stderr, plus stdin with --interactive. */
 function attachedStreams({ attach, interactive }: CreateFlags): ReadonlySet<string> {
   if (attach.length > 0) return new Set(attach);
   return new Set(['stdout', 'stderr', ...(interactive ? ['stdin'] : [])]);

@@ -16,7 +16,7 @@ interface RemoveFlags {
   volumes?: boolean;
 }
 
-/** Commands that change what a container does, and answer with its name. */
+/** Commands that change a container's state and print its name. */
 export function register(parent: Command, context: Context): void {
   for (const [name, text] of [
     ['stop', 'Stop running containers'],
@@ -94,7 +94,7 @@ async function remove(context: Context, name: string, flags: RemoveFlags): Promi
     await context.api.delete(containerPath(name), query);
     print(context, name);
   } catch (error) {
-    // With force the container is to be gone, and it is.
+    // With --force, a missing container counts as removed.
     if (!(flags.force && error instanceof ApiError && error.status === 404)) throw error;
     context.err.write(`${describeError(error)}\n`);
   }

@@ -82,13 +82,13 @@ async function measure(
     const sample = await context.api.get<StatsSample>(containerPath(id, 'stats'), query);
     return { id, name, sample };
   } catch (error) {
-    // It may have ended, or gone, since it was listed.
+    // The container may have exited or been removed since it was listed.
     if (!(error instanceof ApiError)) throw error;
     return { id, name, sample: undefined };
   }
 }
 
-/** A single reading has no rate: the one before it is kept for each container. */
+/** Rates need two samples, so the previous one is kept for each container. */
 class Rates {
   #before = new Map<string, StatsSample>();
 

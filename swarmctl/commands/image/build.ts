@@ -29,7 +29,7 @@ interface BuildFlags {
   readonly target?: string;
 }
 
-/** `build`: a folder is sent to the node, which makes an image of it. */
+/** `build`: sends the build context to the node, which builds the image. */
 export function register(parent: Command, context: Context): void {
   parent
     .command('build')
@@ -55,11 +55,11 @@ export function register(parent: Command, context: Context): void {
     .option('--network <mode>', 'network mode for RUN steps, as for "run --network"')
     .option('--add-host <name:ip>', 'add an /etc/hosts entry for RUN steps', collect, [])
     .option('-q, --quiet', 'print only the image ID')
-    .action((folder: string, flags: BuildFlags) => build(context, folder, flags));
+    .action((directory: string, flags: BuildFlags) => build(context, directory, flags));
 }
 
-async function build(context: Context, folder: string, flags: BuildFlags): Promise<void> {
-  const { dockerfile, tar } = await buildContext(context, folder, flags.file);
+async function build(context: Context, directory: string, flags: BuildFlags): Promise<void> {
+  const { dockerfile, tar } = await buildContext(context, directory, flags.file);
   const query = {
     t: flags.tag,
     dockerfile,
@@ -81,32 +81,35 @@ async function build(context: Context, folder: string, flags: BuildFlags): Promi
 
 async function buildContext(
   context: Context,
-  folder: string,
+  directory: string,
   file: string | undefined,
 ): Promise<{ dockerfile: string | undefined; tar: Readable }> {
-  if (folder === '-') {
+  if (directory === '-') {
     if (context.input.isTTY)
       throw new CliError('expected a tar archive on stdin, but stdin is a terminal');
     return { dockerfile: file, tar: context.input };
   }
-  const isFolder = await stat(folder).then(
+  const isDirectory = await stat(directory).then(
     (stats) => stats.isDirectory(),
     () => false,
   );
-  if (!isFolder) throw new CliError(`cannot build from ${folder}: no such directory`);
-  // As with docker, a path from here and not from the folder.
-  const dockerfile = file && relative(resolve(folder), resolve(file)).split(sep).join('/');
+  if (!isDirectory) throw new CliError(`cannot build from ${directory}: no such directory`);
+  // As in docker, --file is relative to the working directory, not to the build context.
+  const dockerfile = file && relative(resolve(directory), resolve(file)).split(sep).join('/');
   if (dockerfile?.startsWith('../../')) {
-    throw new CliError(`the Dockerfile ${file} must be inside the build context ${folder}`);
+    throw new CliError(`the Dockerfile ${file} must be inside the build context ${directory}`);
   }
-  const omits = ignoredIn(folder, ['.dockerignore', dockerfile ?? 'Dockerfile']);
+  const omits = ignoredIn(directory, ['.dockerignore', dockerfile ?? 'Dockerfile']);
   const options = { name: '.', followLink: true, keepOwner: false, omits };
-  return { dockerfile, tar: packTree(folder, options) };
+  return { dockerfile, tar: packTree(directory, options) };
 }
 
-/** What the folder's `.dockerignore` says, but for the files that the node needs to build. */
-function ignoredIn(folder: string, needed: readonly string[]): NonNullable<PackOptions['omits']> {
-  const path = join(folder, '.dockerignore');
+/** The context's `.dockerignore` rules, except for the files that the build itself needs. */
+function ignoredIn(
+  directory: string,
+  needed: readonly string[],
+): NonNullable<PackOptions['omits']> {
+  const path = join(directory, '.dockerignore');
   const text = existsSync(path) ? readIgnoreFile(path) : '';
   const patterns = dockerignore.default().add(text);
   const ignored = text.includes('!') ? 'itself' : 'whole';

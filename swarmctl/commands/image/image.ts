@@ -13,7 +13,7 @@ export interface Removed {
   readonly Deleted?: string;
 }
 
-/** Below `image`, and as the short forms pull, push, rmi and tag. */
+/** Registered under `image`, and as the top-level pull, push, rmi and tag. */
 export function register(parent: Command, context: Context): void {
   addPull(parent, context);
   addPush(parent, context);

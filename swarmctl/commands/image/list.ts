@@ -8,7 +8,7 @@ import { type Column, printList } from '../../output/list.ts';
 
 const ID_LENGTH = 12;
 const NONE = '<none>';
-/** Names in one cell. */
+/** Maximum number of names in a table cell. */
 const SHOWN_MAX = 3;
 
 interface ImageSummary {
@@ -18,7 +18,7 @@ interface ImageSummary {
   readonly Created: number;
   readonly Size: number;
   readonly Containers: number;
-  /** Of images of the cluster: who has them, and which services need them. */
+  /** With --cluster: the nodes that store the image and the services that use it. */
   readonly Nodes?: readonly string[];
   readonly Services?: readonly string[];
 }
@@ -40,7 +40,7 @@ interface ListFlags {
   trunc: boolean;
 }
 
-/** `images` beside the other short commands, `ls` below `image`. */
+/** Registered as `images` at the top level and as `ls` under `image`. */
 export function register(parent: Command, context: Context): void {
   const below = parent.name() === 'image';
   parent
@@ -86,7 +86,7 @@ async function list(
   printList(context, rows, [...columns(flags, id), ...where], flags, id);
 }
 
-/** A row for each name, with digests also for each digest of it. */
+/** One row per name; with --digests, one per digest of each name. */
 function rowsOf(image: ImageSummary, digests: boolean): ImageRow[] {
   const tags = image.RepoTags ?? [];
   const byRepository = new Map((image.RepoDigests ?? []).map((text) => cut(text, '@')));
@@ -134,7 +134,7 @@ function columns(flags: ListFlags, id: (row: ImageRow) => string): Column<ImageR
   ];
 }
 
-/** In tables they stay short, however many nodes there are. */
+/** Table cells stay short regardless of the number of nodes. */
 function clusterColumns(nodes: number): Column<ImageRow>[] {
   return [
     {

@@ -4,7 +4,7 @@ import type { Context } from '../../context.ts';
 import { addPrune, reclaimed } from '../../prune.ts';
 import { describeRemoved, type Removed } from './image.ts';
 
-/** What a node of the cluster has got back, or why nothing. */
+/** The space that one node reclaimed, or the reason it pruned nothing. */
 interface NodeResult {
   readonly Name: string;
   readonly SpaceReclaimed?: number;

@@ -79,7 +79,7 @@ async function save(context: Context, images: readonly string[], output?: string
   else await pipeline(answer, context.out, { end: false });
 }
 
-/** The file is there when it is complete, and not before. */
+/** The file appears atomically, once it is complete. */
 async function writeWhole(source: Readable, path: string): Promise<void> {
   const partial = join(dirname(path), `.${basename(path)}.partial`);
   try {

@@ -158,13 +158,13 @@ function createBody(name: string, flags: CreateFlags): object {
   };
 }
 
-/** Gateways, ranges and auxiliary addresses go with the subnet that they are in. */
+/** Assigns each gateway, range and auxiliary address to the subnet that contains it. */
 function ipamConfig({ auxAddress, gateway, ipRange, subnet: subnets }: CreateFlags): object[] {
   const reserved = Object.entries(toMap(auxAddress));
   if (subnets.length === 0 && gateway.length + ipRange.length + reserved.length > 0) {
     throw new CliError('--gateway, --ip-range and --aux-address require --subnet');
   }
-  // What is in none goes with the first one, and the daemon says what is wrong with it.
+  // An address outside all subnets goes to the first one, so that the daemon reports the error.
   const homeOf = (text: string) =>
     Math.max(
       0,
@@ -187,7 +187,7 @@ function ipamConfig({ auxAddress, gateway, ipRange, subnet: subnets }: CreateFla
   });
 }
 
-/** Of an address, or of the beginning of a range. */
+/** Tests an address, or the first address of a range. */
 function isIn(subnet: string, text: string): boolean {
   const [[first = '', length = ''], [address = '']] = [subnet.split('/'), text.split('/')];
   const family = isIP(first);

@@ -208,7 +208,7 @@ function environment(flags: CreateFlags): string[] {
   return [...fromFiles, ...flags.env].flatMap(withOwnValue);
 }
 
-/** `KEY` without a value takes the caller's, if there is one. */
+/** `KEY` without a value takes its value from the caller's environment, if set. */
 export function withOwnValue(entry: string): string[] {
   if (entry.includes('=')) return [entry];
   const value = process.env[entry];

@@ -35,7 +35,7 @@ export function register(service: Command, context: Context): void {
     .action((name: string, flags: LogsFlags) => logs(context, name, flags));
 }
 
-/** Whose logs these are: where to ask, whether they have a terminal, and how wide slots get. */
+/** The log source: its API path, whether it has a TTY, and the width of slot numbers. */
 interface Source {
   readonly path: string;
   readonly tty: boolean;

@@ -183,7 +183,7 @@ function imageOf({ Spec }: ServiceObject): string {
   return (Spec.TaskTemplate.ContainerSpec?.Image ?? '').replace(/@sha256:[0-9a-f]+$/, '');
 }
 
-/** Ingress ports, runs of neighbours as ranges. */
+/** Ingress ports, with consecutive ports collapsed into ranges. */
 function portsOf({ Endpoint }: ServiceObject): string {
   const ports = (Endpoint?.Ports ?? []).filter((port) => port.PublishMode === 'ingress');
   const sorted = [...ports].sort(

@@ -40,7 +40,7 @@ async function stats(context: Context, names: readonly string[], flags: StatsFla
   }
 }
 
-/** Throws for a service that there is not. */
+/** Throws if a service does not exist. */
 function idsOf({ api }: Context, names: readonly string[]): Promise<string[]> {
   const find = (name: string) =>
     api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`).then(({ ID }) => ID);

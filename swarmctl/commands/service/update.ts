@@ -54,7 +54,7 @@ interface UpdateFlags extends CommonFlags {
   [list: string]: unknown;
 }
 
-/** Options of plain strings that come as `--X-add` and `--X-rm`. */
+/** String list options, exposed as `--X-add` and `--X-rm`: name, value syntax, noun for the help. */
 const LISTS = [
   ['constraint', '<expression>', 'a placement constraint'],
   ['container-label', '<key=value>', 'a container label'],
@@ -173,7 +173,7 @@ async function applyLists(
       ...spec.EndpointSpec,
       Ports: changeKeyed(
         ports,
-        // Said, since what is left out stays as it was.
+        // Set the defaults explicitly, since an omitted field would keep its old value.
         flags.publishAdd.map((port) => ({ ...PLAIN_PORT, ...port })),
         [],
         (port) => `${port.PublishedPort}:${port.TargetPort}/${port.Protocol}`,

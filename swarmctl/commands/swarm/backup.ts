@@ -56,7 +56,7 @@ async function source(context: Context, { local }: BackupFlags): Promise<Readabl
   }
 }
 
-/** Checked before the backup is made, because afterwards the work would be lost. */
+/** Checked before the backup is taken, so that a bad path does not waste it. */
 async function checkFree(path: string, force: boolean): Promise<void> {
   const there = await stat(path).catch(() => undefined);
   if (!there) return;
@@ -65,7 +65,7 @@ async function checkFree(path: string, force: boolean): Promise<void> {
   if (!force) throw new CliError(`${path} already exists: use --force to overwrite it`);
 }
 
-/** What is in a backup, for people. */
+/** A human-readable summary of a backup. */
 export function describeBackup(manifest: BackupManifest): string[] {
   const { clusterId, nodeId, createdAt, index, objects } = manifest;
   const counts = Object.entries(objects)
@@ -77,7 +77,7 @@ export function describeBackup(manifest: BackupManifest): string[] {
   ];
 }
 
-/** The time of the node, as a part of a file name. */
+/** The node's time, formatted for a file name. */
 function stamp(time: string): string {
   return time.replace(/\.\d+/, '').replace(/[^0-9TZ]/g, '');
 }

@@ -21,7 +21,7 @@ interface CaFlags {
   quiet?: boolean;
 }
 
-/** Only of use with `--rotate`, by their names on the command line. */
+/** Flags that require `--rotate`, with their command-line names. */
 const ROTATION_FLAGS = [
   ['caCert', 'ca-cert'],
   ['caKey', 'ca-key'],

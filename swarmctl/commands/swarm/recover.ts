@@ -32,7 +32,7 @@ export function register(swarm: Command, context: Context): void {
     .option('--listen-addr <address>', 'manager listen address (default: the previous one)')
     .option('-y, --yes', 'do not prompt for confirmation')
     .action((file: string | undefined, flags: RecoverFlags) =>
-      file === undefined ? fromSurvivor(context, flags) : fromBackup(context, file, flags),
+      file === undefined ? fromLocalState(context, flags) : fromBackup(context, file, flags),
     );
 }
 
@@ -48,7 +48,7 @@ async function fromBackup(context: Context, file: string, flags: RecoverFlags): 
   for (const line of [...describeBackup(manifest), ...consequences(manifest, flags)]) {
     print(context, `  - ${line}`);
   }
-  await agree(context, flags);
+  await confirm(context, flags);
   const key = manifest.locked ? await promptSecret(context, 'Enter unlock key: ') : '';
   const answer = await context.api.upload(
     'POST',
@@ -61,7 +61,7 @@ async function fromBackup(context: Context, file: string, flags: RecoverFlags): 
     },
     key ? { 'X-Swarm-Unlock-Key': key.trim() } : {},
   );
-  recovered(context, (await json(answer)) as string);
+  printRecovered(context, (await json(answer)) as string);
 }
 
 function consequences({ membership, nodeId }: BackupManifest, flags: RecoverFlags): string[] {
@@ -77,9 +77,9 @@ function consequences({ membership, nodeId }: BackupManifest, flags: RecoverFlag
   ];
 }
 
-async function fromSurvivor(context: Context, flags: RecoverFlags): Promise<void> {
+async function fromLocalState(context: Context, flags: RecoverFlags): Promise<void> {
   const { Swarm: swarm } = await context.api.get<Info>('/info');
-  if (!swarm.ControlAvailable) throw new CliError(whyNoSurvivor(swarm));
+  if (!swarm.ControlAvailable) throw new CliError(notManagerReason(swarm));
   const healthy = await context.api.get<NodeObject[]>('/nodes').catch(() => undefined);
   if (healthy) {
     print(
@@ -95,20 +95,20 @@ async function fromSurvivor(context: Context, flags: RecoverFlags): Promise<void
       print(context, `  - manager ${NodeID} (${Addr}) is removed from the Raft cluster`);
   }
   print(context, '  - every acknowledged write that reached this manager is kept');
-  await agree(context, flags);
+  await confirm(context, flags);
   const body = {
     ForceNewCluster: true,
     ListenAddr: flags.listenAddr ?? '',
     AdvertiseAddr: flags.advertiseAddr ?? '',
     DataPathAddr: flags.dataPathAddr ?? '',
   };
-  recovered(context, await context.api.post<string>('/swarm/init', { body }));
+  printRecovered(context, await context.api.post<string>('/swarm/init', { body }));
   const lost =
     'Lost managers that come back rejoin automatically and keep their labels; they do not need to leave first.';
   print(context, lost);
 }
 
-function whyNoSurvivor({ LocalNodeState: state, Error: error }: Info['Swarm']): string {
+function notManagerReason({ LocalNodeState: state, Error: error }: Info['Swarm']): string {
   switch (state) {
     case 'inactive':
       return 'this node is not part of a swarm: specify a backup file to recover from';
@@ -120,13 +120,13 @@ function whyNoSurvivor({ LocalNodeState: state, Error: error }: Info['Swarm']): 
 }
 
 /** Anything but y or yes is no. */
-async function agree(context: Context, { yes }: RecoverFlags): Promise<void> {
+async function confirm(context: Context, { yes }: RecoverFlags): Promise<void> {
   if (yes) return;
   const answer = await prompt(context, 'Are you sure you want to continue? [y/N] ');
   if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
 }
 
-function recovered(context: Context, id: string): void {
+function printRecovered(context: Context, id: string): void {
   print(context, `Swarm recovered: current node (${id}) is its only manager.`);
   print(
     context,

@@ -21,7 +21,7 @@ interface JoinFlags {
   availability: string;
 }
 
-/** Below `swarm`, and as short forms. */
+/** Registered under `swarm` and at the top level. */
 export function register(parent: Command, context: Context): void {
   addInit(parent, context);
   addJoin(parent, context);

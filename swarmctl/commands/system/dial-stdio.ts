@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Context } from '../../context.ts';
 
-/** What `swarmctl -H ssh://…` runs on the other machine. */
+/** The command that `swarmctl -H ssh://…` runs on the remote host. */
 export function register(system: Command, context: Context): void {
   system
     .command('dial-stdio', { hidden: true })

@@ -58,7 +58,7 @@ export function register(system: Command, context: Context): void {
 
 function rows({ LayersSize, Images, Containers, Volumes }: DiskUsage): Row[] {
   const images = (Images ?? []).map((image) => ({
-    // What other images have too would stay.
+    // Layers shared with other images are not reclaimable.
     size: image.Size - Math.max(image.SharedSize ?? 0, 0),
     active: image.Containers > 0,
   }));

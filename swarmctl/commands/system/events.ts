@@ -76,7 +76,7 @@ function describeEvent({ Type, Action, Actor, time, timeNano }: ApiEvent): strin
   return attributes.length > 0 ? `${what} (${attributes.join(', ')})` : what;
 }
 
-/** Nanoseconds since the epoch are more than a number holds: microseconds are what is left. */
+/** Epoch nanoseconds exceed the precision of a number; only microseconds are reliable. */
 function timeText(seconds: number, nanoseconds: number | undefined): string {
   const fraction = nanoseconds === undefined ? 0 : nanoseconds - seconds * 1e9;
   const micros = Math.min(Math.max(Math.round(fraction / 1e3), 0), 999_999);

@@ -15,14 +15,14 @@ interface InspectFlags {
 interface Kind {
   readonly name: string;
   readonly path: (name: string) => string;
-  /** Only managers know these. */
+  /** Only managers serve this kind. */
   readonly swarm?: boolean;
 }
 
 const named = (collection: string) => (name: string) =>
   `/${collection}/${encodeURIComponent(name)}`;
 
-/** In the order in which a name is looked for. */
+/** In lookup order. */
 const KINDS: readonly Kind[] = [
   { name: 'container', path: (name) => containerPath(name, 'json') },
   { name: 'image', path: (name) => imagePath(name, 'json') },
@@ -59,7 +59,7 @@ export function register(program: Command, context: Context): void {
     });
 }
 
-/** The first kind that has something of this name. Throws ApiError 404 when none has. */
+/** The first kind that has an object of this name. Throws ApiError 404 if none does. */
 async function find(context: Context, name: string, flags: InspectFlags): Promise<unknown> {
   const query = flags.size ? { size: 1 } : {};
   const wanted = KINDS.filter((kind) => !flags.type || kind.name === flags.type);
@@ -80,7 +80,7 @@ async function find(context: Context, name: string, flags: InspectFlags): Promis
   throw new ApiError(404, `No such object: ${name}`, code);
 }
 
-/** A name that one kind of object cannot have may be that of another. */
+/** A name that is invalid for one kind may be valid for another. */
 function notThisKind(error: unknown): error is ApiError {
   return (
     error instanceof ApiError &&

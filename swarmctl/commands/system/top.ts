@@ -3,13 +3,13 @@ import { type Context, print } from '../../context.ts';
 import { printList } from '../../output/list.ts';
 import { usageTable } from '../../usage/layout.ts';
 import { usageReadings, usageWithRates } from '../../usage/readings.ts';
-import { type Choice, choose, renderScreen, unreachableNodes } from '../../usage/render.ts';
+import { applyKey, renderScreen, type Selection, unreachableNodes } from '../../usage/render.ts';
 import { SORTS, sorted } from '../../usage/rows.ts';
 import { Screen } from '../../usage/screen.ts';
 import { VIEWS } from '../../usage/views.ts';
 import { printProcesses } from '../container/top.ts';
 
-interface TopFlags extends Choice {
+interface TopFlags extends Selection {
   format?: string;
   once?: boolean;
 }
@@ -56,19 +56,19 @@ async function once(context: Context, { view, sort, format }: TopFlags): Promise
   for (const reason of unreachableNodes(readings)) context.err.write(`${reason}\n`);
 }
 
-async function live(context: Context, first: Choice): Promise<void> {
+async function live(context: Context, first: Selection): Promise<void> {
   const end = new AbortController();
-  let choice = first;
+  let selection = first;
   const source = usageReadings(context, end.signal);
-  // Whoever cannot be asked is told of without a screen that comes and goes.
+  // Read before opening the screen, so that a connection error does not make it flash.
   let readings = (await source.next()).value;
   const draw = () => {
-    const { lines, headerAt } = renderScreen(readings, choice, screen.size);
+    const { lines, headerAt } = renderScreen(readings, selection, screen.size);
     screen.draw(lines, headerAt);
   };
   const screen = new Screen(context, {
     onKey(key) {
-      choice = choose(choice, key);
+      selection = applyKey(selection, key);
       draw();
     },
     onResize: draw,

@@ -32,7 +32,7 @@ export function register(program: Command, context: Context): void {
     .action((flags: { format?: string }) => version(context, flags.format));
 }
 
-/** The client's part is printed also when there is no server. */
+/** The client section is printed even if the server is unreachable. */
 async function version(context: Context, format: string | undefined): Promise<void> {
   const client = {
     Version: VERSION,

@@ -49,8 +49,8 @@ export class EventSources implements Startable {
     const arrivals = new PullEvents();
     this.#unsubscribe = manager?.subscribe((commit) => {
       const now = clock.now();
-      const coming = manager.readLocal((tx) => arrivals.of(commit, tx, now));
-      for (const event of [...clusterEvents(commit, now), ...coming]) events.publish(event);
+      const pullEvents = manager.readLocal((tx) => arrivals.of(commit, tx, now));
+      for (const event of [...clusterEvents(commit, now), ...pullEvents]) events.publish(event);
     });
   }
 }

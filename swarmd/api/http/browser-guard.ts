@@ -11,7 +11,7 @@ export function rejectBrowserRequests(
   if (address.kind !== 'tcp') return route;
   const secure = address.tls !== undefined;
   return (request, response) => {
-    const message = browserFault(request.headers, secure);
+    const message = rejectionReason(request.headers, secure);
     if (message === undefined) return route(request, response);
     const headers = { 'content-type': 'application/json', connection: 'close' };
     const body: ErrorBody = { message, code: 'SWM_PERMISSION_DENIED' };
@@ -24,7 +24,7 @@ export function rejectBrowserRequests(
  * machine must not lend its pages their access. Clients of the Docker API send none of these headers
  * but `Host`. `secure` connections have shown a certificate, under a name that the client checked.
  */
-function browserFault(headers: IncomingHttpHeaders, secure: boolean): string | undefined {
+function rejectionReason(headers: IncomingHttpHeaders, secure: boolean): string | undefined {
   const site = headers['sec-fetch-site'];
   if (site !== undefined && site !== 'none' && site !== 'same-origin') {
     return 'requests from web browsers are rejected';

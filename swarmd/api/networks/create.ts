@@ -53,8 +53,8 @@ export async function createNetwork(
 function checkRequest(json: JsonReader, name: string, isSwarm: boolean): void {
   if (name === '') throw badRequest('invalid network name: it must not be empty');
   const scope = json.string('Scope');
-  const isOperated = ['Attachable', 'Ingress', 'Internal'].some((key) => json.boolean(key));
-  if (json.boolean('ConfigOnly') && (isOperated || scope)) {
+  const hasOperatorFields = ['Attachable', 'Ingress', 'Internal'].some((key) => json.boolean(key));
+  if (json.boolean('ConfigOnly') && (hasOperatorFields || scope)) {
     throw forbidden(
       'configuration network can only contain network specific fields. Network operator fields like ' +
         '[ ingress | internal | attachable | scope ] are not supported.',

@@ -22,7 +22,7 @@ export interface ListedNetwork {
 
 /** As users see them: without the stand-ins, which would show `host` and `bridge` twice. */
 export async function listNetworks(node: SwarmNodeApi): Promise<ListedNetwork[]> {
-  return (await knownNetworks(node)).filter((network) => !isStandIn(network));
+  return (await knownNetworks(node)).filter((network) => !isPlaceholder(network));
 }
 
 /**
@@ -40,7 +40,7 @@ export async function knownNetworks(node: SwarmNodeApi): Promise<ListedNetwork[]
 }
 
 /** A network of the swarm by which services name the `host` or `bridge` that each node has. */
-function isStandIn({ scope, predefined }: ListedNetwork): boolean {
+function isPlaceholder({ scope, predefined }: ListedNetwork): boolean {
   return scope === 'swarm' && predefined;
 }
 
@@ -49,7 +49,7 @@ export function findNetwork(networks: readonly ListedNetwork[], ref: string): Li
   const exact = networks.find(({ id }) => id === ref);
   if (exact) return exact;
   const named = networks.filter(({ name }) => name === ref);
-  const own = named.filter((network) => !isStandIn(network));
+  const own = named.filter((network) => !isPlaceholder(network));
   const matches = [own, named].find(({ length }) => length > 0) ?? withPrefix(networks, ref);
   const [match] = matches;
   if (!match || ref === '') throw notFound(`network ${ref} not found`);

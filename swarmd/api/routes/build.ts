@@ -39,7 +39,7 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
     // Whether `all` is asked for or not: nothing refers to a part of the cache. It has no labels.
     const filters = new Filters(request, PRUNE_FILTERS);
     const until = untilOf(filters, clock.now()) ?? Number.POSITIVE_INFINITY;
-    const isMeant = keepsLabels(filters, {}) && (await builder.cache()).usedAt <= until;
-    return { CachesDeleted: [], SpaceReclaimed: isMeant ? await builder.prune() : 0 };
+    const matchesFilters = keepsLabels(filters, {}) && (await builder.cache()).usedAt <= until;
+    return { CachesDeleted: [], SpaceReclaimed: matchesFilters ? await builder.prune() : 0 };
   });
 };

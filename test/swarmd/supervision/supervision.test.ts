@@ -12,9 +12,9 @@ const SOCK_STREAM = 1;
 /** What a process makes of `fd` when systemd passes it. */
 function takenBy(fd: number): string {
   const script = `
-    import { takeSupervision } from './swarmd/supervision/supervision.ts';
+    import { consumeSupervisionEnv } from './swarmd/supervision/supervision.ts';
     const env = { LISTEN_FDS: '1', LISTEN_PID: String(process.pid) };
-    console.log(JSON.stringify(takeSupervision(env, process.pid).passed));
+    console.log(JSON.stringify(consumeSupervisionEnv(env, process.pid).passed));
   `;
   const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
   const stdio = ['ignore', 'pipe', 'pipe', fd] as const;

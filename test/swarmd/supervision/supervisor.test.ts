@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
-import { takeSupervision } from '../../../swarmd/supervision/supervision.ts';
+import { consumeSupervisionEnv } from '../../../swarmd/supervision/supervision.ts';
 import { Supervisor } from '../../../swarmd/supervision/supervisor.ts';
 
 const PID = 42;
@@ -24,7 +24,7 @@ function supervised(env: NodeJS.ProcessEnv) {
       monotonicUs: () => 123n,
       send: (socket, text) => void heard.push(`${socket} ${text}`),
     },
-    takeSupervision(env, PID),
+    consumeSupervisionEnv(env, PID),
   );
   return { supervisor, heard, waits, pass: () => due() };
 }
@@ -59,7 +59,7 @@ test('the watchdog hears twice in its time, from the start on', () => {
 
 test('nobody is told where nobody asked, or where another process is meant', () => {
   const env = { WATCHDOG_USEC: '1000', WATCHDOG_PID: '1', LISTEN_PID: '1', LISTEN_FDS: '2' };
-  assert.deepEqual(takeSupervision({ ...env }, PID).passed, []);
+  assert.deepEqual(consumeSupervisionEnv({ ...env }, PID).passed, []);
   const { supervisor, heard, waits } = supervised(env);
   supervisor.ready();
   assert.deepEqual([heard, waits], [[], []]);
@@ -67,6 +67,6 @@ test('nobody is told where nobody asked, or where another process is meant', () 
 
 test('programs that the daemon starts are not told that they are meant', () => {
   const env = { PATH: '/bin', NOTIFY_SOCKET: '/n', WATCHDOG_USEC: '1', LISTEN_FDNAMES: 'x' };
-  takeSupervision(env, PID);
+  consumeSupervisionEnv(env, PID);
   assert.deepEqual(env, { PATH: '/bin' });
 });
