@@ -100,7 +100,7 @@ test('recovering shows its plan, and asks', async (t) => {
   const refused = await run(engine, args, { stdin: 'n\n' });
   assert.match(refused.stdout, /becomes the only manager of the swarm in the backup/);
   assert.match(refused.stdout, /manager n2 \(10\.0\.0\.2:2377\) is removed from the Raft cluster/);
-  assert.match(refused.stdout, /is at 10\.9\.0\.1 now/);
+  assert.match(refused.stdout, /moves to 10\.9\.0\.1;/);
   assert.deepEqual(engine.asked, ['GET /info']);
   assert.deepEqual([refused.code, refused.stderr], [1, 'Nothing was changed.\n']);
 

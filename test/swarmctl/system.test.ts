@@ -220,7 +220,7 @@ test('no daemon: what was tried, and how to name another', async () => {
   const refused = await run(undefined, ['--host=tcp://127.0.0.1:1', 'ps']);
   assert.match(
     refused.stderr,
-    /^Cannot connect to swarmd at tcp:\/\/127\.0\.0\.1:1: nobody listens/,
+    /^Cannot connect to swarmd at tcp:\/\/127\.0\.0\.1:1: connection refused/,
   );
   const wrong = await run(undefined, ['-H', 'nonsense', 'ps']);
   assert.equal(

@@ -64,7 +64,10 @@ test('init refuses what can never be right', async () => {
   );
   assert.equal(await refusal({ SubnetSize: 33 }), 'subnet size is out of range: 33');
   assert.match(await refusal({ DefaultAddrPool: ['fd00::/80'] }), /too small/);
-  assert.match(await refusal({ DefaultAddrPool: ['fd00::/48'], SubnetSize: 64 }), /that of IPv4/);
+  assert.match(
+    await refusal({ DefaultAddrPool: ['fd00::/48'], SubnetSize: 64 }),
+    /applies to IPv4 only/,
+  );
   assert.match(await refusal({ DefaultAddrPool: ['10.0.0.0'] }), /invalid default address pool/);
   assert.match(await refusal({ DefaultAddrPool: ['10.0.0.0/26'] }), /subnet size is out of range/);
   assert.equal(

@@ -43,9 +43,9 @@ const FAULTS: readonly [text: string, message: RegExp][] = [
   ['balancer: haproxy', /:1:11: balancer: Expected nftables or ipvs/],
   ['log-level: [info]', /:1:12: log-level must be one value, as in "log-level: info"$/],
   ['log-level:', /: log-level must be one value/],
-  ['label: {a: {b: c}}', /:1:12: label is a list, as in "label: {rack: a12, disk: ssd}"$/],
+  ['label: {a: {b: c}}', /:1:12: label must be a list, as in "label: {rack: a12, disk: ssd}"$/],
   ['label: rack', /:1:8: label: Expected key=value/],
-  ['insecure-registry: {a: b}', /:1:20: insecure-registry is a list/],
+  ['insecure-registry: {a: b}', /:1:20: insecure-registry must be a list/],
   ['host:\n  - unix:///a.sock\n  - 0.0.0.0:2375', /:3:5: host: cannot listen on 0.0.0.0:2375/],
   [
     'node-generic-resource: {gpu: [a, a]}',

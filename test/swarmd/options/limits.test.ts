@@ -28,7 +28,7 @@ const excessive: Record<string, [string, RegExp]> = {
     `node-generic-resource: {disk: ${'9'.repeat(20)}}`,
     /disk: 9{20} is over/,
   ],
-  aliases: ['insecure-registry: &a [x, y]\nlabel: [*a, *a]', /label is a list, as in/],
+  aliases: ['insecure-registry: &a [x, y]\nlabel: [*a, *a]', /label must be a list, as in/],
 };
 
 for (const [name, [text, message]] of Object.entries(excessive)) {
