@@ -239,7 +239,10 @@ export class Manager implements ManagerApi {
     } catch (error) {
       if (!force) throw error;
       const details = { err: errorMessage(error) };
-      this.#components.logger.warn(details, 'left the managers without their consent');
+      this.#components.logger.warn(
+        details,
+        'left the Raft cluster without confirmation from the other managers',
+      );
     }
   }
 
@@ -269,17 +272,17 @@ export class Manager implements ManagerApi {
   async #stopLeading(): Promise<void> {
     const { clock, logger } = this.#components;
     if (await endsWithin(clock, STOP_LIMIT_MS, this.#leadership.stop())) return;
-    logger.error('the role of the leader did not stop in time');
+    logger.error('timed out stopping the leader components');
   }
 
   #running(): Consensus {
     if (this.#consensus) return this.#consensus;
-    throw new SwarmError('SWM_UNAVAILABLE', 'This manager is being prepared.');
+    throw new SwarmError('SWM_UNAVAILABLE', 'This manager is starting.');
   }
 
   #onFailure(error: SwarmError): void {
     this.#failure = error;
-    this.#components.logger.error({ err: error }, 'this manager cannot go on');
+    this.#components.logger.error({ err: error }, 'this manager failed');
     this.#init.onFailed?.();
   }
 
@@ -299,7 +302,7 @@ export class Manager implements ManagerApi {
     } catch (error) {
       if (mode.type !== 'restart' || this.#closing.signal.aborted) throw error;
       const details = { err: errorMessage(error) };
-      logger.warn(details, 'this manager is back, and without a leader so far');
+      logger.warn(details, 'this manager restarted and has no leader yet');
     } finally {
       limit.cancel();
     }

@@ -103,7 +103,7 @@ export function takeRequested(
   const ipv6 = first.find((address) => address.includes(':'));
   const [ipv4 = ''] = first;
   throw invalidRequest(
-    `the addresses ${requested.join(' and ')} do not belong together: with ${ipv4} goes ${ipv6}`,
+    `the addresses ${requested.join(' and ')} are not a dual-stack pair: ${ipv4} is paired with ${ipv6}`,
   );
 }
 
@@ -176,7 +176,7 @@ function checkedRequest(
   if (ip.family === 6 && ip.value > last) {
     const most = formatIp({ family: 6, value: last });
     throw invalidRequest(
-      `address ${text} cannot be given: those of ${pool.config.subnet} end at ${most}`,
+      `address ${text} cannot be assigned: the assignable addresses of ${pool.config.subnet} end at ${most}`,
     );
   }
   if (ip.value < first || ip.value > last || pool.withheld.has(ip.value)) {
@@ -199,7 +199,7 @@ function refuseBeyondTwins(pools: readonly Pool[], asked: Ip): void {
       ipv6,
     });
     throw invalidRequest(
-      `address ${formatIp(asked)} cannot be given: each of ${ipv6} goes with one of ${config.subnet}, so they end at ${most}`,
+      `address ${formatIp(asked)} cannot be assigned: each address of ${ipv6} is paired with one of ${config.subnet}, so the range ends at ${most}`,
     );
   }
 }

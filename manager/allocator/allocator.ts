@@ -70,7 +70,7 @@ export class Allocator implements Startable {
 
   /** The pass has taken work from the backlog that is not done: it is looked for in the store again. */
   #onFailure(error: unknown): void {
-    this.#logger.warn({ err: errorMessage(error) }, 'allocation failed, trying again');
+    this.#logger.warn({ err: errorMessage(error) }, 'allocation failed, retrying');
     this.#mustScan = true;
   }
 

@@ -46,7 +46,7 @@ export class ConflictLog implements Startable {
       if (!this.#known.includes(conflict)) logger.warn(conflict);
     }
     for (const conflict of this.#known) {
-      if (!conflicts.includes(conflict)) logger.info(`no longer: ${conflict}`);
+      if (!conflicts.includes(conflict)) logger.info(`resolved: ${conflict}`);
     }
     this.#known = conflicts;
   }

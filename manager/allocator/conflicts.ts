@@ -29,7 +29,7 @@ export function routeConflicts(
       const [to, { nodes }] = route;
       return (
         `the subnet ${config.subnet} of network ${networkName(network)} overlaps the route to ${to} ` +
-        `of ${namesOf(nodes)}: containers on the network do not reach what is there`
+        `of ${namesOf(nodes)}: containers on the network cannot reach hosts on that route`
       );
     }),
   );

@@ -12,7 +12,7 @@ export function poolOverlap(wanted: string, other: string, network: Network | un
   return invalidRequest(
     'invalid pool request: Pool overlaps with other one on this address space: ' +
       `${wanted} overlaps ${other}${whose}`,
-    'Choose another subnet with --subnet, or leave it out.',
+    'Choose another subnet with --subnet, or omit the option.',
   );
 }
 
@@ -21,7 +21,7 @@ export function noFreeSubnet(family: 4 | 6, size: number, pools: readonly string
     'SWM_RESOURCE_EXHAUSTED',
     `could not find an available, non-overlapping IPv${family} address pool among the defaults to ` +
       `assign to the network: no /${size} is free in ${pools.join(', ')}`,
-    { hint: 'Name a subnet with --subnet, or remove networks that are not used.' },
+    { hint: 'Specify a subnet with --subnet, or remove unused networks.' },
   );
 }
 

@@ -71,7 +71,7 @@ function allocateIpv6(tx: ReadTx, wanted: readonly IPAMConfig[]): IPAMConfig {
   const [config, ...more] = wanted;
   if (more.length > 0) {
     const found = wanted.map(({ subnet }) => subnet).join(' and ');
-    throw invalidRequest(`a network of IPv6 alone has one subnet, and not ${found}`);
+    throw invalidRequest(`an IPv6-only network must have exactly one subnet, got ${found}`);
   }
   const subnet = config?.subnet ? checkedSubnet(config.subnet) : nextSubnet(tx, 6);
   const text = formatSubnet(subnet);
@@ -96,7 +96,9 @@ function checkPairs(configs: readonly IPAMConfig[]): void {
   const [ipv4, ipv6] = [subnetsOf(IPFamily.IPV4), subnetsOf(IPFamily.IPV6)];
   if (ipv6.length > 0 && ipv6.length !== ipv4.length) {
     const found = `${ipv4.join(', ')} and ${ipv6.join(', ')}`;
-    throw invalidRequest(`a network has as many IPv6 as IPv4 subnets, and not ${found}`);
+    throw invalidRequest(
+      `a dual-stack network must have as many IPv6 as IPv4 subnets, got ${found}`,
+    );
   }
   for (const [index, subnet] of ipv6.entries()) {
     const other = ipv4[index] ?? '';
@@ -110,24 +112,24 @@ function checkRanges(configs: readonly IPAMConfig[]): void {
   for (const [index, own] of configs.filter((config) => !ipv6.includes(config)).entries()) {
     if (rangeOf(own, ipv6[index])) continue;
     throw invalidRequest(
-      `invalid ip-range ${ipv6[index]?.range}: none of its addresses is as far from the beginning of its ` +
-        `subnet as one of ${own.range || own.subnet}; choose one that is, or leave it out`,
+      `invalid ip-range ${ipv6[index]?.range}: none of its addresses has the same offset in its ` +
+        `subnet as an address of ${own.range || own.subnet}; choose a matching range, or omit it`,
     );
   }
 }
 
 function checkedSubnet(text: string): Subnet {
   const subnet = parseSubnet(text);
-  if (!subnet) throw invalidRequest(`invalid subnet ${text}: it must be an address and a length`);
+  if (!subnet) throw invalidRequest(`invalid subnet ${text}: it must be in CIDR notation`);
   const masked = formatSubnet(subnet);
   if (parseIp(text.split('/')[0] as string)?.value !== subnet.first) {
     throw invalidRequest(`invalid subnet ${text}: it should be ${masked}`);
   }
   if (isOrdinal(text)) {
-    throw invalidRequest(`invalid subnet ${text}: addresses that begin with 0 are for nobody`);
+    throw invalidRequest(`invalid subnet ${text}: addresses that begin with 0 are reserved`);
   }
   if (subnet.last - subnet.first < 3n) {
-    throw invalidRequest(`invalid subnet ${text}: it has no room for a gateway and a task`);
+    throw invalidRequest(`invalid subnet ${text}: it is too small for a gateway and a task`);
   }
   return subnet;
 }
@@ -136,7 +138,7 @@ function checkedSubnet(text: string): Subnet {
 function freeSubnet(tx: ReadTx, config: IPAMConfig, taken: readonly Subnet[]): Subnet {
   const family = config.family === IPFamily.IPV6 ? 6 : 4;
   if (taken.some((subnet) => subnet.family === family)) {
-    throw invalidRequest('a network with several subnets must name each of them');
+    throw invalidRequest('a network with several subnets must specify each of them');
   }
   return nextSubnet(tx, family);
 }
@@ -158,7 +160,7 @@ function complete(config: IPAMConfig | undefined, subnet: Subnet): IPAMConfig {
 
 function refuseOutside(what: string, address: string, subnet: Subnet): void {
   const ip = parseIp(address);
-  if (!ip) throw invalidRequest(`invalid ${what} ${address}: it is not an address`);
+  if (!ip) throw invalidRequest(`invalid ${what} ${address}: it is not an IP address`);
   if (!contains(subnet, ip)) {
     throw invalidRequest(`invalid ${what} ${address}: it is not in subnet ${formatSubnet(subnet)}`);
   }
@@ -166,7 +168,7 @@ function refuseOutside(what: string, address: string, subnet: Subnet): void {
 
 function checkedRange(text: string, subnet: Subnet): string {
   const range = parseSubnet(text);
-  if (!range) throw invalidRequest(`invalid ip-range ${text}: it must be an address and a length`);
+  if (!range) throw invalidRequest(`invalid ip-range ${text}: it must be in CIDR notation`);
   const inside = range.family === subnet.family;
   if (!inside || range.first < subnet.first || range.last > subnet.last) {
     throw invalidRequest(`invalid ip-range ${text}: it is not in subnet ${formatSubnet(subnet)}`);

@@ -118,7 +118,7 @@ function portChooser(tx: ReadTx, service: Service, own: ReadonlySet<string>) {
     throw new SwarmError(
       'SWM_RESOURCE_EXHAUSTED',
       `no free ${protocolName(wanted)} port left between ${DYNAMIC_FIRST} and ${DYNAMIC_LAST}`,
-      { hint: 'Publish the service on a port of your choice.' },
+      { hint: 'Specify the published port explicitly.' },
     );
   };
 }

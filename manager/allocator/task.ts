@@ -48,7 +48,7 @@ function serviceOf(tx: ReadTx, task: Task): Service | undefined {
   const name = service.spec?.annotations?.name;
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
-    `service ${name} waits for its virtual IPs and published ports`,
+    `service ${name} is waiting for its VIPs and published ports`,
   );
 }
 

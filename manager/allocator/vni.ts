@@ -22,7 +22,7 @@ export function takeVxlanIds(tx: WriteTx, network: Network, count: number): numb
   const wanted = vxlanIdsOf(network.spec?.driverConfig?.options);
   for (const id of wanted) refuseUnusable(id, owners);
   if (new Set(wanted).size < wanted.length) {
-    throw invalidRequest(`vxlan ids ${wanted.join(',')} are not all different`);
+    throw invalidRequest(`vxlan ids ${wanted.join(',')} contain duplicates`);
   }
   const ids = [...wanted];
   while (ids.length < count) {

@@ -60,7 +60,7 @@ export async function restoreBackup(
   const path = keyPath(stateDir);
   await cp(join(scratchDir, KEYS), path);
   const keys = await KeyFile.read(components, { path, unlockKey });
-  if (!keys) throw new SwarmError('SWM_INTERNAL', `${path} is gone`);
+  if (!keys) throw new SwarmError('SWM_INTERNAL', `${path} is missing`);
   const vault = new Vault({ random: components.random, keys });
   const pieces = () => unframe(chunks(vault, scratchDir, manifest));
   const { tables } = await readSnapshot(pieces(), components);
@@ -97,7 +97,7 @@ function checkObjects(tables: Tables, manifest: BackupManifest): Cluster {
     const found = [...tables[kind].values()].length;
     const wanted = manifest.objects[kind] ?? 0;
     if (found === wanted) continue;
-    const message = `the backup was to hold ${wanted} objects of kind ${kind}, and holds ${found}`;
+    const message = `the backup should contain ${wanted} objects of kind ${kind}, but contains ${found}`;
     throw new SwarmError('SWM_INVALID_ARGUMENT', message);
   }
   const cluster = tables.cluster.get(manifest.clusterId);

@@ -29,8 +29,8 @@ export async function unpackBackup(
   });
   // The version comes first: a later format may have files that this one does not know.
   const manifest = found.pop()?.name === MANIFEST ? await readManifest(target) : undefined;
-  if (foreign !== undefined) throw damaged(`"${foreign}" does not belong into one`);
-  if (!manifest) throw damaged('it has no manifest at its end: it was cut short');
+  if (foreign !== undefined) throw damaged(`"${foreign}" is an unexpected file`);
+  if (!manifest) throw damaged('it is truncated: the manifest at its end is missing');
   check(manifest, found);
   return manifest;
 }
@@ -87,16 +87,17 @@ function check({ files }: BackupManifest, found: readonly BackupFile[]): void {
     const file = found.find((candidate) => candidate.name === name);
     if (!file) throw damaged(`"${name}" is missing`);
     if (file.size !== size || file.sha256 !== sha256) {
-      throw damaged(`"${name}" is not what was written`);
+      throw damaged(`"${name}" does not match its checksum`);
     }
   }
-  if (found.length !== files.length) throw damaged('it has files that its manifest does not name');
+  if (found.length !== files.length)
+    throw damaged('it contains files that are not in its manifest');
   for (const name of [TLS_KEY, KEYS]) {
     if (!files.some((file) => file.name === name)) throw damaged(`"${name}" is missing`);
   }
 }
 
 function damaged(what: string, cause?: unknown): SwarmError {
-  const message = `this is not a whole backup of a manager: ${what}`;
+  const message = `invalid or incomplete manager backup: ${what}`;
   return new SwarmError('SWM_INVALID_ARGUMENT', message, { cause });
 }

@@ -81,6 +81,6 @@ export class AnonymousRateLimit {
 }
 
 function tooMany(retryMs: number): RetryLater {
-  const message = 'too many machines that are no members call from this address';
+  const message = 'too many unauthenticated requests from this address';
   return new RetryLater(message, retryMs);
 }

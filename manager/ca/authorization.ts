@@ -185,7 +185,7 @@ export function authorize(
   metadata: Metadata,
   peer: CertificateIdentity | undefined,
 ): void {
-  if (rule === undefined) throw denied(`${path} is not a method that may be called`);
+  if (rule === undefined) throw denied(`${path} is not an allowed method`);
   const caller = findCaller({ metadata });
   if (peer && forwardedBy({ metadata }) !== '') {
     const standing = standings.of(peer.nodeId);
@@ -194,12 +194,12 @@ export function authorize(
   for (const { nodeId, clusterId } of nodesBehind(metadata, peer)) {
     if (standings.of(nodeId) === 'removed') throw removedFromSwarm(nodeId);
     if (clusterId !== identity().clusterId) {
-      throw denied(`the certificate of node ${nodeId} is of another cluster`);
+      throw denied(`the certificate of node ${nodeId} belongs to another cluster`);
     }
   }
   if (rule.who === 'anyone') return;
   if (!caller) {
-    throw new SwarmError('SWM_UNAUTHENTICATED', `${path} needs a certificate of this swarm`);
+    throw new SwarmError('SWM_UNAUTHENTICATED', `${path} requires a certificate of this swarm`);
   }
   const standing = standings.of(caller.nodeId);
   if (rule.who === 'node') {
@@ -207,10 +207,12 @@ export function authorize(
     throw new SwarmError('SWM_NOT_FOUND', `node ${caller.nodeId} not registered`);
   }
   if (caller.role !== NodeRole.MANAGER) {
-    throw denied(`${path} is for a ${roleToOu(NodeRole.MANAGER)}, not a ${roleToOu(caller.role)}`);
+    throw denied(
+      `${path} requires the role ${roleToOu(NodeRole.MANAGER)}, but the caller is a ${roleToOu(caller.role)}`,
+    );
   }
   if (rule.who === 'member' || standing === undefined || standing === 'manager') return;
-  throw denied(`${path} is for managers, and node ${caller.nodeId} is none (any more)`);
+  throw denied(`${path} requires a manager, and node ${caller.nodeId} is not currently a manager`);
 }
 
 /** The one at the other end of the connection, and the one for which it calls. */
@@ -226,11 +228,11 @@ function denied(reason: string): SwarmError {
 }
 
 function cannotForward(): SwarmError {
-  const message = 'the node that forwarded this call is no manager (any more)';
-  return new SwarmError('SWM_UNAVAILABLE', message, { hint: 'Ask another manager.' });
+  const message = 'the node that forwarded this call is not currently a manager';
+  return new SwarmError('SWM_UNAVAILABLE', message, { hint: 'Try another manager.' });
 }
 
 function undecided(cause: unknown): SwarmError {
-  const message = `this manager does not know yet what the caller may do: ${errorMessage(cause)}`;
+  const message = `this manager cannot authorize the caller yet: ${errorMessage(cause)}`;
   return new SwarmError('SWM_UNAVAILABLE', message, { cause });
 }

@@ -88,7 +88,7 @@ export class CertificateAuthority {
     const { store, random, logger } = this.#components;
     const role = roleOfToken(this.#cluster(), token);
     if (!AVAILABILITIES.has(request.availability)) {
-      const message = `availability ${request.availability} is not known`;
+      const message = `unknown availability ${request.availability}`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
     if (role === NodeRole.MANAGER) {
@@ -107,7 +107,7 @@ export class CertificateAuthority {
       tx.create('node', node);
       return node;
     });
-    logger.info({ nodeId: admitted.id, role: NodeRole[role] }, 'a node was admitted to the swarm');
+    logger.info({ nodeId: admitted.id, role: NodeRole[role] }, 'node admitted to the swarm');
     return admitted;
   }
 
@@ -250,6 +250,6 @@ function tokenNeeded(): SwarmError {
   return new SwarmError(
     'SWM_INVALID_ARGUMENT',
     'A valid join token is necessary to join this cluster',
-    { hint: 'Print the current one with "swarmctl join-token worker" on a manager.' },
+    { hint: 'Print the current token with "swarmctl join-token worker" on a manager.' },
   );
 }

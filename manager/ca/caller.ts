@@ -45,7 +45,7 @@ export function findCaller(call: { readonly metadata: Metadata }): Caller | unde
 export function callerOf(call: { readonly metadata: Metadata }): Caller {
   const caller = findCaller(call);
   if (caller) return caller;
-  throw new SwarmError('SWM_UNAUTHENTICATED', 'a certificate of this swarm is needed to call this');
+  throw new SwarmError('SWM_UNAUTHENTICATED', 'this call requires a certificate of this swarm');
 }
 
 /** The node id of the manager that forwarded the call; '' when it came straight. */

@@ -32,7 +32,7 @@ export function validityOf(pem: string | Buffer): Validity {
 export function skewWarning({ ours, theirs, remote }: Clocks): string | undefined {
   const skewMs = ours - theirs;
   if (Math.abs(skewMs) < SKEW_WARNING_MS) return undefined;
-  return `the clock of this machine is ${formatDifference(skewMs)} ${skewMs > 0 ? 'ahead of' : 'behind'} that of the manager at ${remote}; certificates need clocks that agree`;
+  return `the clock of this machine is ${formatDifference(skewMs)} ${skewMs > 0 ? 'ahead of' : 'behind'} that of the manager at ${remote}; certificate validation requires synchronized clocks`;
 }
 
 /**
@@ -57,7 +57,7 @@ export function requireValid(
     'SWM_FAILED_PRECONDITION',
     `${what} is ${range}, and the clock of this machine says ${iso(ours)}: ${off} too ${early ? 'early' : 'late'}. ` +
       `It is ${skew} ${relation} that of the manager at ${remote}, which says ${iso(theirs)}`,
-    { hint: 'Set the clocks of both machines, for instance with NTP, and join again.' },
+    { hint: 'Synchronize the clocks of both machines, for example with NTP, and join again.' },
   );
 }
 

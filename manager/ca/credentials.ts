@@ -109,19 +109,19 @@ export function checkPeer(
   identity: CertificateIdentity | undefined,
   { role, clusterId, nodeId }: WantedPeer,
 ): Error | undefined {
-  if (!identity) return new Error('the server has no certificate of a swarm node');
+  if (!identity) return new Error('the server did not present a swarm node certificate');
   if (identity.role !== role) {
     return new Error(
-      `the server was expected to be a ${roleToOu(role)} and is a ${roleToOu(identity.role)}`,
+      `the server was expected to be a ${roleToOu(role)} but is a ${roleToOu(identity.role)}`,
     );
   }
   if (clusterId !== '' && identity.clusterId !== clusterId) {
     return new Error(
-      `the server was expected to be of cluster ${clusterId} and is of ${identity.clusterId}`,
+      `the server was expected to be in cluster ${clusterId} but is in ${identity.clusterId}`,
     );
   }
   if (nodeId !== '' && identity.nodeId !== nodeId) {
-    return new Error(`the server was expected to be node ${nodeId} and is ${identity.nodeId}`);
+    return new Error(`the server was expected to be node ${nodeId} but is ${identity.nodeId}`);
   }
   return undefined;
 }

@@ -66,7 +66,10 @@ export async function enroll(
       const later = retryAfterOf(error);
       const isQueueing = later !== undefined && clock.monotonic() < patience;
       if (!isQueueing && (round++ === ROUNDS || !isUnreachable(error))) throw withAdvice(error);
-      components.logger.debug({ err: errorMessage(error) }, 'no manager could be joined yet');
+      components.logger.debug(
+        { err: errorMessage(error) },
+        'failed to join through any manager, retrying',
+      );
       // Those who were refused together do not come back together.
       const pause = isQueueing ? later * (1 + random.float()) : ROUND_PAUSE_MS;
       await sleep(clock, pause, request.signal);
@@ -77,7 +80,7 @@ export async function enroll(
 function withAdvice(error: unknown): unknown {
   if (!neverConnected(error)) return error;
   const hint =
-    'Is it the address of a manager, does swarmd run there, and is its port (2377/tcp) open from here?';
+    'Check that this is the address of a manager, that swarmd is running on it, and that its port (2377/tcp) is reachable from here.';
   return new SwarmError('SWM_UNAVAILABLE', errorMessage(error), { hint, cause: error });
 }
 
@@ -125,7 +128,7 @@ function namedRoot(
     'SWM_INVALID_ARGUMENT',
     `remote CA does not match fingerprint. Expected: ${expected}`,
     {
-      hint: `The join token is of another cluster than the manager at ${remote}, or from before its root CA was rotated.`,
+      hint: `The join token is for a different cluster than the manager at ${remote}, or predates a rotation of its root CA.`,
     },
   );
 }
@@ -160,7 +163,11 @@ async function usable(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   try {
-    requireValid('the certificate that this machine got', validityOf(files.certificatePem), clocks);
+    requireValid(
+      'the certificate issued to this machine',
+      validityOf(files.certificatePem),
+      clocks,
+    );
     signal?.throwIfAborted();
   } catch (error) {
     await withdraw(components, { files, remotes: [clocks.remote] });
@@ -178,7 +185,7 @@ async function checkClocks(
   if (warning === undefined) return;
   await checkValidities(clock, rootCaPem, clocks);
   const begin = { notBefore: clocks.theirs - BACKDATE_MS, notAfter: Number.POSITIVE_INFINITY };
-  requireValid('the certificate that this machine would get', begin, clocks);
+  requireValid('a certificate issued to this machine now', begin, clocks);
   logger.warn({ remote: clocks.remote, skewMs: clocks.ours - clocks.theirs }, warning);
 }
 
@@ -191,7 +198,7 @@ async function checkValidities(clock: Clock, rootCaPem: string, clocks: Clocks):
 }
 
 function notAManager(remote: string): SwarmError {
-  return new SwarmError('SWM_UNAVAILABLE', `${remote} has no root CA to tell of`);
+  return new SwarmError('SWM_UNAVAILABLE', `${remote} returned no root CA certificate`);
 }
 
 /** Asks `remote` for its root, without any proof of who it is. */

@@ -99,7 +99,7 @@ export class ExternalCa {
       'SWM_UNAVAILABLE',
       `no external CA signed the certificate: ${failures.join('; ')}`,
       {
-        hint: 'See that they run, are reached from all managers, and sign for the root that "swarmctl ca" prints.',
+        hint: 'Check that the external CAs are running, are reachable from all managers, and sign with the root that "swarmctl ca" prints.',
       },
     );
   }
@@ -121,14 +121,12 @@ export class ExternalCa {
     const certificate = new X509Certificate(pem);
     this.#checkIssuer(certificate);
     if (!certificate.publicKey.equals(createPublicKey(csrPublicKey(csrPem)))) {
-      throw new Error('it signed another key than the one that was sent');
+      throw new Error('it signed a different key than the requested one');
     }
     const found = identityOfCertificate(pem);
     for (const key of ['nodeId', 'role', 'clusterId'] as const) {
       if (found[key] === wanted[key]) continue;
-      throw new Error(
-        `it signed for ${describe(found)}, and was asked to sign for ${describe(wanted)}`,
-      );
+      throw new Error(`it signed for ${describe(found)} instead of ${describe(wanted)}`);
     }
   }
 
@@ -137,11 +135,11 @@ export class ExternalCa {
     const root = new X509Certificate(rootPem);
     this.#checkIssuer(certificate);
     if (!certificate.publicKey.equals(root.publicKey) || certificate.subject !== root.subject) {
-      throw new Error(`it signed another root than ${root.subject}`);
+      throw new Error(`it signed a different root than ${root.subject}`);
     }
     if (!certificate.ca) {
       throw new Error(
-        `it signed the new root as a certificate that must sign nothing; does it have a profile "${CROSS_SIGNING_PROFILE}"?`,
+        `it signed the new root as a non-CA certificate; does it have a profile "${CROSS_SIGNING_PROFILE}"?`,
       );
     }
   }
@@ -150,7 +148,7 @@ export class ExternalCa {
     if (hasSigned(this.#init.rootPem, certificate)) return;
     const root = new X509Certificate(this.#init.rootPem);
     throw new Error(
-      `its certificate is of the CA ${certificate.issuer}, and not signed by the swarm's root ${root.subject} (SHA-256 ${root.fingerprint256})`,
+      `its certificate was issued by ${certificate.issuer}, and not signed by the swarm's root ${root.subject} (SHA-256 ${root.fingerprint256})`,
     );
   }
 }
@@ -165,13 +163,15 @@ function certificateIn(status: number, text: string): string {
   try {
     answer = JSON.parse(text);
   } catch {
-    throw new Error(`HTTP status ${status}, and no JSON in the answer`);
+    throw new Error(`HTTP status ${status}: the response is not JSON`);
   }
   const pem = normalizePem(String(answer?.result?.certificate ?? ''));
   const [certificate] = splitPemBundle(pem);
   if (status < 300 && answer?.success && certificate) return certificate;
   const reasons = (answer?.errors ?? []).map(({ message }) => message).filter(Boolean);
-  throw new Error(`HTTP status ${status}: ${reasons.join(', ') || 'it gave no certificate'}`);
+  throw new Error(
+    `HTTP status ${status}: ${reasons.join(', ') || 'no certificate in the response'}`,
+  );
 }
 
 function describe({ nodeId, role, clusterId }: CertificateIdentity): string {

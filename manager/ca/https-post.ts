@@ -10,7 +10,7 @@ export const httpsPost: PostJson = (url, body, tls, signal) =>
   new Promise((resolve, reject) => {
     const text = JSON.stringify(body);
     const outgoing = request(url, optionsOf(text, tls, signal), (response) => {
-      readAtMost(response, MAX_ANSWER_BYTES, () => new Error('the answer is above 1 MiB')).then(
+      readAtMost(response, MAX_ANSWER_BYTES, () => new Error('the response exceeds 1 MiB')).then(
         (bytes) => resolve({ status: response.statusCode ?? 0, text: bytes.toString() }),
         reject,
       );

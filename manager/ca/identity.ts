@@ -34,7 +34,7 @@ export function identityOfCertificate(pem: string): CertificateIdentity {
   if (identity) return identity;
   throw new SwarmError(
     'SWM_INVALID_ARGUMENT',
-    `the certificate of ${JSON.stringify(certificate.subject)} is not that of a swarm node`,
+    `the certificate of ${JSON.stringify(certificate.subject)} is not a swarm node certificate`,
   );
 }
 

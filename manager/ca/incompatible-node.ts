@@ -19,7 +19,7 @@ export function refuseIncompatibleNode(
   const { logger } = components;
   return unaryHandler(async ({ request: { nodeId } }) => {
     await removeIfUnregistered(components, nodeId).catch((error: unknown) => {
-      logger.warn({ nodeId, err: errorMessage(error) }, 'a refused node was not removed');
+      logger.warn({ nodeId, err: errorMessage(error) }, 'failed to remove a refused node');
     });
     // The caller has no certificate, and is not told the names of nodes.
     throw new SwarmError(

@@ -60,7 +60,7 @@ export class JoinReaper implements Startable {
       retryMs: RETRY_MS,
       onFailure: (error) => {
         const details = { err: errorMessage(error) };
-        components.logger.warn(details, 'nodes that never arrived could not be removed');
+        components.logger.warn(details, 'failed to remove nodes that never registered');
       },
     });
   }
@@ -98,7 +98,7 @@ export class JoinReaper implements Startable {
     const { removeNode, logger } = this.#components;
     try {
       await removeNode(nodeId);
-      logger.info({ nodeId }, 'removed a node that never arrived: its join must have failed');
+      logger.info({ nodeId }, 'removed a node that never registered: its join probably failed');
     } catch (error) {
       // It arrived in this moment, or somebody else removed it.
       if (!isSwarmError(error, 'SWM_FAILED_PRECONDITION', 'SWM_NOT_FOUND')) throw error;

@@ -194,7 +194,7 @@ async function readContent(files: Files, path: string): Promise<KeyFileContent |
 export function damagedKeyFile(path: string, what: string): SwarmError {
   return damagedFile(path, what, {
     hint:
-      'Restore this file. Without it the log of this manager cannot be read: if other managers run, ' +
+      'Restore this file. Without it the Raft log of this manager cannot be read: if other managers are running, ' +
       'make this node leave the swarm with --force and join again; if it is the only one, leave and ' +
       'run `swarmctl swarm recover` with a backup.',
   });

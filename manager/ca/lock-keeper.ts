@@ -64,7 +64,10 @@ export class LockKeeper implements Startable {
       onFailure: (error) => {
         const { logger } = components;
         if (isSwarmError(error, 'SWM_NO_LEADER')) return;
-        logger.warn({ err: errorMessage(error) }, 'locking what is on disk failed; trying again');
+        logger.warn(
+          { err: errorMessage(error) },
+          'failed to encrypt the manager state on disk, retrying',
+        );
       },
     });
   }
@@ -122,7 +125,7 @@ export class LockKeeper implements Startable {
       logger.info('this manager is locked with the unlock key of the cluster');
     } else {
       await keys.wrap(unlockKey);
-      logger.info({ locked: unlockKey !== undefined }, 'this manager has another unlock key');
+      logger.info({ locked: unlockKey !== undefined }, 'the unlock key of this manager changed');
     }
   }
 
@@ -141,7 +144,7 @@ export class LockKeeper implements Startable {
     // for, since that file may be removed after `stop`.
     await unlessAborted(consensus.rotateKeys(), signal);
     await keys.forgetOldKeys();
-    logger.info('the log is sealed with a new key');
+    logger.info('the Raft log was re-encrypted with a new key');
   }
 
   async #renew(signal: AbortSignal): Promise<void> {

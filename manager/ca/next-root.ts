@@ -97,7 +97,7 @@ async function crossSigned(
   }
   if (next.keyPem === undefined) {
     throw refused('rotating from one external CA to a different external CA is not supported', {
-      hint: 'Rotate to a root of the swarm first, with "swarmctl ca --rotate", and from that to the other.',
+      hint: 'Rotate to an internal root CA first with "swarmctl ca --rotate", then to the new external CA.',
     });
   }
   const urls = externalCasFor(cluster, rootPem).map(({ url }) => url);
@@ -131,10 +131,10 @@ function parseRoot(pem: string): X509Certificate {
   } catch {
     throw invalid('could not parse the desired CA certificate');
   }
-  if (!certificate.ca) throw invalid('the desired CA certificate is not that of a CA');
+  if (!certificate.ca) throw invalid('the desired CA certificate is not a CA certificate');
   if (!certificate.checkIssued(certificate) || !certificate.verify(certificate.publicKey)) {
     throw invalid(
-      `the desired CA certificate was issued by ${certificate.issuer}; it must be a root, which signs itself`,
+      `the desired CA certificate was issued by ${certificate.issuer}; it must be a self-signed root`,
     );
   }
   return certificate;
@@ -146,7 +146,7 @@ async function checkedKey(root: X509Certificate, keyPem: string): Promise<string
   await importSigningKey(keyPem);
   const key = createPrivateKey(keyPem);
   if (!root.checkPrivateKey(key)) {
-    throw invalid('the signing CA key is not that of the signing CA certificate');
+    throw invalid('the signing CA key does not match the signing CA certificate');
   }
   return key.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
@@ -189,7 +189,7 @@ async function requireExternal(
 function noExternalCa(which: string, reason?: string): SwarmError {
   const message = `there must be at least one valid, reachable external CA corresponding to the ${which} CA certificate`;
   return refused(reason === undefined ? message : `${message}: ${reason}`, {
-    hint: 'Name it with --external-ca protocol=cfssl,url=https://HOST/api/v1/cfssl/sign,cacert=FILE.',
+    hint: 'Specify it with --external-ca protocol=cfssl,url=https://HOST/api/v1/cfssl/sign,cacert=FILE.',
   });
 }
 

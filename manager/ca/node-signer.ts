@@ -68,6 +68,6 @@ function nobodySigns(): SwarmError {
   return new SwarmError(
     'SWM_FAILED_PRECONDITION',
     'the swarm has neither the key of its root CA nor an external CA that signs for it',
-    { hint: 'Name one with "swarmctl swarm update --external-ca protocol=cfssl,url=…".' },
+    { hint: 'Specify one with "swarmctl swarm update --external-ca protocol=cfssl,url=…".' },
   );
 }

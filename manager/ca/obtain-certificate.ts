@@ -91,7 +91,7 @@ function checkIssued(files: NodeFiles, nodeId: string): void {
     refuse('is not signed by the root CA of the cluster');
   }
   const ours = createPublicKey(files.keyPem);
-  if (!certificate.publicKey.equals(ours)) refuse('is for another key than the requested one');
+  if (!certificate.publicKey.equals(ours)) refuse('is for a different key than the requested one');
   const found = identityOfCertificate(files.certificatePem).nodeId;
-  if (found !== nodeId) refuse(`is of node ${found}, not of node ${nodeId}`);
+  if (found !== nodeId) refuse(`is for node ${found}, not for node ${nodeId}`);
 }

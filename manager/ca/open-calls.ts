@@ -16,7 +16,7 @@ export class OpenCalls {
     const { nodeId } = call;
     const count = this.#counts.get(nodeId) ?? 0;
     if (nodeId !== '' && count >= CALLS_PER_NODE) {
-      throw new RetryLater(`node ${nodeId} has ${count} calls under way`, 1_000);
+      throw new RetryLater(`node ${nodeId} has ${count} calls in progress`, 1_000);
     }
     this.#calls.add(call);
     this.#counts.set(nodeId, count + 1);

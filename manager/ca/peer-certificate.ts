@@ -19,7 +19,7 @@ export function peerCertificate(
     const socket = connect({ host, port: Number(port), servername, rejectUnauthorized: false });
     const fail = (reason: string) => {
       socket.destroy();
-      reject(new SwarmError('SWM_UNAVAILABLE', `no TLS with ${addr}: ${reason}`));
+      reject(new SwarmError('SWM_UNAVAILABLE', `TLS handshake with ${addr} failed: ${reason}`));
     };
     const patience = clock.setTimer(TIMEOUT_MS, () =>
       fail(`no answer within ${TIMEOUT_MS / 1000} s`),

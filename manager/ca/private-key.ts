@@ -24,7 +24,7 @@ export function decryptKey(pem: string, passphrase: string | undefined): string 
   } catch (cause) {
     throw new SwarmError(
       'SWM_INTERNAL',
-      'the TLS key of this node is encrypted with another passphrase than the one in its key file',
+      'the TLS key of this node is encrypted with a different passphrase than the one in its key file',
       { hint: 'restore both from the same backup, or make this node leave and join again', cause },
     );
   }

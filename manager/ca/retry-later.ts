@@ -10,7 +10,7 @@ export class RetryLater extends SwarmError {
 
   constructor(message: string, retryMs: number) {
     const seconds = Math.max(1, Math.ceil(retryMs / 1000));
-    super('SWM_UNAVAILABLE', `${message}; ask again in ${seconds} s`);
+    super('SWM_UNAVAILABLE', `${message}; retry in ${seconds} s`);
     this.retryMs = retryMs;
   }
 }

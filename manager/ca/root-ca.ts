@@ -131,7 +131,7 @@ export class RootCa {
     if (!keyPem) {
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        'this node holds no key of the root CA and cannot sign certificates',
+        'this node does not have the root CA key and cannot sign certificates',
       );
     }
     const certificate = new x509.X509Certificate(splitPemBundle(this.certificatePem)[0] as string);

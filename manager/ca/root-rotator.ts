@@ -52,7 +52,7 @@ export class RootRotator implements Startable {
       retryMs: PERIOD_MS,
       onFailure: (error) => {
         const { logger } = components;
-        logger.warn({ err: errorMessage(error) }, 'the rotation of the root CA is tried again');
+        logger.warn({ err: errorMessage(error) }, 'root CA rotation step failed, retrying');
       },
     });
   }
@@ -102,7 +102,7 @@ export class RootRotator implements Startable {
     });
     for (const id of tell) this.#told.set(id, now);
     const counts = { told: tell.length, waiting: waiting.length };
-    logger.info(counts, 'nodes are to renew their certificates');
+    logger.info(counts, 'asked nodes to renew their certificates');
   }
 
   async #finish(): Promise<void> {
@@ -119,7 +119,7 @@ export class RootRotator implements Startable {
     this.#told.clear();
     logger.info(
       { root: hash },
-      'every node has a certificate of the new root CA; the old one is gone',
+      'root CA rotation completed: every node has a certificate from the new root',
     );
   }
 }

@@ -31,7 +31,7 @@ export async function readNodeFiles(stateDir: string): Promise<NodeFiles | undef
   if (rootCaPem === undefined) throw damaged(path(stateDir, ROOT_CA), 'it is missing');
   if (keyFile === undefined) throw damaged(path(stateDir, KEY), 'it is missing');
   const start = keyFile.indexOf(CERTIFICATE_HEADER);
-  if (start < 0) throw damaged(path(stateDir, KEY), 'it has no certificate');
+  if (start < 0) throw damaged(path(stateDir, KEY), 'it contains no certificate');
   return { rootCaPem, keyPem: keyFile.slice(0, start), certificatePem: keyFile.slice(start) };
 }
 

@@ -8,7 +8,7 @@ export async function tryEach<T>(
   remotes: readonly string[],
   attempt: (remote: string) => Promise<T>,
 ): Promise<T> {
-  let last: unknown = new SwarmError('SWM_UNAVAILABLE', 'no address of a manager is known');
+  let last: unknown = new SwarmError('SWM_UNAVAILABLE', 'no manager address is known');
   for (const remote of remotes) {
     try {
       return await attempt(remote);

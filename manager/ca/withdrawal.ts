@@ -53,10 +53,10 @@ export async function withdraw(
         client.close();
       }
     });
-    logger.info({ nodeId }, 'the managers have forgotten this node, which could not join');
+    logger.info({ nodeId }, 'join failed; the managers removed this node');
   } catch (error) {
     const details = { nodeId, err: errorMessage(error) };
-    logger.warn(details, 'this node could not join, and the managers still list it');
+    logger.warn(details, 'join failed; the managers still list this node');
   } finally {
     limit.cancel();
   }

@@ -55,7 +55,7 @@ function parsePrivateKey(pem: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (cause) {
-    throw unusableKey('is not a private key in PEM', cause);
+    throw unusableKey('is not a PEM-encoded private key', cause);
   }
 }
 
@@ -66,7 +66,7 @@ function signingAlgorithmOf({ asymmetricKeyType: type, asymmetricKeyDetails: det
     return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
   }
   throw unusableKey(
-    `is of kind ${details?.namedCurve ?? type} ${details?.modulusLength ?? ''}`.trimEnd() +
+    `is of type ${details?.namedCurve ?? type} ${details?.modulusLength ?? ''}`.trimEnd() +
       ', and only RSA of 2048 bits or more and ECDSA on P-256, P-384 or P-521 can be used',
   );
 }

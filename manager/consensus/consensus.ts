@@ -343,7 +343,7 @@ export class Consensus implements ConsensusApi, Startable {
 
   #onRemoved(): void {
     if (this.#ended) return;
-    const message = 'This node is no manager any more: it was removed from the Raft members.';
+    const message = 'This node is no longer a manager: it was removed from the Raft members.';
     this.#components.logger.warn({ raftId: this.raftId }, 'removed from the raft members');
     this.#end(new SwarmError('SWM_NOT_MANAGER', message));
     this.#init.onRemoved?.();

@@ -14,13 +14,13 @@ export function noLeader(members: readonly MemberStatus[] = []): SwarmError {
   const addresses = away.map(({ addr }) => addr).join(', ');
   const hint =
     `This manager cannot reach ${away.length} of the ${voters.length} managers: ${addresses}. ` +
-    'Bring them back; if they are gone for good, run "swarmctl swarm recover" on one that is left.';
+    'Bring them back online; if they are permanently lost, run "swarmctl swarm recover" on a remaining manager.';
   return new SwarmError('SWM_NO_LEADER', NO_LEADER_MESSAGE, { hint });
 }
 
 /** Another one leads, or nobody. */
 export function notLeader(leader: MemberStatus | undefined): SwarmError {
-  const where = leader ? `The leader is at ${leader.addr}.` : 'There is no leader now.';
+  const where = leader ? `The leader is at ${leader.addr}.` : 'There is currently no leader.';
   return new SwarmError('SWM_NOT_LEADER', `This manager is not the leader. ${where}`);
 }
 
@@ -28,15 +28,15 @@ export function notLeader(leader: MemberStatus | undefined): SwarmError {
 export function leaderLost(ended: SwarmError | undefined): SwarmError {
   const message =
     ended?.message ?? 'This manager lost leadership before the change was known to be committed.';
-  const hint = 'The change may or may not have been made: look before you try again.';
+  const hint = 'The change may or may not have been made: check before retrying.';
   return new SwarmError('SWM_LEADER_LOST', message, { hint });
 }
 
 /** `dir` is where the log lies. */
 export function raftFailed(error: unknown, { dir }: { readonly dir: string }): SwarmError {
-  const message = `This manager takes no part in Raft any more: ${errorMessage(error)}`;
+  const message = `Raft has stopped on this manager: ${errorMessage(error)}`;
   const hint =
     (isSwarmError(error, 'SWM_FAILED_PRECONDITION') && error.hint) ||
-    `Look at the disk that holds ${dir}: once there is room, it goes on.`;
+    `Check the disk that holds ${dir}: the manager resumes once disk space is available.`;
   return new SwarmError('SWM_UNAVAILABLE', message, { hint, cause: error });
 }

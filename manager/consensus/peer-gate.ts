@@ -140,7 +140,7 @@ export class PeerGate {
    */
   async #admitUnnamed({ isManager }: PeerIdentity, isNamed: () => boolean): Promise<void> {
     if (!isManager) {
-      throw new SwarmError('SWM_PERMISSION_DENIED', 'Only managers may talk of the Raft log.');
+      throw new SwarmError('SWM_PERMISSION_DENIED', 'Only managers may send Raft messages.');
     }
     const isUpToDate = await this.#init.knowsMembers();
     if (isUpToDate && !isNamed()) throw noMember();
@@ -167,5 +167,5 @@ function removed(): SwarmError {
 
 /** Whoever is about to become one asks again. */
 function noMember(): SwarmError {
-  return new SwarmError('SWM_UNAVAILABLE', 'The sender is none of the Raft members (yet).');
+  return new SwarmError('SWM_UNAVAILABLE', 'The sender is not currently a Raft member.');
 }

@@ -282,7 +282,10 @@ export class Replica {
 
   async #restore(manifest: SnapshotManifest): Promise<void> {
     const { stateMachine, logger } = this.#components;
-    logger.info({ index: manifest.index, bytes: manifest.bytes }, 'loading snapshot of the leader');
+    logger.info(
+      { index: manifest.index, bytes: manifest.bytes },
+      'loading snapshot from the leader',
+    );
     await stateMachine.restore(manifest.index, this.#snapshots.pieces(manifest));
     this.#tail.reset(manifest);
     this.#exchange.isInUse(manifest);

@@ -57,7 +57,7 @@ export async function restoreLog(
   const disk = new LogDisk({ ...components, vault: new Vault(components) }, { dir });
   try {
     if (await disk.open()) {
-      throw new SwarmError('SWM_CONFLICT', `There is a Raft log in ${dir} already.`);
+      throw new SwarmError('SWM_CONFLICT', `A Raft log already exists in ${dir}.`);
     }
     const snapshots = new SnapshotStore({ ...components, disk });
     const held = snapshots.holdNew();

@@ -44,7 +44,7 @@ export async function attachNetwork(
     if (missing) {
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        `network ${target} is encrypted, and the kernel of this node has no ${missing} to do that with`,
+        `network ${target} is encrypted, and the kernel of this node lacks ${missing}`,
       );
     }
     const before = tx
@@ -52,7 +52,7 @@ export async function attachNetwork(
       .filter((task) => task.nodeId === nodeId && containerOf(task) === containerId);
     for (const task of before) tx.remove('task', task.id);
     if (countAttachments(tx, nodeId) >= ATTACHMENTS_MAX) {
-      const message = `node ${nodeId} has ${ATTACHMENTS_MAX} containers on networks of the swarm`;
+      const message = `node ${nodeId} has ${ATTACHMENTS_MAX} containers on swarm networks, which is the limit`;
       throw new SwarmError('SWM_RESOURCE_EXHAUSTED', message);
     }
     // The allocator would only let the container wait for an address that it cannot have.

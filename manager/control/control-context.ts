@@ -62,7 +62,7 @@ export async function writeObject<K extends Kind>(
   // Somebody may have removed it since; then what was written is the best answer.
   const object = context.store.view((tx) => tx.get(kind, id)) ?? written;
   if (object) return object;
-  throw new SwarmError('SWM_NOT_FOUND', `${kind} ${id} was written, and removed since`);
+  throw new SwarmError('SWM_NOT_FOUND', `${kind} ${id} was written, but has since been removed`);
 }
 
 /**

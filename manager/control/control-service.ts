@@ -69,7 +69,7 @@ async function perform(control: ControlApi, method: string, request: Buffer): Pr
   if (!Object.hasOwn(operations, method)) {
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
-      `the leader does not know the operation ${method}; does it run an older version?`,
+      `the leader does not support the operation ${method}; it may be running an older version`,
     );
   }
   const name = method as keyof Methods;

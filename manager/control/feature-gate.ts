@@ -94,6 +94,6 @@ function upgradeNeeded({ name, level, scope }: Feature, nodes: readonly NodeRele
   return new SwarmError(
     'SWM_FAILED_PRECONDITION',
     `${name} requires feature level ${level} on all ${scope}: upgrade ${describeNodes(nodes)}`,
-    { hint: 'Demote and remove a node that is gone for good.' },
+    { hint: 'Demote and remove any node that is permanently lost.' },
   );
 }

@@ -82,5 +82,5 @@ async function applied(
 
 function required<T>(object: T | undefined): T {
   if (object !== undefined) return object;
-  throw new SwarmError('SWM_INTERNAL', 'the leader answered without the object that it wrote');
+  throw new SwarmError('SWM_INTERNAL', "the leader's response lacks the written object");
 }

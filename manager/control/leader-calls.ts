@@ -144,7 +144,11 @@ class CallStream {
     if (outcome?.$case === 'response') {
       pending?.resolve({ response: outcome.response, appliedIndex });
     } else {
-      const { code = '', message = 'the leader gave no answer', hint = '' } = outcome?.error ?? {};
+      const {
+        code = '',
+        message = 'the leader sent no response',
+        hint = '',
+      } = outcome?.error ?? {};
       pending?.reject(errorOfCode(code, message, hint));
     }
     if (this.#retired) this.retire();
@@ -173,13 +177,13 @@ function reasonOf(error: unknown): SwarmError {
 function broken(): SwarmError {
   return new SwarmError(
     'SWM_LEADER_LOST',
-    'the connection to the leader ended before it answered; whether it did what was asked is not known',
+    'the connection to the leader ended before it answered; the request may or may not have been applied',
   );
 }
 
 function timedOut(): SwarmError {
   return new SwarmError(
     'SWM_TIMEOUT',
-    `the leader did not answer within ${TIMEOUT_MS / 1000} s; whether it did what was asked is not known`,
+    `the leader did not answer within ${TIMEOUT_MS / 1000} s; the request may or may not have been applied`,
   );
 }

@@ -34,7 +34,7 @@ export class LeaderLink {
     const leader = consensus.leader();
     if (!leader) throw noLeader(consensus.members());
     if (leader.self) {
-      throw new SwarmError('SWM_NOT_LEADER', 'this manager is only just becoming the leader');
+      throw new SwarmError('SWM_NOT_LEADER', 'this manager is still starting as the leader');
     }
     const { addr, nodeId } = leader;
     const target = `${nodeId}@${addr}`;

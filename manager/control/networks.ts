@@ -92,6 +92,6 @@ function refuseInUse(tx: ReadTx, network: Network): void {
         desiredState <= TaskState.RUNNING && (status?.state ?? TaskState.NEW) <= TaskState.RUNNING,
     );
   if (!task) return;
-  const hint = `That is ${describeTask(tx, task)}: stop it, or disconnect it.`;
+  const hint = `Stop or disconnect ${describeTask(tx, task)}.`;
   throw inUse(`task ${task.id}`, task.serviceId ? {} : { hint });
 }

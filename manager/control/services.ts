@@ -136,7 +136,7 @@ function rolledBack(context: ControlContext, tx: ReadTx, service: Service): Serv
       'SWM_FAILED_PRECONDITION',
       `service ${id} cannot be rolled back: its previous spec uses the removed ${removed.join(', ')}`,
       {
-        hint: 'Use "service update" with objects that exist. A new one of the same name has another id.',
+        hint: 'Use "service update" with existing objects. An object recreated under the same name has a different id.',
       },
     );
   }

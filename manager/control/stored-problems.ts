@@ -79,7 +79,8 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
     footprintOverLimits(tx, spec),
   ];
   for (const violations of rules) {
-    for (const { error } of violations) yield `Stored earlier, and invalid today: ${error.message}`;
+    for (const { error } of violations)
+      yield `The stored spec is no longer valid: ${error.message}`;
   }
   const runtime = spec.task?.runtime;
   if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);

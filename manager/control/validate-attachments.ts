@@ -43,19 +43,19 @@ export function* attachmentViolations(
     }
     yield* attempt(checkEndpointOptions, options);
     if (isPredefined(network) && Object.keys(deviceSettings(options)).length > 0) {
-      const message = `the name and settings of a task's device can be chosen only in user defined networks, not in ${name}`;
+      const message = `the name and settings of a task's interface can be set only on user-defined networks, not on ${name}`;
       yield violation(invalid(message), options);
     }
     const hasVip = driverOf(network) === 'overlay' && endpoint?.mode !== ResolutionMode.DNSRR;
     if (options[VIP_OPTION] !== undefined && !hasVip) {
-      const message = `${VIP_OPTION} is given for network ${name}, where the service has no virtual address`;
-      const hint = 'Leave it out, or use an overlay and the endpoint mode vip.';
+      const message = `${VIP_OPTION} is given for network ${name}, where the service has no VIP`;
+      const hint = 'Omit the option, or use an overlay network and endpoint mode vip.';
       yield violation(invalid(message, hint));
     }
   }
   const networks = attachments.map(({ network }) => network);
   if (new Set(networks.map(({ id }) => id)).size < networks.length) {
-    yield violation(invalid('a network of the service is given twice'));
+    yield violation(invalid('the service is attached to the same network twice'));
   }
   if (!networks.some(isHost)) return;
   for (const network of networks) if (!isHost(network)) yield violation(besideHost(network));
@@ -82,8 +82,8 @@ function isHost(network: Network): boolean {
 
 function besideHost(other: Network): SwarmError {
   return invalid(
-    `a service on the network host cannot be on network ${networkName(other)} too`,
-    "Its tasks have no network of their own: they use their node's.",
+    `a service on the host network cannot also be attached to network ${networkName(other)}`,
+    'Its tasks share the network namespace of their node.',
   );
 }
 
@@ -92,19 +92,19 @@ function refuseTranslated(port: PortConfig): void {
   const { publishedPort, targetPort } = port;
   if (isIngressPort(port)) {
     throw invalid(
-      `port ${targetPort} cannot be published in ingress mode by a service on the network host`,
-      'It is open on each node with a task of the service: publish it with mode=host, or not at all.',
+      `port ${targetPort} cannot be published in ingress mode by a service on the host network`,
+      'The port is open on each node that runs a task of the service: publish it with mode=host, or not at all.',
     );
   }
   if (bindTargetsOf(port)) {
     throw invalid(
-      `port ${targetPort} cannot be published on some addresses by a service on the network host`,
-      'Its tasks listen on their node: have the program itself choose the address.',
+      `port ${targetPort} cannot be published on specific addresses by a service on the host network`,
+      'Its tasks listen directly on their node: configure the listen address in the application.',
     );
   }
   if (publishedPort === 0 || publishedPort === targetPort) return;
   throw invalid(
-    `port ${targetPort} cannot be published as ${publishedPort} by a service on the network host`,
-    'Its tasks listen on the ports of their node: have the program itself use the other port.',
+    `port ${targetPort} cannot be published as ${publishedPort} by a service on the host network`,
+    'Its tasks listen directly on their node: configure the port in the application.',
   );
 }

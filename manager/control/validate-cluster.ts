@@ -39,7 +39,7 @@ function validateHeartbeat(ms: number): void {
   if (ms === 0 || ms >= HEARTBEAT_PERIOD_MIN_MS) return;
   throw invalid(
     `Dispatcher.HeartbeatPeriod: ${ms} ms is under the limit of ${HEARTBEAT_PERIOD_MIN_MS} ms (dispatcher heartbeat period)`,
-    'The API counts in nanoseconds: 5 seconds are 5000000000.',
+    'API durations are in nanoseconds: 5 seconds is 5000000000.',
   );
 }
 
@@ -49,10 +49,10 @@ function validateExternalCa({ protocol, url, caCert }: ExternalCA): void {
   if (!URL.canParse(url) || new URL(url).protocol !== 'https:') {
     throw invalid(
       `invalid URL of an external CA: "${url}"`,
-      'It looks like https://HOST:PORT/api/v1/cfssl/sign.',
+      'The expected form is https://HOST:PORT/api/v1/cfssl/sign.',
     );
   }
   if (caCert.length > 0 && normalizePem(caCert.toString()) === '') {
-    throw invalid(`the CA certificate of the external CA at ${url} is not in PEM`);
+    throw invalid(`the CA certificate of the external CA at ${url} is not PEM-encoded`);
   }
 }

@@ -121,7 +121,7 @@ function validateMount({ target, source, type }: Mount): void {
     throw invalid(`invalid bind mount source, must be an absolute path: ${source}`);
   }
   if (type === Mount_MountType.TMPFS && source !== '') {
-    throw invalid(`invalid tmpfs mount of ${target}: it has no source, and was given ${source}`);
+    throw invalid(`invalid tmpfs mount of ${target}: it takes no source, but got ${source}`);
   }
   if (type === Mount_MountType.NPIPE || type === Mount_MountType.CLUSTER) {
     const kind = Mount_MountType[type].toLowerCase();

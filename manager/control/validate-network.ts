@@ -19,7 +19,7 @@ export function validateNetwork(spec: NetworkSpec): void {
   }
   for (const label of [PREDEFINED_LABEL, INTERNAL_LABEL]) {
     if (spec.annotations?.labels[label] !== undefined) {
-      throw forbidden(`label ${label} is for networks that the swarm makes by itself`);
+      throw forbidden(`label ${label} is reserved for predefined networks`);
     }
   }
   const driver = spec.driverConfig?.name ?? '';
@@ -32,16 +32,17 @@ export function validateNetwork(spec: NetworkSpec): void {
   if (spec.ingress && spec.attachable) throw invalid('ingress network cannot be attachable');
   if (spec.ingress && spec.internal) {
     throw invalid(
-      'the ingress network cannot be internal: tasks would have no way to answer their clients',
-      'Leave out --internal.',
+      'the ingress network cannot be internal: tasks could not reply to their clients',
+      'Omit --internal.',
     );
   }
-  if (spec.configFrom) throw invalid('a swarm network cannot take its configuration from another');
+  if (spec.configFrom)
+    throw invalid('a swarm network cannot take its configuration from another network');
 }
 
 function validateIpv6Alone({ driverConfig, ingress, ipv6Enabled }: NetworkSpec): void {
   if (!ipv6Enabled) throw invalid('IPv4 or IPv6 must be enabled');
-  if (ingress) throw invalid('the ingress network has IPv4: leave out --ipv4=false');
+  if (ingress) throw invalid('the ingress network requires IPv4: omit --ipv4=false');
   if (driverConfig?.name === 'bridge') {
     throw invalid('IPv4 cannot be disabled in a Swarm scoped network with the driver bridge');
   }
@@ -49,11 +50,14 @@ function validateIpv6Alone({ driverConfig, ingress, ipv6Enabled }: NetworkSpec):
 
 /** Each node makes one for itself, chooses its subnet there, and has IPv4 only. */
 function validateBridge({ ingress, ipam, ipv6Enabled }: NetworkSpec): void {
-  if (ingress) throw invalid('the ingress network has the driver overlay, not bridge');
+  if (ingress) throw invalid('the ingress network requires the overlay driver, not bridge');
   const ipv6 = ipam?.configs.find(({ subnet }) => subnet.includes(':'));
-  if (ipv6Enabled && !ipv6) throw invalid('bridges of the swarm carry IPv4 only: leave out --ipv6');
+  if (ipv6Enabled && !ipv6)
+    throw invalid('swarm-scoped bridge networks support IPv4 only: omit --ipv6');
   if (ipv6)
-    throw invalid(`the subnet ${ipv6.subnet} is IPv6, and bridges of the swarm carry IPv4 only`);
+    throw invalid(
+      `the subnet ${ipv6.subnet} is IPv6, and swarm-scoped bridge networks support IPv4 only`,
+    );
 }
 
 function forbidden(message: string): SwarmError {

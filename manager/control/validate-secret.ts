@@ -16,7 +16,7 @@ export function validateSecret(spec: SecretSpec): void {
   if (spec.driver) {
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
-      `secret driver "${spec.driver.name}" is not supported: the swarm keeps secrets itself`,
+      `secret driver "${spec.driver.name}" is not supported: secrets are stored in the swarm`,
       { hint: 'Create the secret with its data, and without a driver.' },
     );
   }
@@ -58,7 +58,9 @@ function validateData(kind: string, { length }: Uint8Array, limit: Limit): void 
 function validateTemplating({ templating, data }: SecretSpec | ConfigSpec): void {
   if (!templating) return;
   if (templating.name !== TEMPLATING) {
-    throw invalid(`unknown templating driver "${templating.name}": only "${TEMPLATING}" is known`);
+    throw invalid(
+      `unknown templating driver "${templating.name}": only "${TEMPLATING}" is supported`,
+    );
   }
   checkTemplate(Buffer.from(data).toString('utf8'));
 }

@@ -34,7 +34,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
     yield* attempt(() => validateTemplates(container, spec.annotations));
   }
   if (!spec.mode) {
-    yield violation(invalid('the service was given no mode: replicated, global or a job'));
+    yield violation(invalid('the service has no mode: specify replicated, global or a job mode'));
   }
   yield* attempt(validateUpdateConfig, 'update', spec.update);
   yield* attempt(validateUpdateConfig, 'rollback', spec.rollback);
@@ -77,7 +77,7 @@ function* endpointViolations(endpoint: EndpointSpec | undefined): Violations {
     const key = `${port.protocol}/${port.publishedPort}`;
     if (published.has(key)) {
       const hint =
-        'A port on several addresses is one port with all of them: ip=10.0.0.5,ip=10.0.0.6.';
+        'To publish a port on several addresses, list them in one entry: ip=10.0.0.5,ip=10.0.0.6.';
       yield violation(invalid('EndpointSpec: duplicate published ports provided', hint), key);
     }
     published.add(key);
@@ -93,26 +93,28 @@ function validatePort(port: PortConfig): void {
     throw invalid(`EndpointSpec: invalid published port ${publishedPort}: must be 65535 or less`);
   }
   if (port.preferLocal && !isIngressPort(port)) {
-    throw invalid(`port ${targetPort} in host mode leads to tasks of its own node anyway`);
+    throw invalid(
+      `port ${targetPort} cannot have prefer=local in host mode: it always routes to the local task`,
+    );
   }
   if (port.proxyProtocol) validateProxied(port);
   const places = bindTargetsOf(port) ?? [];
   for (const place of places) validatePlace(place, targetPort);
   if (places.length > 0 && publishedPort === 0 && !isIngressPort(port)) {
-    const what = `port ${targetPort} cannot be published on some addresses as any port that is free`;
-    throw invalid(what, 'Each address would have another one: choose it with published=PORT.');
+    const what = `port ${targetPort} cannot be published on specific addresses without a fixed published port`;
+    throw invalid(what, 'Each address would get a different port: specify published=PORT.');
   }
 }
 
 function validateProxied({ protocol, publishMode, targetPort }: PortConfig) {
-  const what = `port ${targetPort} cannot have the PROXY protocol`;
+  const what = `port ${targetPort} cannot use the PROXY protocol`;
   if (protocol !== PortConfig_Protocol.TCP) {
-    throw invalid(`${what}: only connections of TCP can begin with its header`);
+    throw invalid(`${what}: it is supported for TCP only`);
   }
   if (!isIngressPort({ publishMode })) {
     const hint =
-      'Publish it with mode=ingress; prefer=local keeps clients on the node that they ask.';
-    throw invalid(`${what} in host mode: nothing is there that could write its header`, hint);
+      'Publish it with mode=ingress; prefer=local keeps connections on the node that receives them.';
+    throw invalid(`${what} in host mode: there is no proxy to write the header`, hint);
   }
 }
 
@@ -120,8 +122,8 @@ function validatePlace(place: string, targetPort: number): void {
   if (isBindTarget(place)) return;
   const what = `port ${targetPort} cannot be published on "${place}"`;
   throw invalid(
-    `${what}: this is no address of a node, and no interface`,
-    'Name one that is not link-local, or none for all addresses of both families.',
+    `${what}: it is not a valid node address or interface name`,
+    'Specify an address that is not link-local, or omit it to publish on all IPv4 and IPv6 addresses.',
   );
 }
 

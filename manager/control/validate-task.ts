@@ -68,7 +68,7 @@ function validateGeneric({ resource }: GenericResource): void {
     const { kind, value } = resource.named;
     throw invalid(
       `invalid generic-resource request \`${kind}=${value}\`, Named Generic Resources is not supported for service create or update`,
-      `Ask for a number of them (${kind}=1): the task is told which ones it got in DOCKER_RESOURCE_${kind.toUpperCase()}.`,
+      `Request a count (${kind}=1): the task finds the assigned resources in DOCKER_RESOURCE_${kind.toUpperCase()}.`,
     );
   }
   if (!resource) throw invalid('invalid generic resource: it has neither kind nor value');
@@ -88,6 +88,6 @@ function validateRestart(restart: TaskSpec['restart']): void {
 function validatePreference(descriptor: string): void {
   if (isAttribute(descriptor)) return;
   throw invalid(
-    `invalid placement preference "${descriptor}": spread over node.labels.X, engine.labels.X, node.id, node.hostname or another property that constraints know`,
+    `invalid placement preference "${descriptor}": spread over node.labels.X, engine.labels.X, node.id, node.hostname or another attribute that constraints support`,
   );
 }

@@ -269,7 +269,10 @@ export class Dispatcher implements Startable {
     this.#sessions
       .get(nodeId)
       ?.end(
-        new SwarmError('SWM_UNAVAILABLE', `node ${nodeId} registered anew, this session is over`),
+        new SwarmError(
+          'SWM_UNAVAILABLE',
+          `node ${nodeId} registered again, which ends this session`,
+        ),
       );
     this.#sessions.set(nodeId, session);
     this.#liveness.beat(nodeId);
@@ -280,7 +283,7 @@ export class Dispatcher implements Startable {
     await store
       .update((tx) => registerNode(tx, nodeId, registration))
       .catch((error: unknown) => {
-        logger.warn({ nodeId, err: errorMessage(error) }, 'a node was not registered');
+        logger.warn({ nodeId, err: errorMessage(error) }, 'node registration failed');
         throw error;
       });
     session.signal.throwIfAborted();
@@ -306,10 +309,13 @@ export class Dispatcher implements Startable {
   }
 
   #nodeFailed(nodeId: string): void {
-    const error = new SwarmError('SWM_UNAVAILABLE', `heartbeats of node ${nodeId} failed`);
+    const error = new SwarmError('SWM_UNAVAILABLE', `node ${nodeId} missed its heartbeats`);
     this.#nodeDown(nodeId, 'heartbeat failure', error).catch((cause) => {
       // Only a leader can, and a new leader will find out by itself.
-      this.#components.logger.warn({ nodeId, err: errorMessage(cause) }, 'node not marked down');
+      this.#components.logger.warn(
+        { nodeId, err: errorMessage(cause) },
+        'failed to mark node down',
+      );
     });
   }
 

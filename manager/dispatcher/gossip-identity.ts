@@ -25,9 +25,10 @@ export function checkGossipIdentity(
 ): void {
   const { dataPathAddr, gossipAddr, gossipPeerId, gossipProof, espNonce } = description;
   if (gossipPeerId === '') return;
-  if (!parseIpPort(gossipAddr)) throw invalid(node, `"${gossipAddr}" is no address of gossip`);
+  if (!parseIpPort(gossipAddr))
+    throw invalid(node, `"${gossipAddr}" is not a valid gossip address`);
   if (dataPathAddr !== '' && !isCanonical(dataPathAddr)) {
-    throw invalid(node, `"${dataPathAddr}" is no data path address`);
+    throw invalid(node, `"${dataPathAddr}" is not a valid data path address`);
   }
   if (espNonce.length !== 0 && espNonce.length !== ESP_NONCE_BYTES) {
     throw invalid(node, `its nonce for encrypted networks has ${espNonce.length} bytes`);
@@ -42,14 +43,14 @@ export function checkGossipIdentity(
     if (known.gossipProof.equals(gossipProof) || levelOf(description) === 0) return;
   }
   const key = publicKeyOf(gossipPeerId);
-  if (!key) throw invalid(node, `"${gossipPeerId}" is no gossip identity`);
+  if (!key) throw invalid(node, `"${gossipPeerId}" is not a valid gossip identity`);
   const owner = { clusterId: findCluster(tx)?.id ?? '', nodeId: node.id };
   if (!isGossipIdentityProven(key, owner, gossipProof)) {
-    throw denied(node, 'a gossip identity which it has not proven to be its own');
+    throw denied(node, 'a gossip identity without a valid proof of ownership');
   }
   for (const other of tx.all('node')) {
     if (other.id === node.id || other.description?.gossipPeerId !== gossipPeerId) continue;
-    throw denied(node, `a gossip identity which node ${other.id} has`);
+    throw denied(node, `a gossip identity that belongs to node ${other.id}`);
   }
 }
 
@@ -61,7 +62,7 @@ function checkWireguardKey(tx: ReadTx, node: Node, key: Buffer): void {
   }
   for (const { id, description } of tx.all('node')) {
     if (id === node.id || !description?.wireguardKey.equals(key)) continue;
-    throw denied(node, `a WireGuard key which node ${id} has`);
+    throw denied(node, `a WireGuard key that belongs to node ${id}`);
   }
 }
 
@@ -79,8 +80,8 @@ function checkFamilies(node: Node, own: NodeDescription, leader: NodeDescription
     if (family === 0 || wanted === 0 || family === wanted) continue;
     throw new SwarmError(
       'SWM_PERMISSION_DENIED',
-      `node ${node.id} was not registered: the nodes of this swarm reach each other by IPv${wanted}, and ` +
-        `not by IPv${family} as at ${address}: join with an IPv${wanted} address for --${option}-addr`,
+      `node ${node.id} was not registered: the nodes of this swarm use IPv${wanted}, but ` +
+        `${address} is IPv${family}: join with an IPv${wanted} address for --${option}-addr`,
     );
   }
 }
@@ -97,6 +98,6 @@ function invalid({ id }: Node, what: string): SwarmError {
 function denied({ id }: Node, what: string): SwarmError {
   return new SwarmError(
     'SWM_PERMISSION_DENIED',
-    `node ${id} was not registered: it came with ${what}`,
+    `node ${id} was not registered: it presented ${what}`,
   );
 }

@@ -63,7 +63,7 @@ export class GrantKeyKeeper implements Startable {
       retryMs: RETRY_MS,
       onFailure: (error) => {
         const details = { err: errorMessage(error) };
-        components.logger.warn(details, 'the keys of grants were not replaced');
+        components.logger.warn(details, 'failed to rotate the grant keys');
       },
     });
   }

@@ -29,7 +29,10 @@ export class OrphanTimers {
     const wait = Math.max(0, since + ORPHAN_AFTER_MS - clock.now());
     const timer = clock.setTimer(wait, () => {
       orphanTasks(store, node.id, new Date(clock.now())).catch((error) => {
-        logger.warn({ nodeId: node.id, err: errorMessage(error) }, 'tasks not orphaned');
+        logger.warn(
+          { nodeId: node.id, err: errorMessage(error) },
+          'failed to mark tasks as orphaned',
+        );
       });
     });
     this.#timers.set(node.id, timer);

@@ -31,11 +31,12 @@ export function reportedStatus({ taskId, status }: TaskStatusUpdate): TaskStatus
     throw unusable(taskId, `its state is ${TaskState[status.state] ?? status.state}`);
   }
   const { timestamp } = status;
-  if (timestamp && Number.isNaN(timestamp.getTime())) throw unusable(taskId, 'its time is none');
+  if (timestamp && Number.isNaN(timestamp.getTime()))
+    throw unusable(taskId, 'its timestamp is invalid');
   const { container, portStatus } = status;
   const isShort = (container?.containerId.length ?? 0) <= 100 && portStatus === undefined;
   if (!isShort && sizeOf({ container, portStatus }) > BYTES_MAX) {
-    throw unusable(taskId, `it has more than ${BYTES_MAX} bytes`);
+    throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);
   }
   return { ...status, message: cut(status.message), err: cut(status.err) };
 }
@@ -49,7 +50,7 @@ function cut(text: string): string {
 }
 
 function unusable(taskId: string, reason: string): SwarmError {
-  const message = `the status of task ${taskId.slice(0, 64)} cannot be taken: ${reason}`;
+  const message = `the status of task ${taskId.slice(0, 64)} is invalid: ${reason}`;
   return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 

@@ -26,7 +26,7 @@ export class Session {
 
   /** A session has one stream of assignments: a new one ends the one before. */
   openAssignments(): AbortSignal {
-    this.#assignments?.abort(new Error('the assignments were asked for again'));
+    this.#assignments?.abort(new Error('the node opened a new assignments stream'));
     this.#assignments = new AbortController();
     this.dirtyTasks.clear();
     return AbortSignal.any([this.#end.signal, this.#assignments.signal]);

@@ -59,9 +59,13 @@ function newCluster(setup: ClusterSetup): Cluster {
   const { bootstrap, random, securityConfig } = setup;
   const { rootCa } = securityConfig;
   if (!bootstrap || !rootCa.keyPem) {
-    throw new SwarmError('SWM_INTERNAL', 'the cluster of this manager was never set up whole', {
-      hint: 'Leave it with "swarmctl leave --force" and begin a new one.',
-    });
+    throw new SwarmError(
+      'SWM_INTERNAL',
+      'the cluster of this manager was never fully initialized',
+      {
+        hint: 'Leave it with "swarmctl leave --force" and create a new one.',
+      },
+    );
   }
   const { digest, certificatePem, keyPem } = rootCa;
   return Cluster.fromPartial({

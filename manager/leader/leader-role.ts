@@ -116,7 +116,7 @@ export class LeaderRole implements Startable {
         await part.stop();
       } catch (error) {
         const details = { part: name, err: errorMessage(error) };
-        this.#components.logger.error(details, 'a part of the leader did not stop cleanly');
+        this.#components.logger.error(details, 'a leader component did not stop cleanly');
       }
     }
   }

@@ -81,21 +81,21 @@ export class LeadershipFollower<R extends Startable> {
       await role.start();
     } catch (error) {
       if (!this.#leading || this.#term !== term) return;
-      logger.error({ err: errorMessage(error) }, 'the role of the leader could not be started');
+      logger.error({ err: errorMessage(error) }, 'failed to start the leader components');
       this.#tell(error);
       this.#retry = clock.setTimer(RETRY_MS, () => this.#settle());
       return;
     }
     this.#role = { role, term };
     if (!this.role) return;
-    logger.info('this manager leads the swarm');
+    logger.info('this manager is now the leader');
     this.#tell(undefined);
   }
 
   async #end(role: R): Promise<void> {
     this.#role = undefined;
     await role.stop();
-    this.#components.logger.info('this manager leads no longer');
+    this.#components.logger.info('this manager is no longer the leader');
   }
 
   #tell(failure: unknown): void {

@@ -24,7 +24,7 @@ export class LimitLog implements Startable {
       (problems) => {
         for (const problem of problems) logger.warn({ problem }, 'stored object is over a limit');
       },
-      (err: unknown) => logger.error({ err }, 'stored objects were not checked against the limits'),
+      (err: unknown) => logger.error({ err }, 'failed to check stored objects against the limits'),
     );
   }
 

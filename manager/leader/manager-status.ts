@@ -34,7 +34,7 @@ export class ManagerStatusKeeper implements Startable {
       retryMs: RETRY_MS,
       // Most often leadership is gone, and with it this loop, in a moment.
       onFailure: (error) => {
-        logger.debug({ err: errorMessage(error) }, 'the status of the managers was not written');
+        logger.debug({ err: errorMessage(error) }, 'failed to update the manager statuses');
       },
     });
   }

@@ -77,7 +77,7 @@ export class RoleManager implements Startable {
       concerns: ({ changes }) => changes.some(({ kind }) => kind === 'node'),
       retryMs: RETRY_MS,
       onFailure: (error) => {
-        components.logger.warn({ err: errorMessage(error) }, 'roles: looking at them failed');
+        components.logger.warn({ err: errorMessage(error) }, 'roles: reconciliation failed');
       },
     });
   }

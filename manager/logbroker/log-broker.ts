@@ -83,7 +83,9 @@ export class LogBroker implements Startable {
   async *listen(nodeId: string, signal: AbortSignal): AsyncGenerator<SubscriptionMessage> {
     if (!this.#running) throw stoppedError();
     const listener = new LineQueue<SubscriptionMessage>({ capacity: LISTENER_CAPACITY });
-    this.#listeners.get(nodeId)?.close(new SwarmError('SWM_UNAVAILABLE', 'the node listens anew'));
+    this.#listeners
+      .get(nodeId)
+      ?.close(new SwarmError('SWM_UNAVAILABLE', 'the node opened a new subscription stream'));
     this.#listeners.set(nodeId, listener);
     for (const subscription of this.#subscriptions.values()) {
       if (subscription.concerns(nodeId)) void listener.push(subscription.message(nodeId));
@@ -109,7 +111,7 @@ export class LogBroker implements Startable {
       for await (const message of messages) {
         subscription ??= this.#subscriptions.get(message.subscriptionId);
         if (!subscription || subscription.id !== message.subscriptionId) {
-          const text = `log subscription ${message.subscriptionId} does not exist (any more)`;
+          const text = `log subscription ${message.subscriptionId} does not exist`;
           throw new SwarmError('SWM_NOT_FOUND', text);
         }
         sources ??= new LogSources(this.#components.store, { nodeId, subscription });
@@ -183,5 +185,5 @@ export class LogBroker implements Startable {
 }
 
 function stoppedError(): SwarmError {
-  return new SwarmError('SWM_LEADER_LOST', 'this manager does not lead any more');
+  return new SwarmError('SWM_LEADER_LOST', 'this manager is no longer the leader');
 }

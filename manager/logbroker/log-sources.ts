@@ -40,7 +40,7 @@ export class LogSources {
     if (!task) return false;
     const isOwn = task.nodeId === nodeId && task.serviceId === serviceId;
     if (!isOwn || !selects(subscription.selector, task)) {
-      throw denied(`the logs of task ${taskId} are not for node ${nodeId} to publish`);
+      throw denied(`node ${nodeId} may not publish the logs of task ${taskId}`);
     }
     this.#known.set(taskId, serviceId);
     return true;

@@ -74,7 +74,8 @@ export class ConstraintEnforcer implements Startable {
         tx.update('task', { ...task, status });
       });
     } catch (error) {
-      if (!this.#stopped) logger.warn({ err: errorMessage(error) }, 'constraints not enforced');
+      if (!this.#stopped)
+        logger.warn({ err: errorMessage(error) }, 'failed to enforce constraints');
     }
   }
 

@@ -175,7 +175,7 @@ export class Orchestrator implements Startable {
       if (!plan && !desk.dirty) this.#desks.delete(serviceId);
     } catch (error) {
       if (this.#stopped) return;
-      logger.warn({ serviceId, err: errorMessage(error) }, 'service not reconciled, trying again');
+      logger.warn({ serviceId, err: errorMessage(error) }, 'failed to reconcile service, retrying');
       this.#wakeAt(serviceId, desk, clock.monotonic() + RETRY_MS);
     }
     this.#quota.release(serviceId);

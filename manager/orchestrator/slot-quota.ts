@@ -31,7 +31,10 @@ export class SlotQuota {
     const free = limit - store.view((tx) => tx.count('task')) - this.#claimed;
     const granted = Math.max(0, Math.min(wanted, free));
     if (granted < wanted && !this.#isExhausted) {
-      logger.warn({ serviceId, limit }, 'the store is at its limit of tasks: services cannot grow');
+      logger.warn(
+        { serviceId, limit },
+        'the cluster has reached its task limit: services cannot scale up',
+      );
     }
     this.#isExhausted = granted < wanted;
     this.#claims.set(serviceId, (this.#claims.get(serviceId) ?? 0) + granted);

@@ -99,7 +99,7 @@ export class TaskReaper implements Startable {
       });
     } catch (error) {
       if (this.#stopped) return;
-      logger.warn({ err: errorMessage(error) }, 'tasks not reaped, trying again');
+      logger.warn({ err: errorMessage(error) }, 'failed to reap tasks, retrying');
       for (const id of serviceIds) this.#dirty.add(id);
       this.#later(RETRY_MS);
     }

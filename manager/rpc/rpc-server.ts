@@ -104,5 +104,5 @@ export class RpcServer implements RpcListener {
 function listenersOf(server: Server): readonly Http2SecureServer[] {
   const { http2Servers } = server as unknown as { http2Servers?: unknown };
   if (http2Servers instanceof Map && http2Servers.size > 0) return [...http2Servers.keys()];
-  throw new SwarmError('SWM_INTERNAL', 'this version of grpc-js does not show its connections');
+  throw new SwarmError('SWM_INTERNAL', 'this version of grpc-js does not expose its connections');
 }

@@ -87,7 +87,7 @@ export class Scheduler implements Startable {
   }
 
   #onFailure(error: unknown): void {
-    this.#logger.warn({ err: errorMessage(error) }, 'scheduling failed, trying again');
+    this.#logger.warn({ err: errorMessage(error) }, 'scheduling failed, retrying');
     this.#mustLoad = true;
   }
 

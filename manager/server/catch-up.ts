@@ -53,7 +53,7 @@ export class CatchUp {
     const late = () => new SwarmError('SWM_TIMEOUT', 'the leader does not answer');
     await within(clock, { ms: LIMIT_MS, late }, async (signal) => {
       const running = consensus();
-      if (!running) throw new SwarmError('SWM_UNAVAILABLE', 'this manager is being prepared');
+      if (!running) throw new SwarmError('SWM_UNAVAILABLE', 'this manager is starting');
       await running.readIndex(signal);
     });
   }

@@ -72,7 +72,7 @@ function forward(
   callback: Callback,
 ): void {
   if (forwardedBy(call)) {
-    const message = 'the manager that was asked took another one for the leader, which it is not';
+    const message = 'the request was forwarded to a manager that is not the leader';
     throw new SwarmError('SWM_NOT_LEADER', message);
   }
   const client = components.leader();

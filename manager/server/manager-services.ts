@@ -134,5 +134,5 @@ function currentRole(store: Store, caller: Caller): Caller {
 }
 
 function throwStarting(): never {
-  throw new SwarmError('SWM_NOT_LEADER', 'this manager is only just becoming the leader');
+  throw new SwarmError('SWM_NOT_LEADER', 'this manager is still starting as the leader');
 }

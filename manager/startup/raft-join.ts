@@ -69,7 +69,10 @@ async function persistently<T>(
   attempt: (remote: string) => Promise<T>,
   signal: AbortSignal,
 ): Promise<T> {
-  let failure: unknown = new SwarmError('SWM_UNAVAILABLE', 'no other manager is known to join');
+  let failure: unknown = new SwarmError(
+    'SWM_UNAVAILABLE',
+    'no address of another manager is known',
+  );
   for (let round = 0; round < ROUNDS; round++) {
     if (round > 0) await sleep(clock, PAUSE_MS, signal);
     for (const remote of shuffled(random, remotes)) {
@@ -78,7 +81,10 @@ async function persistently<T>(
       } catch (error) {
         signal.throwIfAborted();
         if (isFinal(error)) throw error;
-        logger.debug({ remote, err: errorMessage(error) }, 'joining the managers failed so far');
+        logger.debug(
+          { remote, err: errorMessage(error) },
+          'failed to join the Raft cluster, retrying',
+        );
         failure = error;
       }
     }

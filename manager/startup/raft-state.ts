@@ -36,7 +36,7 @@ export async function openManagerKeys(
   const stored = await KeyFile.read(components, { path });
   if (stored) return stored;
   if (await files.exists(logDir(init.stateDir))) {
-    throw damagedKeyFile(path, 'it is missing, and the log that it opens is there');
+    throw damagedKeyFile(path, 'it is missing, but the Raft log that it decrypts exists');
   }
   const { mode } = init;
   if (mode.type === 'bootstrap') return KeyFile.open(components, { path });
@@ -98,7 +98,7 @@ export async function openConsensus(
   }
   const remotes = mode.type === 'join' ? mode.remotes : securityConfig.remotes();
   const { raftId, membership } = await requestRaftJoin(components, remotes, addr, signal);
-  if (!membership) throw new SwarmError('SWM_INTERNAL', 'the leader named no Raft members');
+  if (!membership) throw new SwarmError('SWM_INTERNAL', 'the leader returned no Raft members');
   return openLog(own, { ...boot, join: { raftId, membership } });
 }
 

@@ -25,7 +25,7 @@ export function nameTaken(kind: Kind, name: string): SwarmError {
 
 export function outOfSequence(): SwarmError {
   return new SwarmError('SWM_OUT_OF_SEQUENCE', 'update out of sequence', {
-    hint: 'Somebody else changed the object since it was read: read it again and repeat.',
+    hint: 'The object was modified after it was read: read it again and retry.',
   });
 }
 

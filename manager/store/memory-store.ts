@@ -164,7 +164,7 @@ export class MemoryStore implements Store, StateMachine {
 
   /** Runs one transaction, of which nothing is left when it throws. */
   #transact<T>(work: (tx: Transaction) => T): T {
-    if (this.#writing) throw new Error('a transaction was begun inside another one');
+    if (this.#writing) throw new Error('transactions cannot be nested');
     this.#writing = true;
     const tx = new Transaction(this.#proposed, this.#overlay, this.#clock.now());
     try {
@@ -247,7 +247,7 @@ export class MemoryStore implements Store, StateMachine {
     const pending = this.#pending.get(expected) as Pending;
     const { writer, actions, data: proposed, request } = pending;
     if (expected !== index || Buffer.compare(proposed, data) !== 0) {
-      this.#logger.error({ expected, index }, 'another entry was committed than was proposed');
+      this.#logger.error({ expected, index }, 'the committed entry differs from the proposed one');
       this.discardProposals();
       return undefined;
     }

@@ -27,7 +27,7 @@ export class Requests {
   find({ session, number }: RequestId): string | undefined {
     const known = this.#sessions.get(session);
     if (!known || number >= known.settled) return known?.done.get(number);
-    const message = 'this request was settled before, and is not carried out any more';
+    const message = 'this request was already settled and will not be applied';
     throw new SwarmError('SWM_FAILED_PRECONDITION', message);
   }
 

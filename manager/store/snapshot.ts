@@ -78,7 +78,8 @@ async function* delimited(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
     }
     rest = rest.subarray(at);
   }
-  if (rest.length > 0) throw new Error(`snapshot ends inside a chunk, ${rest.length} bytes over`);
+  if (rest.length > 0)
+    throw new Error(`snapshot ends inside a chunk, ${rest.length} bytes left over`);
 }
 
 /** Where the message at `at` lies, or undefined while a part of it is missing. */

@@ -13,7 +13,7 @@ export interface Outcome {
 const NOTHING_DONE = [
   /The swarm does not have a leader/,
   /This node is not a swarm manager/,
-  /This manager is being prepared/,
+  /This manager is starting/,
   /This manager is not the leader/,
   /^No connection (to|established)/,
   /update out of sequence/,

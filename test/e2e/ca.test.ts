@@ -144,7 +144,7 @@ test('who has an old token does not get in, who has a new one does', { skip }, a
   const stale = await join('worker-1', beforeRotation);
   assert.equal(stale.code, 1);
   assert.match(stale.stderr, /remote CA does not match fingerprint/);
-  assert.match(stale.stderr, /before its root CA was rotated/);
+  assert.match(stale.stderr, /predates a rotation of its root CA/);
   const joined = await join('worker-1', (await tokens()).worker);
   assert.equal(joined.code, 0, joined.stderr);
 });

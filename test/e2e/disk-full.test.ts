@@ -7,7 +7,7 @@ const skip = noLab;
 const STATE = '/var/lib/swarm';
 const DISK = '96m';
 const BALLAST = `${STATE}/ballast`;
-const FULL = /This manager takes no part in Raft any more: .*No space left on device/;
+const FULL = /Raft has stopped on this manager: .*No space left on device/;
 
 async function fill(lab: Lab, host: string): Promise<void> {
   const dd = await lab.tryExec(
@@ -99,7 +99,7 @@ describe('three managers, and the disk of the leader is full', { skip }, () => {
     assert.match(await lab.verb('logs', small), /the raft log cannot be written/);
     const refused = await lab.trySwarmctl(small, 'config', 'create', 'refused', '/etc/hostname');
     assert.match(refused.stderr, FULL);
-    assert.match(refused.stderr, /Look at the disk that holds \/var\/lib\/swarm/);
+    assert.match(refused.stderr, /Check the disk that holds \/var\/lib\/swarm/);
   });
 
   test('with room it goes on by itself', async () => {

@@ -72,7 +72,8 @@ test('who joins in vain can leave', { skip }, async () => {
 
 test('where no manager answers, joining says so and what to look at', { skip }, async () => {
   const token = await lab.swarmctl('manager', 'join-token', '-q', 'worker');
-  const message = /No connection to 192\.168\.77\.13:2377: connection refused\nIs it the address/;
+  const message =
+    /No connection to 192\.168\.77\.13:2377: connection refused\nCheck that this is the address/;
   await refuses('worker-1', message, 'join', '--token', token, '192.168.77.13:2377');
 });
 

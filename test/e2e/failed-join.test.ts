@@ -56,7 +56,10 @@ test('nor is a manager whose port is taken, or that cannot be reached', { skip }
     assert.match((await join(token)).stderr, /2377: another process already listens there/);
   });
   await listsOnlyTheManager();
-  assert.match((await join(token, AWAY)).stderr, /Nobody answered at 192\.168\.77\.99:2377/);
+  assert.match(
+    (await join(token, AWAY)).stderr,
+    /is unreachable at its advertised address 192\.168\.77\.99:2377/,
+  );
   await listsOnlyTheManager();
 });
 
@@ -66,10 +69,7 @@ test('nor is a node that the others could not reach by their family of addresses
   const token = await tokenOf('worker');
   const { code, stderr } = await join(token, lab.ipv6Address('worker-1'));
   assert.equal(code, 1);
-  assert.match(
-    stderr,
-    /reach each other by IPv4, .* join with an IPv4 address for --advertise-addr/,
-  );
+  assert.match(stderr, /of this swarm use IPv4, .* join with an IPv4 address for --advertise-addr/);
   await listsOnlyTheManager();
 });
 

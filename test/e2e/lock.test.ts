@@ -96,7 +96,7 @@ test('a manager that was away meanwhile asks for the key from before', { skip },
   const refused = await unlock('manager-3', key);
   assert.match(
     refused.stderr,
-    /invalid key provided\nA manager that was away .* needs the old key once more/,
+    /invalid key provided\nA manager that was offline .* needs the old key once more/,
   );
   assert.equal((await unlock('manager-3', old)).code, 0);
   await converges(async () =>

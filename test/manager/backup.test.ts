@@ -82,9 +82,9 @@ test('a backup that is not whole is told from one that is', async (t) => {
   await node.manager.stop();
   const refused = (bytes: Buffer, message: RegExp) =>
     assert.rejects(restore(t, bytes, undefined), { code: 'SWM_INVALID_ARGUMENT', message });
-  await refused(Buffer.from('hello'), /not a whole backup/);
-  await refused(Buffer.alloc(0), /no manifest at its end/);
-  await refused(archive.subarray(0, 4096), /not a whole backup/);
+  await refused(Buffer.from('hello'), /invalid or incomplete manager backup/);
+  await refused(Buffer.alloc(0), /the manifest at its end is missing/);
+  await refused(archive.subarray(0, 4096), /invalid or incomplete manager backup/);
   const change = (edit: (name: string, content: Buffer) => [string, Buffer][]) =>
     edited(archive, edit);
   const flipped = await change((name, content) => {
@@ -93,7 +93,7 @@ test('a backup that is not whole is told from one that is', async (t) => {
     copy[100]! ^= 1;
     return [[name, copy]];
   });
-  await refused(flipped, /"raft\/snapshot\/00000000" is not what was written/);
+  await refused(flipped, /"raft\/snapshot\/00000000" does not match its checksum/);
   const short = await change((name, content) =>
     name === 'raft/keys.json' ? [] : [[name, content]],
   );
@@ -102,7 +102,7 @@ test('a backup that is not whole is told from one that is', async (t) => {
     ['../outside', content],
     [name, content],
   ]);
-  await refused(escaping, /"\.\.\/outside" does not belong into one/);
+  await refused(escaping, /"\.\.\/outside" is an unexpected file/);
 });
 
 test('a backup of a later release is refused as such, whatever files it has', async (t) => {

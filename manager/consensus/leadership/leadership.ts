@@ -61,7 +61,7 @@ export class Leadership {
       try {
         listener(isLeader);
       } catch (err) {
-        this.#logger.error({ err, isLeader }, 'a listener for leadership failed');
+        this.#logger.error({ err, isLeader }, 'leadership listener failed');
       }
     }
   }

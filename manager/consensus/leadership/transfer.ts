@@ -29,7 +29,7 @@ export class Transfer {
     signal?.throwIfAborted();
     const heir = this.#heir();
     if (heir === undefined) {
-      const message = 'There is no other manager that could take over leadership now.';
+      const message = 'No other manager can take over leadership now.';
       throw new SwarmError('SWM_FAILED_PRECONDITION', message);
     }
     this.#active = true;
@@ -49,7 +49,7 @@ export class Transfer {
     for (const waiter of this.#waiters.splice(0)) {
       if (!leads) waiter.resolve();
       else {
-        const message = 'The manager that was to take over leadership did not do so in time.';
+        const message = 'The leadership transfer timed out.';
         waiter.reject(new SwarmError('SWM_UNAVAILABLE', message));
       }
     }

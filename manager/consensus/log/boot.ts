@@ -47,7 +47,7 @@ export async function bootLog(
   }
   await disk.close();
   throw new SwarmError('SWM_FAILED_PRECONDITION', `There is no Raft log in ${disk.dir}.`, {
-    hint: 'Begin a new cluster, or join one.',
+    hint: 'Create a new cluster, or join one.',
   });
 }
 

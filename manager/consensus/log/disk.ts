@@ -216,7 +216,7 @@ function openError(dir: string, error: unknown): SwarmError {
   const message = errorMessage(cause ?? error);
   if (isDiskError(message)) {
     return new SwarmError('SWM_UNAVAILABLE', `The Raft log cannot be opened: ${message}`, {
-      hint: `Make room on the disk that holds ${dir}.`,
+      hint: `Free up space on the disk that holds ${dir}.`,
       cause: error,
     });
   }

@@ -52,7 +52,7 @@ export function decodePack(bytes: Buffer): EntryPack {
   for (let i = 0; i < count; i++) {
     const size = bytes.readUInt32BE(at + 9);
     const start = at + ENTRY_HEADER_SIZE;
-    if (start + size > bytes.length) throw new RangeError(`Entry ${first + i} is cut short.`);
+    if (start + size > bytes.length) throw new RangeError(`Entry ${first + i} is truncated.`);
     const head = {
       term: readU64(bytes, at),
       index: first + i,
@@ -61,7 +61,7 @@ export function decodePack(bytes: Buffer): EntryPack {
     entries.push(size === 0 ? head : { ...head, data: bytes.subarray(start, start + size) });
     at = start + size;
   }
-  if (count === 0 || at !== bytes.length) throw new RangeError('A pack with a wrong size.');
+  if (count === 0 || at !== bytes.length) throw new RangeError('The pack has an invalid size.');
   return { prevTerm: readU64(bytes, 9), entries };
 }
 

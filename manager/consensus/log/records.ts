@@ -76,7 +76,7 @@ export function fromJson<T>(bytes: Buffer): T {
 export function damagedLog(dir: string, what: string, cause?: unknown): SwarmError {
   return new SwarmError('SWM_DAMAGED', `The Raft log in ${dir} is damaged: ${what}`, {
     hint:
-      'If other managers run, make this node leave the swarm with --force, remove it there, and ' +
+      'If other managers are running, make this node leave the swarm with --force, remove it there, and ' +
       'join again; if it is the only one, leave and run `swarmctl swarm recover` with a backup.',
     cause,
   });

@@ -85,7 +85,7 @@ export class Vault {
   }
 
   #writeNonce(sealed: Buffer): void {
-    if (this.#counter === MAX_COUNTER) throw new Error('The nonces of this vault are used up.');
+    if (this.#counter === MAX_COUNTER) throw new Error('The nonces of this vault are exhausted.');
     sealed.set(this.#noncePrefix, NONCE_AT);
     sealed.writeUIntBE(this.#counter++, NONCE_AT + 6, 6);
   }
@@ -113,7 +113,7 @@ function damaged(name: string, what: string, cause?: unknown): SwarmError {
 }
 
 function locked(name: string): SwarmError {
-  const message = `The value under "${name}" of the Raft log is sealed with a key that this manager does not have.`;
+  const message = `The value under "${name}" of the Raft log is encrypted with a key that this manager does not have.`;
   return new SwarmError('SWM_LOCKED', message, {
     hint: 'Start the manager with the key file that belongs to this state directory.',
   });

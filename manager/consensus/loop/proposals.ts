@@ -39,11 +39,11 @@ export class Proposals {
   /** Throws SWM_RESOURCE_EXHAUSTED when a proposal of that size cannot be taken, now or at all. */
   checkRoom(bytes: number): void {
     if (bytes > PROPOSAL_BYTES_MAX) {
-      const message = `The change takes ${bytes} bytes, and the limit is ${PROPOSAL_BYTES_MAX}.`;
+      const message = `The change is ${bytes} bytes, and the limit is ${PROPOSAL_BYTES_MAX}.`;
       throw new SwarmError('SWM_RESOURCE_EXHAUSTED', message);
     }
     if (this.#bytes + bytes > UNCOMMITTED_BYTES_MAX) {
-      const message = `${this.#bytes} bytes of changes wait to be replicated already.`;
+      const message = `${this.#bytes} bytes of changes are already waiting to be replicated.`;
       throw new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { hint: 'Try again later.' });
     }
   }

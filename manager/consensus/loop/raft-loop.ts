@@ -329,7 +329,7 @@ export class RaftLoop {
       this.#node.step(message);
     } catch (err) {
       if (!(err instanceof RaftError)) throw err;
-      this.#logger.debug({ err, type: message.type, from: message.from }, 'message not taken');
+      this.#logger.debug({ err, type: message.type, from: message.from }, 'raft message rejected');
     }
   }
 

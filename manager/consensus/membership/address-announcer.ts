@@ -31,8 +31,12 @@ export class AddressAnnouncer {
     this.#busy = true;
     this.#init
       .announce(leader, { ...self, addr })
-      .then(() => this.#logger.info({ addr, was: self.addr }, 'the members know our new address'))
-      .catch((err) => this.#logger.warn({ err, addr }, 'announcing our address failed'))
+      .then(() =>
+        this.#logger.info({ addr, was: self.addr }, 'announced the new address of this manager'),
+      )
+      .catch((err) =>
+        this.#logger.warn({ err, addr }, 'failed to announce the address of this manager'),
+      )
       .finally(() => {
         this.#busy = false;
       });

@@ -43,7 +43,7 @@ export async function checkHealth(
       );
     });
   } catch (error) {
-    const message = `Nobody answered at ${remote.addr}, where the new manager says that it is: ${errorMessage(fromServiceError(error))}`;
+    const message = `The new manager is unreachable at its advertised address ${remote.addr}: ${errorMessage(fromServiceError(error))}`;
     throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
       hint: 'Join with an --advertise-addr that the other managers can reach.',
       cause: error,

@@ -202,7 +202,7 @@ export class MemberChanges {
       if (this.#init.tookEffect(index)) return;
       await sleep(this.#components.clock, RETRY_MS);
     }
-    throw new SwarmError('SWM_UNAVAILABLE', 'Another change of the Raft members does not end.');
+    throw new SwarmError('SWM_UNAVAILABLE', 'Another Raft membership change is still in progress.');
   }
 
   #propose(change: ConfChangeV2): { index: number; applied: Promise<void> } {
@@ -210,7 +210,9 @@ export class MemberChanges {
       return this.#init.propose(change);
     } catch (error) {
       if (!(error instanceof ErrProposalDropped)) throw error;
-      throw new SwarmError('SWM_UNAVAILABLE', 'Leadership is being handed over.', { cause: error });
+      throw new SwarmError('SWM_UNAVAILABLE', 'A leadership transfer is in progress.', {
+        cause: error,
+      });
     }
   }
 

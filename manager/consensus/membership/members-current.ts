@@ -23,7 +23,7 @@ export async function areMembersCurrent(
     return true;
   } catch (error) {
     if (world.isLeaderless()) return false;
-    const message = 'This manager does not know yet who the Raft members are.';
+    const message = 'This manager does not know the current Raft membership yet.';
     throw new SwarmError('SWM_UNAVAILABLE', message, { cause: error });
   } finally {
     limit.cancel();

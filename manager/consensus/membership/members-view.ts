@@ -90,7 +90,7 @@ export class MembersView {
       try {
         listener();
       } catch (err) {
-        this.#components.logger.error({ err }, 'a listener for members failed');
+        this.#components.logger.error({ err }, 'membership listener failed');
       }
     }
   }

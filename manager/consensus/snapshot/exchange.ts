@@ -75,7 +75,7 @@ export class SnapshotExchange {
         this.#init.report(to, ok);
         return snapshots.collect(tail.manifest?.id ?? '');
       })
-      .catch((err) => logger.debug({ err }, 'old snapshot data stay for now'));
+      .catch((err) => logger.debug({ err }, 'failed to remove old snapshot data'));
   }
 
   /** Resolves once the core has decided about the snapshot. */
@@ -98,7 +98,8 @@ export class SnapshotExchange {
   adopt(message: Message): SnapshotManifest {
     const key = keyOf(message);
     const received = this.#received.get(key);
-    if (!received) throw new Error(`The core wants snapshot ${key}, which never came.`);
+    if (!received)
+      throw new Error(`The Raft core requested snapshot ${key}, which was never received.`);
     this.#received.delete(key);
     this.#adopted.push(received);
     return received.manifest;

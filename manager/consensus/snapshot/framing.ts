@@ -62,5 +62,5 @@ export async function* unframe(chunks: AsyncIterable<Buffer>): AsyncGenerator<Ui
     rest = at < bytes.length ? [bytes.subarray(at)] : [];
     size = bytes.length - at;
   }
-  if (size > 0 || !inHeader) throw new RangeError('The last piece of the snapshot is cut short.');
+  if (size > 0 || !inHeader) throw new RangeError('The last piece of the snapshot is truncated.');
 }

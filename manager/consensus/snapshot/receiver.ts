@@ -40,8 +40,9 @@ export async function receiveSnapshot(
       watchdog.cancel();
       watchdog = clock.setTimer(CHUNK_TIMEOUT_MS, cancel);
       message ??= chunk.message && fromWire(chunk.message);
-      if (!message?.snapshot) throw broken('does not begin with its description');
-      if (message.from !== from || message.to !== to) throw broken('is in the name of another');
+      if (!message?.snapshot) throw broken('does not begin with its metadata');
+      if (message.from !== from || message.to !== to)
+        throw broken('names the wrong sender or recipient');
       if (crc32(chunk.data) !== chunk.crc32) throw broken(`has a damaged chunk ${chunks}`);
       if (chunk.data.length > 0) await snapshots.writeChunk(held.id, chunks++, chunk.data);
       bytes += chunk.data.length;
@@ -61,5 +62,5 @@ export async function receiveSnapshot(
 }
 
 function broken(what: string): SwarmError {
-  return new SwarmError('SWM_UNAVAILABLE', `The snapshot that a manager sent ${what}.`);
+  return new SwarmError('SWM_UNAVAILABLE', `The received snapshot ${what}.`);
 }

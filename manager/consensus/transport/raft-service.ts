@@ -103,7 +103,7 @@ async function receiveSnapshot(
   const over = await peers.accept(peer, (error) => call.destroy(error));
   try {
     const cancel = () =>
-      call.destroy(new SwarmError('SWM_TIMEOUT', 'The snapshot stopped coming.'));
+      call.destroy(new SwarmError('SWM_TIMEOUT', 'The snapshot transfer stalled.'));
     await peers.receiveSnapshot(peer.from, call, cancel);
   } finally {
     over();
@@ -116,7 +116,7 @@ function peerOf(components: RaftServiceComponents, call: AnyCall): PeerIdentity 
   const from = Number(text(FROM_KEY));
   const to = Number(text(TO_KEY));
   if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || from <= 0) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', 'The stream does not say whose it is.');
+    throw new SwarmError('SWM_INVALID_ARGUMENT', 'The stream metadata has no valid Raft ids.');
   }
   return { nodeId, isManager: role === NodeRole.MANAGER, from, to, addr: text(SENDER_ADDR_KEY) };
 }

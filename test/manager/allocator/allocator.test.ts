@@ -155,7 +155,10 @@ test('with both families an address brings the other one, whichever was asked fo
   assert.deepEqual(addressesOf(w.get('next').networks), ['10.0.0.3/24', 'fd00:5::3/64']);
   assert.deepEqual(addressesOf(w.get('six').networks), ['10.0.0.50/24', 'fd00:5::32/64']);
   assert.deepEqual(addressesOf(w.get('both').networks), ['10.0.0.51/24', 'fd00:5::33/64']);
-  assert.match(w.get('torn').status?.err ?? '', /do not belong together: with 10.0.0.52.24 goes/);
+  assert.match(
+    w.get('torn').status?.err ?? '',
+    /are not a dual-stack pair: 10.0.0.52.24 is paired with/,
+  );
 });
 
 test('on a network of IPv6 alone services, tasks and nodes have IPv6 addresses', async () => {
@@ -177,7 +180,7 @@ test('on a network of IPv6 alone services, tasks and nodes have IPv6 addresses',
   assert.deepEqual(addressesOf(w.get('chosen').networks), ['fd00:5::32/64']);
   assert.match(w.get('taken').status?.err ?? '', /already in use by service web/);
   assert.match(w.get('four').status?.err ?? '', /10.0.0.9 is not in network net, .* fd00:5::/);
-  assert.match(w.get('far').status?.err ?? '', /cannot be given: .* end at fd00:5::ff:fffe/);
+  assert.match(w.get('far').status?.err ?? '', /cannot be assigned: .* end at fd00:5::ff:fffe/);
 });
 
 test('a task waits for its network and its service', async () => {

@@ -44,7 +44,7 @@ test('a route to all of the pools counts less than those to parts of them', asyn
   assert.equal(subnet(await hosts.network('one')), '10.0.1.0/24');
   assert.deepEqual(hosts.conflicts(), [
     'the subnet 10.0.1.0/24 of network one overlaps the route to 10.0.0.0/8 of node host-a: ' +
-      'containers on the network do not reach what is there',
+      'containers on the network cannot reach hosts on that route',
   ]);
 });
 
@@ -84,7 +84,7 @@ test('the log tells of each conflict once, and of its end', async () => {
     lines.map(({ level, msg }) => [level, msg.slice(0, 34)]),
     [
       [40, 'the subnet 10.5.0.0/24 of network '],
-      [30, 'no longer: the subnet 10.5.0.0/24 '],
+      [30, 'resolved: the subnet 10.5.0.0/24 '],
     ],
   );
 });

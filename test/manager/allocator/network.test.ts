@@ -76,7 +76,7 @@ test('what a user gives is kept, or refused with what is wrong', async () => {
   const refused: [{ subnet: string; gateway?: string; range?: string }, RegExp][] = [
     [{ subnet: '10.6.0.5/24' }, /invalid subnet 10.6.0.5\/24: it should be 10.6.0.0\/24/],
     [{ subnet: 'x' }, /invalid subnet x/],
-    [{ subnet: '10.6.0.0/31' }, /no room/],
+    [{ subnet: '10.6.0.0/31' }, /too small/],
     [{ subnet: '10.6.0.0/24', gateway: '10.7.0.1' }, /invalid gateway 10.7.0.1: it is not in/],
     [{ subnet: '10.6.0.0/24', gateway: 'x' }, /invalid gateway x/],
     [{ subnet: '10.6.0.0/24', range: '10.7.0.0/25' }, /invalid ip-range 10.7.0.0\/25/],
@@ -136,7 +136,7 @@ test('the range of an IPv6 subnet counts for both families', async () => {
   const taken = (...wanted: string[]) =>
     w.store.update((tx) => takeRequested(tx, network, wanted, 'holder'));
   assert.deepEqual(await taken(), ['10.0.0.128/24', 'fd00:5::80/64']);
-  await assert.rejects(taken('fd00:5::1:5'), /so they end at fd00:5::fe$/);
+  await assert.rejects(taken('fd00:5::1:5'), /so the range ends at fd00:5::fe$/);
 });
 
 test('a network of IPv6 alone has one subnet of it, which takes none of the IPv4 pools', async () => {
@@ -153,13 +153,16 @@ test('a network of IPv6 alone has one subnet of it, which takes none of the IPv4
   const refused: [Parameters<typeof ipam>, RegExp][] = [
     [[{ subnet: '10.5.0.0/24' }], /IPv4 has not been enabled/],
     [[{ subnet: 'fd00:5::/80' }], /overlaps fd00:5::\/64 of network named/],
-    [[{ subnet: 'fd00:6::/64' }, { subnet: 'fd00:7::/64' }], /has one subnet, and not/],
+    [[{ subnet: 'fd00:6::/64' }, { subnet: 'fd00:7::/64' }], /must have exactly one subnet, got/],
     [[{ subnet: 'fd00:6::/64', range: 'fd00:6::1:0:0/96' }], /end at fd00:6::ff:fffe/],
   ];
   for (const [configs, message] of refused) {
     await assert.rejects(w.network('x', { ...alone, ...ipam(...configs) }), message);
   }
-  await assert.rejects(w.network('zero', ipam({ subnet: '0.1.0.0/16' })), /are for nobody/);
+  await assert.rejects(
+    w.network('zero', ipam({ subnet: '0.1.0.0/16' })),
+    /begin with 0 are reserved/,
+  );
 });
 
 test('node-local drivers have nothing of the cluster', async () => {

@@ -75,7 +75,7 @@ test('who calls too often is told when to come again', async (t) => {
   await ask();
   await ask();
   const refusal = (await ask().catch((error) => error)) as Error;
-  assert.match(refusal.message, /^too many machines .*; ask again in \d+ s$/);
+  assert.match(refusal.message, /^too many unauthenticated requests .*; retry in \d+ s$/);
   const ms = retryAfterOf(refusal) ?? 0;
   assert.ok(ms > 0 && ms <= 100_000, `${ms} ms`);
 });

@@ -53,7 +53,7 @@ test('what is not valid yet, or no more, is told with all times and what to do',
     code: 'SWM_FAILED_PRECONDITION',
     message:
       'the certificate is valid from 2026-05-01T10:00:00Z until 2026-08-01T10:00:00Z, and the clock of this machine says 2026-05-01T07:55:00Z: 2 h 5 min too early. It is 1 day 16 h behind that of the manager at 10.0.0.1:2377, which says 2026-05-03T00:00:00Z',
-    hint: /Set the clocks of both machines/,
+    hint: /Synchronize the clocks of both machines/,
   });
   assert.throws(check('2026-08-03T10:00:00Z'), {
     message: /: 2 days too late\. It is 92 days 10 h ahead of that of the manager/,
@@ -116,7 +116,7 @@ test('a certificate that would not be valid here is not asked for', async (t) =>
   await assert.rejects(joinWith(t, cluster, systemClock), {
     code: 'SWM_FAILED_PRECONDITION',
     message:
-      /^the certificate that this machine would get is valid from .*: (4 h|3 h 59 min) too early/,
+      /^a certificate issued to this machine now is valid from .*: (4 h|3 h 59 min) too early/,
   });
   assert.equal(nodes(cluster), 1);
 });
@@ -126,12 +126,12 @@ test('the certificate of a server that does not answer is not waited for', async
   const nobody = await freeAddr();
   await assert.rejects(peerCertificate(clock, nobody, 'swarm-manager'), {
     code: 'SWM_UNAVAILABLE',
-    message: new RegExp(`^no TLS with ${nobody}: connect ECONNREFUSED`),
+    message: new RegExp(`^TLS handshake with ${nobody} failed: connect ECONNREFUSED`),
   });
   const deaf = await deafServer(t);
   const silence = assert.rejects(peerCertificate(clock, deaf, 'swarm-manager'), {
     code: 'SWM_UNAVAILABLE',
-    message: `no TLS with ${deaf}: no answer within 5 s`,
+    message: `TLS handshake with ${deaf} failed: no answer within 5 s`,
   });
   await clock.advance(4_999);
   assert.equal(clock.pending, 1);

@@ -37,7 +37,7 @@ test('where nobody listens, it is said so, and what to look at', async () => {
     [code, message],
     ['SWM_UNAVAILABLE', `No connection to ${remote}: connection refused`],
   );
-  assert.match(hint ?? '', /does swarmd run there, and is its port \(2377\/tcp\) open/);
+  assert.match(hint ?? '', /swarmd is running on it, and that its port \(2377\/tcp\) is reachable/);
 });
 
 test('one that is told to leave it does so at once, also between two rounds', async () => {

@@ -86,16 +86,19 @@ test('what is no sound answer is not used', async (t) => {
   const sound = { certificate_request: csrPem, hosts: [], subject: { CN: 'node1', names } };
   const issue = { csrPem, identity, validityMs: 3_600_000, now: Date.now() };
   const cases: [unknown, RegExp][] = [
-    ['<html>', /HTTP status 200, and no JSON in the answer/],
-    [{}, /it gave no certificate/],
-    [null, /it gave no certificate/],
+    ['<html>', /HTTP status 200: the response is not JSON/],
+    [{}, /no certificate in the response/],
+    [null, /no certificate in the response/],
     [{ success: false, result: { certificate: await root.issue(issue) } }, /no certificate/],
-    [success('nonsense'), /it gave no certificate/],
-    [success(await stranger.issue(issue)), /is of the CA CN=swarm-ca, and not signed by the swarm/],
-    [success(await root.issue({ ...issue, csrPem: other.csrPem })), /signed another key than/],
+    [success('nonsense'), /no certificate in the response/],
+    [
+      success(await stranger.issue(issue)),
+      /was issued by CN=swarm-ca, and not signed by the swarm/,
+    ],
+    [success(await root.issue({ ...issue, csrPem: other.csrPem })), /signed a different key than/],
     [
       success(await signer.sign({ ...sound, subject: { CN: 'node2', names } })),
-      /signed for CN=node2.*asked to sign for CN=node1, OU=swarm-worker, O=cluster1/,
+      /signed for CN=node2.*instead of CN=node1, OU=swarm-worker, O=cluster1/,
     ],
     [
       success(
@@ -106,7 +109,7 @@ test('what is no sound answer is not used', async (t) => {
       ),
       /OU=swarm-manager/,
     ],
-    [success(await signer.sign({ ...sound, ...request })), /is not that of a swarm node/],
+    [success(await signer.sign({ ...sound, ...request })), /is not a swarm node certificate/],
   ];
   for (const [body, message] of cases) {
     signer.override = () => ({ body });
@@ -164,6 +167,6 @@ test('it signs a root of ours, if it has a profile for that', async (t) => {
     body: success(await signer.sign(request)),
   });
   await assert.rejects(ca(signer.url).crossSign(csrPem, next.certificatePem), {
-    message: /must sign nothing; does it have a profile "CA"\?/,
+    message: /as a non-CA certificate; does it have a profile "CA"\?/,
   });
 });

@@ -45,7 +45,7 @@ it('a leader whose disk is full hands over, and loses nothing that it acknowledg
     const { acknowledged, end } = await fill(small);
     assert.ok(['SWM_LEADER_LOST', 'SWM_NOT_LEADER'].includes(end.code), String(end));
     await until(() => small.failures.length === 1, 'it reports');
-    assert.match(small.failures[0]!.message, /takes no part in Raft any more: /);
+    assert.match(small.failures[0]!.message, /Raft has stopped on this manager: /);
     await until(() => cluster.running.some(({ api }) => api.isLeader), 'another leads');
     const next = cluster.running.find(({ api }) => api.isLeader)!;
     assert.notEqual(next, small);
@@ -74,7 +74,7 @@ it('the only manager reads on while its disk is full, and goes on from it with r
     writeFileSync(ballast, Buffer.alloc(2.5 * 1024 * 1024));
     const { acknowledged, end } = await fill(own);
     assert.equal(end.code, 'SWM_LEADER_LOST');
-    assert.match(end.message, /takes no part in Raft any more: .*No space left on device/);
+    assert.match(end.message, /Raft has stopped on this manager: .*No space left on device/);
     assert.match(end.hint ?? '', /may or may not have been made/);
     await until(() => own.failures.length === 1, 'it reports');
     assert.equal(own.api.isLeader, false);
@@ -112,7 +112,7 @@ it('a log on a full disk that cannot be opened is not called damaged', { skip },
     await assert.rejects(own.start(INIT), {
       code: 'SWM_UNAVAILABLE',
       message: /^The Raft log cannot be opened: .*No space left on device/,
-      hint: `Make room on the disk that holds ${own.dir}.`,
+      hint: `Free up space on the disk that holds ${own.dir}.`,
     });
   } finally {
     await cluster.killAll();

@@ -86,7 +86,7 @@ describe('recovery', () => {
     };
     await write(leader, 'x');
     await until(() => broken!.failures.length === 1, 'it gave up');
-    assert.match(broken!.failures[0]!.message, /takes no part in Raft any more: out of order/);
+    assert.match(broken!.failures[0]!.message, /Raft has stopped on this manager: out of order/);
     assert.throws(() => broken!.api.propose(Buffer.from('y')), { code: 'SWM_UNAVAILABLE' });
     await write(leader, 'the others go on');
   });

@@ -76,7 +76,7 @@ it('a snapshot in the name of another manager than the one that sends it is refu
     const { peers } = member.api;
     await assert.rejects(
       peers.receiveSnapshot(6, stream, () => undefined),
-      /in the name of another/,
+      /names the wrong sender or recipient/,
     );
     assert.equal(member.api.appliedIndex, 0);
   } finally {

@@ -274,7 +274,7 @@ it('a proposal too large, and those above what may wait, are refused', () => {
   }
   assert.throws(
     () => proposals.checkRoom(1),
-    refused('67108864 bytes of changes wait to be replicated already.'),
+    refused('67108864 bytes of changes are already waiting to be replicated.'),
   );
   proposals.applied(1);
   proposals.checkRoom(largest);

@@ -125,17 +125,20 @@ test('a root that cannot be used is refused, with the reason', async () => {
       { signingCaCert: pem(root.certificatePem + other.certificatePem), signingCaKey },
       /the desired CA certificate cannot contain multiple certificates/,
     ],
-    [{ signingCaCert: pem(leaf), signingCaKey }, /is not that of a CA/],
+    [{ signingCaCert: pem(leaf), signingCaKey }, /is not a CA certificate/],
     [{ ...pems(old) }, /CA certificate expires too soon/],
-    [{ signingCaCert, signingCaKey: pem('x') }, /the signing CA key is not a private key in PEM/],
-    [{ signingCaCert, signingCaKey: pem(privateKeyPem) }, /is not that of the signing CA cert/],
+    [
+      { signingCaCert, signingCaKey: pem('x') },
+      /the signing CA key is not a PEM-encoded private key/,
+    ],
+    [{ signingCaCert, signingCaKey: pem(privateKeyPem) }, /does not match the signing CA cert/],
     [
       { signingCaCert, signingCaKey: pem('-----BEGIN ENCRYPTED PRIVATE KEY-----') },
       /the signing CA key is encrypted; decrypt it first/,
     ],
     [
       { signingCaCert: pem(await other.crossSign(root.certificatePem, Date.now())), signingCaKey },
-      /it must be a root, which signs itself/,
+      /it must be a self-signed root/,
     ],
   ];
   for (const [change, message] of cases) {
@@ -158,7 +161,7 @@ test('external CAs must be such that can be asked', async () => {
     });
   }
   const wrong = { url: 'https://ca.example/sign', caCert: Buffer.from('x') };
-  await assert.rejects(update(bench, { externalCas: [wrong] }), { message: /is not in PEM/ });
+  await assert.rejects(update(bench, { externalCas: [wrong] }), { message: /is not PEM-encoded/ });
   // It would be asked instead of the swarm's own key.
   await assert.rejects(update(bench, { externalCas: [{ url: 'https://ca.example/sign' }] }), {
     code: 'SWM_FAILED_PRECONDITION',

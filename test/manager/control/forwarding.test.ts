@@ -154,7 +154,7 @@ test('a leader that dies leaves nobody waiting, and a new stream is made', async
   const { control, messages, server, client } = await forwarding(t, { removeConfig: never });
   const lost = assert.rejects(control.removeConfig('x'), {
     code: 'SWM_LEADER_LOST',
-    message: /ended before it answered; whether it did what was asked is not known/,
+    message: /ended before it answered; the request may or may not have been applied/,
   });
   await eventually(() => assert.equal(messages.length, 1));
   server.forceShutdown();
@@ -198,7 +198,7 @@ test('who waits for a leader that was replaced is told soon', async (t) => {
   });
   const told = assert.rejects(control.removeConfig('x'), {
     code: 'SWM_LEADER_LOST',
-    message: /ended before it answered; whether it did what was asked is not known/,
+    message: /ended before it answered; the request may or may not have been applied/,
   });
   await eventually(() => assert.equal(messages.length, 1));
   calls.follow();

@@ -109,7 +109,7 @@ test('a container is attached by a task of its own, until its node detaches it',
   assert.deepEqual(task?.spec?.networks[0]?.aliases, ['db']);
   await assert.rejects(control.removeNetwork(net.id), {
     message: `network ${net.id} is in use by task ${id}`,
-    hint: 'That is container c1 on node node1: stop it, or disconnect it.',
+    hint: 'Stop or disconnect container c1 on node node1.',
   });
   await assert.rejects(detachNetwork(context, 'node2', id), { code: 'SWM_PERMISSION_DENIED' });
   await detachNetwork(context, 'node1', id);
@@ -208,7 +208,7 @@ test('a service has the virtual address that was chosen, through updates and bac
     endpoint: { mode: Mode.DNSRR, ports: [] },
   };
   for (const spec of [withoutOne, at('10.0.1.70', 'bridged', 'api')]) {
-    await assert.rejects(control.createService(spec), /where the service has no virtual address/);
+    await assert.rejects(control.createService(spec), /where the service has no VIP/);
   }
 });
 

@@ -74,7 +74,7 @@ test('one network by id and by name is refused', async () => {
   const networks = [{ target: 'net' }, { target: net.id }];
   const spec = serviceSpec('web', { task: { ...serviceSpec('').task, networks } });
   await assert.rejects(control.createService(spec), {
-    message: 'a network of the service is given twice',
+    message: 'the service is attached to the same network twice',
   });
 });
 
@@ -116,15 +116,15 @@ test('the networks of each node serve services, with what they can do', async ()
   assert.equal(both.endpoint?.virtualIps.length, 2);
 
   const refused = (message: string) => ({ code: 'SWM_INVALID_ARGUMENT', message });
-  const mixed = 'a service on the network host cannot be on network net too';
+  const mixed = 'a service on the host network cannot also be attached to network net';
   await assert.rejects(on(['host', 'net']), refused(mixed));
   await assert.rejects(
     on(['host'], [82, 82, 'INGRESS']),
-    refused('port 82 cannot be published in ingress mode by a service on the network host'),
+    refused('port 82 cannot be published in ingress mode by a service on the host network'),
   );
   await assert.rejects(
     on(['host'], [82, 8082, 'HOST']),
-    refused('port 82 cannot be published as 8082 by a service on the network host'),
+    refused('port 82 cannot be published as 8082 by a service on the host network'),
   );
   const named = { ...serviceSpec('').task, networks: [{ target: 'host', aliases: ['x'] }] };
   const aliased = await control.createService(serviceSpec('named', { task: named }));
@@ -186,7 +186,7 @@ test('clients that do not know of the addresses of a port leave them as they are
   assert.deepEqual(await updated(on()), [INGRESS, undefined]);
   await assert.rejects(updated(on(['0.0.0.0'])), {
     message:
-      'port 80 cannot be published on "0.0.0.0": this is no address of a node, and no interface',
+      'port 80 cannot be published on "0.0.0.0": it is not a valid node address or interface name',
   });
 });
 

@@ -56,7 +56,7 @@ run([
   [
     'a service without a mode',
     service({ mode: undefined }),
-    'the service was given no mode: replicated, global or a job',
+    'the service has no mode: specify replicated, global or a job mode',
   ],
   ['a service without a task', service({ task: {} }), 'TaskSpec: missing runtime'],
   [
@@ -125,7 +125,7 @@ run([
         preferences: [{ preference: { $case: 'spread', spread: { spreadDescriptor: 'x' } } }],
       },
     }),
-    'invalid placement preference "x": spread over node.labels.X, engine.labels.X, node.id, node.hostname or another property that constraints know',
+    'invalid placement preference "x": spread over node.labels.X, engine.labels.X, node.id, node.hostname or another attribute that constraints support',
   ],
 ]);
 
@@ -292,12 +292,12 @@ run([
   [
     'a port of UDP with the PROXY protocol',
     proxied({ protocol: PortConfig_Protocol.UDP }),
-    'port 80 cannot have the PROXY protocol: only connections of TCP can begin with its header',
+    'port 80 cannot use the PROXY protocol: it is supported for TCP only',
   ],
   [
     'a host port with the PROXY protocol',
     proxied({ publishMode: HOST }),
-    'port 80 cannot have the PROXY protocol in host mode: nothing is there that could write its header',
+    'port 80 cannot use the PROXY protocol in host mode: there is no proxy to write the header',
   ],
   [
     'an ingress port with dnsrr',

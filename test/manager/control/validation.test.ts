@@ -21,7 +21,7 @@ run([
   [
     'an ingress of IPv6 alone',
     network('net', { ingress: true, ipv4Disabled: true, ipv6Enabled: true }),
-    'the ingress network has IPv4: leave out --ipv4=false',
+    'the ingress network requires IPv4: omit --ipv4=false',
   ],
   [
     'a bridge of IPv6 alone',
@@ -53,7 +53,7 @@ run([
   [
     'published ports without a way out',
     network('mesh', { ingress: true, internal: true }),
-    'the ingress network cannot be internal: tasks would have no way to answer their clients',
+    'the ingress network cannot be internal: tasks could not reply to their clients',
   ],
   ['a bridge on each node', network('lan', { driverConfig: { name: 'bridge' } })],
   [
@@ -62,12 +62,12 @@ run([
       driverConfig: { name: 'bridge' },
       ipam: { configs: [{ subnet: 'fd00::/64' }] },
     }),
-    'the subnet fd00::/64 is IPv6, and bridges of the swarm carry IPv4 only',
+    'the subnet fd00::/64 is IPv6, and swarm-scoped bridge networks support IPv4 only',
   ],
   [
     'a bridge for published ports',
     network('lan', { driverConfig: { name: 'bridge' }, ingress: true }),
-    'the ingress network has the driver overlay, not bridge',
+    'the ingress network requires the overlay driver, not bridge',
   ],
   [
     'packets larger than any',
@@ -142,7 +142,7 @@ run([
     fromDriver,
     {
       code: 'SWM_NOT_IMPLEMENTED',
-      message: 'secret driver "vault" is not supported: the swarm keeps secrets itself',
+      message: 'secret driver "vault" is not supported: secrets are stored in the swarm',
     },
   ],
   ['a secret of a long name', secretSpec('s'.repeat(65), 1), FILE_NAME],

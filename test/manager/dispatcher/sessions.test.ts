@@ -76,7 +76,7 @@ test('a second registration disconnects the first, and only the newest session c
   const first = await register(world);
   const second = await register(world);
   await settle();
-  assert.match(String(first.error), /registered anew/);
+  assert.match(String(first.error), /registered again/);
   assert.equal(second.error, undefined);
   assert.throws(() => world.dispatcher.heartbeat(caller, first.last.sessionId), {
     message: 'session invalid',
@@ -105,7 +105,7 @@ test('a silent node is down after three periods, and its session is over', async
   await world.clock.advance(4_000);
   assert.equal(world.node('n1').status?.state, NodeState.DOWN);
   assert.equal(world.node('n1').status?.message, 'heartbeat failure');
-  assert.match(String(session.error), /heartbeats of node n1 failed/);
+  assert.match(String(session.error), /node n1 missed its heartbeats/);
   assert.throws(() => world.dispatcher.heartbeat(caller, session.last.sessionId), /not registered/);
 });
 
@@ -281,15 +281,15 @@ test('a node registers no gossip identity but its own', async () => {
   const wireguardKey = Buffer.alloc(32, 1);
   await register(world, 'n1', { ...describe('n1'), wireguardKey });
   const refused: [NodeDescription, RegExp][] = [
-    [{ ...describe('n2'), gossipPeerId: describe('n1').gossipPeerId }, /not proven/],
-    [{ ...describe('n1') }, /not proven/],
+    [{ ...describe('n2'), gossipPeerId: describe('n1').gossipPeerId }, /without a valid proof/],
+    [{ ...describe('n1') }, /without a valid proof/],
     [describe('n2', 'n1'), /which node n1 has/],
-    [{ ...describe('n2'), gossipPeerId: 'none' }, /"none" is no gossip identity/],
-    [{ ...describe('n2'), gossipAddr: 'none' }, /"none" is no address of gossip/],
-    [{ ...describe('n2'), dataPathAddr: 'none' }, /"none" is no data path address/],
+    [{ ...describe('n2'), gossipPeerId: 'none' }, /"none" is not a valid gossip identity/],
+    [{ ...describe('n2'), gossipAddr: 'none' }, /"none" is not a valid gossip address/],
+    [{ ...describe('n2'), dataPathAddr: 'none' }, /"none" is not a valid data path address/],
     [{ ...describe('n2'), espNonce: Buffer.alloc(3) }, /nonce for encrypted networks has 3 bytes/],
     [{ ...describe('n2'), wireguardKey: Buffer.alloc(3) }, /its WireGuard key has 3 bytes/],
-    [{ ...describe('n2'), wireguardKey }, /came with a WireGuard key which node n1 has/],
+    [{ ...describe('n2'), wireguardKey }, /presented a WireGuard key that belongs to node n1/],
   ];
   for (const [description, reason] of refused) {
     await world.clock.advance(10_000);
@@ -312,9 +312,9 @@ test('a node of another family than the leader is refused, and told why', async 
   await register(world, 'leader');
   const ipv6 = { gossipAddr: '[fd00::1]:7946', dataPathAddr: 'fd00::1' };
   const refused: [Partial<NodeDescription>, RegExp][] = [
-    [ipv6, /reach each other by IPv4, .* join with an IPv4 address for --advertise-addr/],
+    [ipv6, /of this swarm use IPv4, .* join with an IPv4 address for --advertise-addr/],
     [{ dataPathAddr: 'fd00::1' }, /for --data-path-addr/],
-    [{ dataPathAddr: 'fd00:0::1' }, /is no data path address/],
+    [{ dataPathAddr: 'fd00:0::1' }, /is not a valid data path address/],
   ];
   for (const [own, reason] of refused) {
     assert.match(

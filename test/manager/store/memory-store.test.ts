@@ -314,7 +314,7 @@ test('a transaction inside another one is a mistake that is noticed', async () =
     inner = store.update((other) => other.create('task', task('t1')));
     tx.create('task', task('t2'));
   });
-  await assert.rejects(inner as Promise<void>, /begun inside another/);
+  await assert.rejects(inner as Promise<void>, /cannot be nested/);
   assert.deepEqual(
     store.view((tx) => ids(tx.all('task'))),
     ['t2'],

@@ -162,7 +162,7 @@ describe('membership', () => {
     const request = { nodeId: 'x', addr: '127.0.0.1:1', raftId: 0 };
     await assert.rejects(leader.api.addMember(request), {
       code: 'SWM_FAILED_PRECONDITION',
-      message: /Nobody answered at 127\.0\.0\.1:1/,
+      message: /is unreachable at its advertised address 127\.0\.0\.1:1/,
     });
     assert.equal(leader.api.members().length, 1);
   });
