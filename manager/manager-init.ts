@@ -29,7 +29,7 @@ export interface ManagerEdge {
   /** Of every connection to another manager. */
   readonly clientOptions?: ClientOptions | undefined;
   /** Whether the machine at host:port is up, even if nothing listens there; asked by TCP. */
-  readonly machineAnswers?: ((address: string) => Promise<boolean>) | undefined;
+  readonly isHostUp?: ((address: string) => Promise<boolean>) | undefined;
   /** Opens or begins the replicated log; by default `Consensus.open`, which keeps it in LevelDB. */
   readonly openLog?: typeof Consensus.open | undefined;
 }

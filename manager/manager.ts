@@ -11,7 +11,7 @@ import {
   type KeyFile,
   unlockKeyOf,
 } from './ca/index.ts';
-import { LockKeeper } from './ca/lock-keeper.ts';
+import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import type { Consensus, MemberStatus } from './consensus/index.ts';
 import {
   type ControlContext,
@@ -65,7 +65,7 @@ export class Manager implements ManagerApi {
   readonly #closing = new AbortController();
   #keys: KeyFile | undefined;
   #consensus: Consensus | undefined;
-  #lockKeeper: LockKeeper | undefined;
+  #autolock: AutolockReconciler | undefined;
   #failure: SwarmError | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -138,8 +138,8 @@ export class Manager implements ManagerApi {
       consensus.onMembers(() => this.#leaderCalls.follow());
       this.#store.subscribe((commit) => this.#followSnapshotPolicy(consensus, commit));
       await consensus.start();
-      this.#lockKeeper = this.#newLockKeeper(consensus, this.#keys);
-      await this.#lockKeeper.start();
+      this.#autolock = this.#newAutolockReconciler(consensus, this.#keys);
+      await this.#autolock.start();
       await this.#serving(consensus);
     } catch (error) {
       await this.stop();
@@ -218,7 +218,7 @@ export class Manager implements ManagerApi {
     const cluster = await this.read((tx) => tx.get('cluster', clusterId));
     const key = cluster && unlockKeyOf(cluster);
     if (!key) return '';
-    this.#lockKeeper?.told(key);
+    this.#autolock?.told(key);
     return formatUnlockKey(key);
   }
 
@@ -260,7 +260,7 @@ export class Manager implements ManagerApi {
 
   async #stop(): Promise<void> {
     this.#closing.abort(new SwarmError('SWM_UNAVAILABLE', 'This manager is stopping.'));
-    await this.#lockKeeper?.stop();
+    await this.#autolock?.stop();
     await this.#consensus?.stop();
     await this.#stopLeading();
     this.#leaderCalls.close();
@@ -308,7 +308,7 @@ export class Manager implements ManagerApi {
     }
   }
 
-  #newLockKeeper(consensus: Consensus, keys: KeyFile): LockKeeper {
+  #newAutolockReconciler(consensus: Consensus, keys: KeyFile): AutolockReconciler {
     const { logger, securityConfig } = this.#components;
     const components = {
       ...this.#components,
@@ -317,7 +317,7 @@ export class Manager implements ManagerApi {
       keys,
       consensus,
     };
-    return new LockKeeper(components, { clusterId: securityConfig.identity.clusterId });
+    return new AutolockReconciler(components, { clusterId: securityConfig.identity.clusterId });
   }
 
   #createRole(): LeaderRole {

@@ -60,7 +60,7 @@ export function takeAddresses(tx: WriteTx, network: Network): string[] {
     if (value === undefined) continue;
     const ip = formatIp({ family: pool.subnet.family, value });
     writePosition(tx, `${network.id}/${pool.config.subnet}`, ip);
-    return withTwin(pool, ip);
+    return withPairedIpv6(pool, ip);
   }
   throw exhausted(network, pools);
 }
@@ -119,11 +119,11 @@ export function holderOf(tx: ReadTx, networkId: string, ip: string): string | un
 }
 
 /** CIDR. */
-function withTwin({ config, ipv6, subnet }: Pool, ip: string): string[] {
+function withPairedIpv6({ config, ipv6, subnet }: Pool, ip: string): string[] {
   const own = `${ip}/${subnet.prefix}`;
   if (!ipv6) return [own];
-  const twin = pairedIpv6Of(ip, { ipv4: config.subnet, ipv6 });
-  return [own, `${twin}/${ipv6.split('/')[1]}`];
+  const paired = pairedIpv6Of(ip, { ipv4: config.subnet, ipv6 });
+  return [own, `${paired}/${ipv6.split('/')[1]}`];
 }
 
 function nextFree(tx: ReadTx, networkId: string, pool: Pool): bigint | undefined {
@@ -163,7 +163,7 @@ function checkedRequest(
   const ip = heldIp(pools, asked);
   const text = formatIp(ip ?? asked);
   const pool = pools.find(({ subnet }) => ip && contains(subnet, ip));
-  if (!ip) refuseBeyondTwins(pools, asked);
+  if (!ip) refuseUnpairedIpv6(pools, asked);
   if (!ip || !pool) {
     const subnets = pools
       .flatMap(({ config, ipv6 }) => [config.subnet, ipv6 ?? []].flat())
@@ -186,14 +186,14 @@ function checkedRequest(
   const [own] = [...tx.find('task', { address }), ...tx.find('service', { address })];
   const holder = holderOf(tx, network.id, text);
   if (holder && own?.id !== holderId) throw addressTaken(text, network, holder);
-  return withTwin(pool, text);
+  return withPairedIpv6(pool, text);
 }
 
 /** Of an IPv6 subnet only so many addresses are given as its IPv4 subnet has. */
-function refuseBeyondTwins(pools: readonly Pool[], asked: Ip): void {
+function refuseUnpairedIpv6(pools: readonly Pool[], asked: Ip): void {
   for (const { config, ipv6 = '', subnet } of pools) {
-    const twin = parseSubnet(ipv6);
-    if (!twin || !contains(twin, asked)) continue;
+    const paired = parseSubnet(ipv6);
+    if (!paired || !contains(paired, asked)) continue;
     const most = pairedIpv6Of(formatIp({ family: 4, value: hosts(subnet).last }), {
       ipv4: config.subnet,
       ipv6,
@@ -213,9 +213,9 @@ function heldIp(pools: readonly Pool[], asked: Ip): Ip | undefined {
   return isPlain ? asked : ipv4Of(pools, formatIp(asked));
 }
 
-function ipv4Of(pools: readonly Pool[], twin: string): Ip | undefined {
+function ipv4Of(pools: readonly Pool[], paired: string): Ip | undefined {
   for (const { config, ipv6 } of pools) {
-    const ipv4 = ipv6 && pairedIpv4Of(twin, { ipv4: config.subnet, ipv6 });
+    const ipv4 = ipv6 && pairedIpv4Of(paired, { ipv4: config.subnet, ipv6 });
     if (ipv4) return parseIp(ipv4);
   }
   return undefined;
@@ -227,11 +227,11 @@ function poolOf(config: IPAMConfig, ipv6?: IPAMConfig): Pool | undefined {
   const range = rangeOf(config, ipv6) ?? parseSubnet(config.range) ?? subnet;
   const usable = hosts(subnet);
   // What is withheld of the one family cannot be handed out in the other either.
-  const twins = ipv6 ? withheldOf(ipv6) : [];
+  const withheldIpv6 = ipv6 ? withheldOf(ipv6) : [];
   const pair = { ipv4: config.subnet, ipv6: ipv6?.subnet ?? '' };
   const withheld = [
     ...withheldOf(config),
-    ...twins.flatMap((address) => pairedIpv4Of(address, pair) ?? []),
+    ...withheldIpv6.flatMap((address) => pairedIpv4Of(address, pair) ?? []),
   ].flatMap((address) => parseIp(address)?.value ?? []);
   return {
     config,
@@ -250,9 +250,9 @@ export function rangeOf(
 ): { first: bigint; last: bigint } | undefined {
   const subnet = parseSubnet(config.subnet);
   const own = parseSubnet(config.range) ?? subnet;
-  const [twin, range] = [parseSubnet(ipv6?.subnet ?? ''), parseSubnet(ipv6?.range ?? '')];
-  if (!subnet || !own || !twin || !range) return own;
-  const shift = subnet.first - twin.first;
+  const [paired, range] = [parseSubnet(ipv6?.subnet ?? ''), parseSubnet(ipv6?.range ?? '')];
+  if (!subnet || !own || !paired || !range) return own;
+  const shift = subnet.first - paired.first;
   const [first, last] = [range.first + shift, range.last + shift];
   if (first > own.last || last < own.first) return undefined;
   return { first: clamp(first, own), last: clamp(last, own) };

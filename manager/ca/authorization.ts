@@ -29,10 +29,10 @@ import { setRetryAfter } from './retry-later.ts';
 export interface AuthorizationComponents {
   /** This node; read anew for each call, since its role may change. */
   readonly identity: () => CertificateIdentity;
-  readonly standings: NodeAccessSource;
+  readonly nodeAccess: NodeAccessSource;
   /** Every call that is let in, until it is over. */
   readonly openCalls: OpenCalls;
-  readonly strangers: AnonymousRateLimit;
+  readonly anonymousRateLimit: AnonymousRateLimit;
 }
 
 /**
@@ -81,7 +81,7 @@ class Admission {
   decide(metadata: Metadata, proceed: (metadata: Metadata) => void): void {
     const addr = peerAddr(this.#call);
     try {
-      if (!this.#peer) this.#atEnd.push(this.#components.strangers.enter(addr));
+      if (!this.#peer) this.#atEnd.push(this.#components.anonymousRateLimit.enter(addr));
       identifyCaller(metadata, this.#peer, addr);
       const objection = this.#objection(metadata);
       if (objection === undefined) this.#admit(metadata, proceed);
@@ -113,18 +113,18 @@ class Admission {
 
   /** The Raft log tells those who were managers what they are, so that they end in good order. */
   #isDemoted(): boolean {
-    const { standings } = this.#components;
+    const { nodeAccess } = this.#components;
     const peer = this.#peer;
     if (this.#method.rule?.who !== 'member' || !peer) return false;
-    if (standings.of(peer.nodeId) !== 'worker') return false;
+    if (nodeAccess.of(peer.nodeId) !== 'worker') return false;
     const { valid_from: validFrom = '' } = this.#call.getAuthContext().sslPeerCertificate ?? {};
-    return !isNewerThanStore(validFrom, standings, peer.nodeId);
+    return !isNewerThanStore(validFrom, nodeAccess, peer.nodeId);
   }
 
   /** The store may not have yet what the certificate says: a role that is new, or a node. */
   async #lookAgain(metadata: Metadata, proceed: (metadata: Metadata) => void): Promise<void> {
     try {
-      await this.#components.standings.catchUp().catch((error) => Promise.reject(undecided(error)));
+      await this.#components.nodeAccess.catchUp().catch((error) => Promise.reject(undecided(error)));
       const objection = this.#objection(metadata);
       if (objection === undefined) this.#admit(metadata, proceed);
       else this.#refuse(objection);
@@ -143,10 +143,10 @@ class Admission {
   }
 
   #mayLag(metadata: Metadata): boolean {
-    const { standings } = this.#components;
+    const { nodeAccess } = this.#components;
     return nodesBehind(metadata, this.#peer).some(({ nodeId, role }) => {
-      const standing = standings.of(nodeId);
-      return standing === 'unknown' || (standing === 'worker' && role === NodeRole.MANAGER);
+      const access = nodeAccess.of(nodeId);
+      return access === 'unknown' || (access === 'worker' && role === NodeRole.MANAGER);
     });
   }
 
@@ -180,7 +180,7 @@ function callerOfForwarded(metadata: Metadata) {
  * where it is the manager which forwarded the call that is none any more: another one may do it.
  */
 export function authorize(
-  { identity, standings }: Pick<AuthorizationComponents, 'identity' | 'standings'>,
+  { identity, nodeAccess }: Pick<AuthorizationComponents, 'identity' | 'nodeAccess'>,
   { path, rule }: { readonly path: string; readonly rule: MethodRule | undefined },
   metadata: Metadata,
   peer: CertificateIdentity | undefined,
@@ -188,11 +188,11 @@ export function authorize(
   if (rule === undefined) throw denied(`${path} is not an allowed method`);
   const caller = findCaller({ metadata });
   if (peer && forwardedBy({ metadata }) !== '') {
-    const standing = standings.of(peer.nodeId);
-    if (standing !== undefined && standing !== 'manager') throw cannotForward();
+    const access = nodeAccess.of(peer.nodeId);
+    if (access !== undefined && access !== 'manager') throw cannotForward();
   }
   for (const { nodeId, clusterId } of nodesBehind(metadata, peer)) {
-    if (standings.of(nodeId) === 'removed') throw removedFromSwarm(nodeId);
+    if (nodeAccess.of(nodeId) === 'removed') throw removedFromSwarm(nodeId);
     if (clusterId !== identity().clusterId) {
       throw denied(`the certificate of node ${nodeId} belongs to another cluster`);
     }
@@ -201,9 +201,9 @@ export function authorize(
   if (!caller) {
     throw new SwarmError('SWM_UNAUTHENTICATED', `${path} requires a certificate of this swarm`);
   }
-  const standing = standings.of(caller.nodeId);
+  const access = nodeAccess.of(caller.nodeId);
   if (rule.who === 'node') {
-    if (standing !== 'unknown') return;
+    if (access !== 'unknown') return;
     throw new SwarmError('SWM_NOT_FOUND', `node ${caller.nodeId} not registered`);
   }
   if (caller.role !== NodeRole.MANAGER) {
@@ -211,7 +211,7 @@ export function authorize(
       `${path} requires the role ${roleToOu(NodeRole.MANAGER)}, but the caller is a ${roleToOu(caller.role)}`,
     );
   }
-  if (rule.who === 'member' || standing === undefined || standing === 'manager') return;
+  if (rule.who === 'member' || access === undefined || access === 'manager') return;
   throw denied(`${path} requires a manager, and node ${caller.nodeId} is not currently a manager`);
 }
 

@@ -56,15 +56,15 @@ export async function enroll(
   // One key for all attempts: a manager that was not heard does not admit this machine twice.
   const key = await createCertificateRequest();
   const { clock, random } = components;
-  const patience = clock.monotonic() + QUEUEING_MS;
+  const deadline = clock.monotonic() + QUEUEING_MS;
   for (let round = 1; ; ) {
     try {
       return await tryEach(shuffled(components.random, request.remotes), (remote) =>
-        enrolAt(components, remote, { ...request, key }, token),
+        enrollAt(components, remote, { ...request, key }, token),
       );
     } catch (error) {
       const later = retryAfterOf(error);
-      const isQueueing = later !== undefined && clock.monotonic() < patience;
+      const isQueueing = later !== undefined && clock.monotonic() < deadline;
       if (!isQueueing && (round++ === ROUNDS || !isUnreachable(error))) throw withAdvice(error);
       components.logger.debug(
         { err: errorMessage(error) },
@@ -84,7 +84,7 @@ function withAdvice(error: unknown): unknown {
   return new SwarmError('SWM_UNAVAILABLE', errorMessage(error), { hint, cause: error });
 }
 
-async function enrolAt(
+async function enrollAt(
   components: JoinComponents,
   remote: string,
   request: EnrollmentRequest & { readonly key: CertificateRequest },

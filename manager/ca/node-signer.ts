@@ -50,7 +50,7 @@ export class NodeSigner {
   }
 
   #load({ certificatePem, keyPem }: SigningRoot): RootCa {
-    if (keyPem === undefined) throw nobodySigns();
+    if (keyPem === undefined) throw noSigner();
     const known = this.#rootCa;
     if (known?.certificatePem !== certificatePem || known.keyPem !== keyPem) {
       this.#rootCa = new RootCa(certificatePem, keyPem);
@@ -64,7 +64,7 @@ function validityMsOf({ spec }: Cluster): number {
   return durationMs(spec?.caConfig?.nodeCertExpiry, DEFAULT_CERTIFICATE_VALIDITY_MS);
 }
 
-function nobodySigns(): SwarmError {
+function noSigner(): SwarmError {
   return new SwarmError(
     'SWM_FAILED_PRECONDITION',
     'the swarm has neither the key of its root CA nor an external CA that signs for it',

@@ -21,7 +21,7 @@ export function peerCertificate(
       socket.destroy();
       reject(new SwarmError('SWM_UNAVAILABLE', `TLS handshake with ${addr} failed: ${reason}`));
     };
-    const patience = clock.setTimer(TIMEOUT_MS, () =>
+    const timer = clock.setTimer(TIMEOUT_MS, () =>
       fail(`no answer within ${TIMEOUT_MS / 1000} s`),
     );
     socket.on('error', (error) => fail(error.message));
@@ -31,7 +31,7 @@ export function peerCertificate(
       socket.destroy();
     });
     socket.once('close', () => {
-      patience.cancel();
+      timer.cancel();
       fail('the connection was closed');
     });
   });

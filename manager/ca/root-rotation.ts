@@ -19,7 +19,7 @@ export interface RotationLimits {
   /** How many nodes may be told. */
   readonly limit: number;
   /** Nodes told so lately that what they did about it may not be known yet. */
-  readonly toldLately: (nodeId: string) => boolean;
+  readonly wasMarkedRecently: (nodeId: string) => boolean;
 }
 
 /**
@@ -34,13 +34,13 @@ export interface RotationLimits {
 export function nextRotationStep(
   rootCa: RootCA,
   nodes: Iterable<Node>,
-  { limit, toldLately }: RotationLimits,
+  { limit, wasMarkedRecently }: RotationLimits,
 ): RotationStep {
   const issuer = wantedIssuer(rootCa);
   const rotating = rootCa.rootRotation !== undefined;
   const waiting = issuer ? [...nodes].filter((node) => isStale(node, issuer, rotating)) : [];
   const untold = waiting.filter(({ id, certificate }) => {
-    return certificate?.status?.state !== IssuanceState.ROTATE && !toldLately(id);
+    return certificate?.status?.state !== IssuanceState.ROTATE && !wasMarkedRecently(id);
   });
   // Those that are there can do something about it.
   const tell = untold.sort((a, b) => urgency(b) - urgency(a)).slice(0, limit);

@@ -17,7 +17,7 @@ import {
 const BATCH = 30;
 const PERIOD_MS = 3_000;
 /** How long the answer of a node that was told may take to be seen. */
-const TOLD_LATELY_MS = 10_000;
+const RECENTLY_MARKED_MS = 10_000;
 
 export interface RootRotatorComponents {
   readonly store: Store;
@@ -81,7 +81,7 @@ export class RootRotator implements Startable {
       rootCa &&
       nextRotationStep(rootCa, tx.all('node'), {
         limit: now < this.#nextBatchAt ? 0 : BATCH,
-        toldLately: (nodeId) => now - (this.#told.get(nodeId) ?? -Infinity) < TOLD_LATELY_MS,
+        wasMarkedRecently: (nodeId) => now - (this.#told.get(nodeId) ?? -Infinity) < RECENTLY_MARKED_MS,
       })
     );
   }

@@ -251,7 +251,7 @@ export class Consensus implements ConsensusApi, Startable {
       removed: () => this.#onRemoved(),
       diskFailed: (error) => this.#onDiskFailed(error),
       failed: (error) => this.#fail(error),
-      knowsMembers: () =>
+      areMembersCurrent: () =>
         areMembersCurrent(this.#components.clock, {
           read: (signal) => this.readIndex(signal),
           isLeaderless: () => !this.#ended && this.#leaderWatch.isLeaderless,
@@ -262,7 +262,7 @@ export class Consensus implements ConsensusApi, Startable {
   #newReads(): Reads {
     return new Reads(this.#components, {
       request: (ctx) => this.#replica.loop.readIndex(ctx),
-      hopeless: () => (this.nextLeaderMs > 0 ? undefined : noLeader(this.members())),
+      noLeaderError: () => (this.nextLeaderMs > 0 ? undefined : noLeader(this.members())),
       wake: () => this.#replica.loop.schedule(),
       appliedIndex: () => this.appliedIndex,
     });

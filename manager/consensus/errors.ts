@@ -9,11 +9,11 @@ export const NO_LEADER_MESSAGE =
 /** `members`: the Raft members as this manager sees them, of whom the hint names who is missing. */
 export function noLeader(members: readonly MemberStatus[] = []): SwarmError {
   const voters = members.filter(({ learner }) => !learner);
-  const away = voters.filter(({ reachable, self }) => !reachable && !self);
-  if (away.length === 0) return new SwarmError('SWM_NO_LEADER', NO_LEADER_MESSAGE);
-  const addresses = away.map(({ addr }) => addr).join(', ');
+  const unreachable = voters.filter(({ reachable, self }) => !reachable && !self);
+  if (unreachable.length === 0) return new SwarmError('SWM_NO_LEADER', NO_LEADER_MESSAGE);
+  const addresses = unreachable.map(({ addr }) => addr).join(', ');
   const hint =
-    `This manager cannot reach ${away.length} of the ${voters.length} managers: ${addresses}. ` +
+    `This manager cannot reach ${unreachable.length} of the ${voters.length} managers: ${addresses}. ` +
     'Bring them back online; if they are permanently lost, run "swarmctl swarm recover" on a remaining manager.';
   return new SwarmError('SWM_NO_LEADER', NO_LEADER_MESSAGE, { hint });
 }

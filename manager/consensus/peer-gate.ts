@@ -36,7 +36,7 @@ export interface PeerGateInit {
    * Resolves with true when the members that are applied here are all that there are now, and with
    * false when there has been no leader for too long who could say so. Rejects when it cannot tell yet.
    */
-  readonly knowsMembers: () => Promise<boolean>;
+  readonly areMembersCurrent: () => Promise<boolean>;
 }
 
 type End = (error: SwarmError) => void;
@@ -105,7 +105,7 @@ export class PeerGate {
   /** Where a member is, for one that does not know it. */
   addressOf(raftId: number): string | undefined {
     const { membership, transport } = this.#components;
-    return membership.get(raftId)?.addr ?? transport.placeOf(raftId)?.addr;
+    return membership.get(raftId)?.addr ?? transport.locate(raftId)?.addr;
   }
 
   /** Tells removed members what they are. */
@@ -142,7 +142,7 @@ export class PeerGate {
     if (!isManager) {
       throw new SwarmError('SWM_PERMISSION_DENIED', 'Only managers may send Raft messages.');
     }
-    const isUpToDate = await this.#init.knowsMembers();
+    const isUpToDate = await this.#init.areMembersCurrent();
     if (isUpToDate && !isNamed()) throw noMember();
   }
 
@@ -150,7 +150,7 @@ export class PeerGate {
   async #confirm(isNamed: () => boolean, end: End): Promise<void> {
     while (this.#streams.has(end) && !isNamed()) {
       await sleep(this.#components.clock, CONFIRM_MS);
-      const isUpToDate = await this.#init.knowsMembers().catch(() => false);
+      const isUpToDate = await this.#init.areMembersCurrent().catch(() => false);
       if (isUpToDate && !isNamed() && this.#streams.has(end)) this.#end(end, noMember());
     }
   }

@@ -20,7 +20,7 @@ import { SnapshotStore } from './snapshot/store.ts';
 import { Transport } from './transport/transport.ts';
 
 /** How many times the shortest election timeout a removed manager stays at most: two of the longest. */
-const FAREWELL_ELECTIONS = 4;
+const REMOVAL_GRACE_ELECTIONS = 4;
 
 export interface ReplicaEvents {
   /** At the beginning of each turn of the loop. */
@@ -39,7 +39,7 @@ export interface ReplicaEvents {
   /** The state of this replica is not that of the others any more. */
   failed(error: unknown): void;
   /** See `PeerGateInit`. */
-  knowsMembers(): Promise<boolean>;
+  areMembersCurrent(): Promise<boolean>;
 }
 
 /**
@@ -112,7 +112,7 @@ export class Replica {
         loop: this.loop,
         exchange: this.#exchange,
       },
-      { raftId: this.raftId, knowsMembers: () => events.knowsMembers() },
+      { raftId: this.raftId, areMembersCurrent: () => events.areMembersCurrent() },
     );
   }
 
@@ -220,7 +220,7 @@ export class Replica {
     const components = { ...this.#components, tail: this.#tail, snapshots: this.#snapshots };
     return new SnapshotExchange(components, {
       selfAddr: this.#init.addr,
-      placeOf: (id) => this.#transport.placeOf(id),
+      locate: (id) => this.#transport.locate(id),
       report: (id, ok) => this.loop.reportSnapshot(id, ok),
       step: (message) => {
         this.loop.step(message);
@@ -276,7 +276,7 @@ export class Replica {
       return;
     }
     const { clock } = this.#components;
-    const ms = FAREWELL_ELECTIONS * defaults.electionMs(this.#init);
+    const ms = REMOVAL_GRACE_ELECTIONS * defaults.electionMs(this.#init);
     this.#farewell ??= clock.setTimer(ms, () => this.#events.removed());
   }
 

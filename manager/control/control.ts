@@ -7,7 +7,7 @@ import type { ControlApi } from '../types.ts';
 import { RequestIds } from './request-ids.ts';
 
 /** How long an operation is tried again while leadership changes hands, and how often. */
-const PATIENCE_MS = 20_000;
+const RETRY_TIMEOUT_MS = 20_000;
 const PAUSE_MS = 50;
 
 export interface ControlComponents {
@@ -29,7 +29,7 @@ export function routedControl(components: ControlComponents): ControlApi {
   const { clock, ready, target } = components;
   const ids = new RequestIds(components);
   const attempts = async <T>(operation: () => Promise<T>): Promise<T> => {
-    const end = clock.monotonic() + PATIENCE_MS;
+    const end = clock.monotonic() + RETRY_TIMEOUT_MS;
     // Who gives up in the end must not say that nothing was done when that is not known.
     let doubt: SwarmError | undefined;
     for (;;) {

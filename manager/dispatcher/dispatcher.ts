@@ -64,7 +64,7 @@ export interface DispatcherComponents extends Pacing {
   /** Without it, silence alone tells that a node is dead. */
   readonly gossip?: GossipOpinion;
   /** Whether the machine at host:port is up, even if nothing listens there. Without it none is known to be. */
-  readonly machineAnswers?: ((address: string) => Promise<boolean>) | undefined;
+  readonly isHostUp?: ((address: string) => Promise<boolean>) | undefined;
 }
 
 export interface DispatcherInit {
@@ -305,7 +305,7 @@ export class Dispatcher implements Startable {
   async #isMachineUp(nodeId: string): Promise<boolean> {
     const node = this.#components.store.view((tx) => tx.get('node', nodeId));
     const address = node?.description?.gossipAddr ?? '';
-    return (await this.#components.machineAnswers?.(address)) ?? false;
+    return (await this.#components.isHostUp?.(address)) ?? false;
   }
 
   #nodeFailed(nodeId: string): void {

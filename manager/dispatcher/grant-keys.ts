@@ -39,7 +39,7 @@ export function espKeys(cluster: Cluster | undefined): Buffer[] {
   );
 }
 
-export interface GrantKeyKeeperComponents {
+export interface GrantKeyRotatorComponents {
   readonly store: Store;
   readonly clock: Clock;
   readonly random: Random;
@@ -50,12 +50,12 @@ export interface GrantKeyKeeperComponents {
  * Makes the keys that grants are signed with, and those of encrypted networks with them, and replaces the
  * oldest every twelve hours.
  */
-export class GrantKeyKeeper implements Startable {
-  readonly #components: GrantKeyKeeperComponents;
+export class GrantKeyRotator implements Startable {
+  readonly #components: GrantKeyRotatorComponents;
   readonly #clusterId: string;
   readonly #loop: TriggerLoop;
 
-  constructor(components: GrantKeyKeeperComponents, init: { clusterId: string }) {
+  constructor(components: GrantKeyRotatorComponents, init: { clusterId: string }) {
     this.#components = components;
     this.#clusterId = init.clusterId;
     this.#loop = new TriggerLoop(components, {

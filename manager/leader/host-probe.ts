@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { parseIpPort } from '../../common/net/ip-port.ts';
 
 /** The kernel asks again after a second: a packet may be lost, or the machine back by then. */
-const PATIENCE_MS = 1_400;
+const PROBE_TIMEOUT_MS = 1_400;
 
 /**
  * Whether the machine at `address` (host:port) is up: it takes a TCP connection or refuses it. One that
@@ -18,7 +18,7 @@ export function isHostUp(address: string): Promise<boolean> {
       resolve(isUp);
     };
     // Timers come before sockets: a process that was kept waiting has yet to read the answer.
-    socket.setTimeout(PATIENCE_MS, () => setImmediate(answer, false));
+    socket.setTimeout(PROBE_TIMEOUT_MS, () => setImmediate(answer, false));
     socket.once('connect', () => answer(true));
     socket.once('error', ({ code }: NodeJS.ErrnoException) => answer(code === 'ECONNREFUSED'));
   });

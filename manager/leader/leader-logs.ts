@@ -21,7 +21,7 @@ export interface LeaderLogsComponents {
 }
 
 /** For how long logs are asked for again, while no leader has any. */
-const PATIENCE_MS = 20_000;
+const RETRY_TIMEOUT_MS = 20_000;
 const PAUSE_MS = 50;
 
 /** Logs from whoever leads. When that changes, the next leader is asked for the rest. */
@@ -46,8 +46,8 @@ export async function* leaderLogs(
       if (signal.aborted || !isLeaderGone(error)) throw error;
       const now = clock.monotonic();
       // Who follows may hear nothing for hours: all was well then.
-      if (now - asked >= PATIENCE_MS) since = now;
-      if (now - since >= PATIENCE_MS) throw error;
+      if (now - asked >= RETRY_TIMEOUT_MS) since = now;
+      if (now - since >= RETRY_TIMEOUT_MS) throw error;
       await sleep(clock, PAUSE_MS, signal);
     }
   }

@@ -11,7 +11,7 @@ import {
 } from '../ca/index.ts';
 import type { Consensus } from '../consensus/index.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
-import { GrantKeyKeeper } from '../dispatcher/grant-keys.ts';
+import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
 import { LogBroker } from '../logbroker/log-broker.ts';
 import type { ManagerComponents } from '../manager-init.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
@@ -23,7 +23,7 @@ import type { ControlApi } from '../types.ts';
 import { type ClusterSetup, setUpCluster } from './cluster-setup.ts';
 import { isHostUp } from './host-probe.ts';
 import { LimitLog } from './limit-log.ts';
-import { ManagerStatusKeeper } from './manager-status.ts';
+import { ManagerStatusWriter } from './manager-status.ts';
 import { RoleManager } from './role-manager.ts';
 
 export interface LeaderRoleComponents extends ManagerComponents {
@@ -62,12 +62,12 @@ export class LeaderRole implements Startable {
     });
     this.authority = new CertificateAuthority(named('ca'), { clusterId });
     const { consensus: membership, control } = components;
-    const edge = { machineAnswers: components.machineAnswers ?? isHostUp };
+    const edge = { isHostUp: components.isHostUp ?? isHostUp };
     this.dispatcher = new Dispatcher({ ...named('dispatcher'), ...edge, membership }, { nodeId });
     this.logBroker = new LogBroker(named('logs'));
     this.#parts = [
       // First: the first tasks and nodes get their grants with these keys.
-      ['grant-keys', new GrantKeyKeeper(named('dispatcher'), { clusterId })],
+      ['grant-keys', new GrantKeyRotator(named('dispatcher'), { clusterId })],
       ['dispatcher', this.dispatcher],
       ['log-broker', this.logBroker],
       ['allocator', new Allocator(named('allocator'))],
@@ -77,7 +77,7 @@ export class LeaderRole implements Startable {
       ['constraint-enforcer', new ConstraintEnforcer(named('constraints'))],
       ['task-reaper', new TaskReaper(named('reaper'))],
       ['scheduler', new Scheduler(named('scheduler'))],
-      ['manager-status', new ManagerStatusKeeper(named('managers'))],
+      ['manager-status', new ManagerStatusWriter(named('managers'))],
       ['roles', new RoleManager(named('roles'))],
       ['root-rotator', new RootRotator(named('ca'), { clusterId })],
       [

@@ -8,7 +8,7 @@ import type { ConsensusApi, MemberStatus } from '../consensus/types.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 
-export interface ManagerStatusKeeperComponents {
+export interface ManagerStatusWriterComponents {
   readonly store: Store;
   readonly consensus: Pick<ConsensusApi, 'members' | 'onMembers'>;
   readonly clock: Clock;
@@ -18,12 +18,12 @@ export interface ManagerStatusKeeperComponents {
 const RETRY_MS = 1_000;
 
 /** Keeps `manager_status` of the nodes as the leader sees the Raft members. */
-export class ManagerStatusKeeper implements Startable {
-  readonly #components: ManagerStatusKeeperComponents;
+export class ManagerStatusWriter implements Startable {
+  readonly #components: ManagerStatusWriterComponents;
   readonly #loop: StoreLoop;
   #unsubscribe: () => void = () => {};
 
-  constructor(components: ManagerStatusKeeperComponents) {
+  constructor(components: ManagerStatusWriterComponents) {
     const { store, consensus, logger } = components;
     this.#components = components;
     this.#loop = new StoreLoop(components, {

@@ -26,7 +26,7 @@ export interface LogBrokerComponents {
 /** Subscriptions that a node has not taken yet; more means that it does not listen. */
 const LISTENER_CAPACITY = 1_024;
 /** Within which the nodes come to a new leader. */
-const NODES_COME_MS = 10_000;
+const NODE_CONNECT_TIMEOUT_MS = 10_000;
 
 /**
  * Brings the logs of services and tasks from the nodes that hold them to the clients that want
@@ -49,7 +49,7 @@ export class LogBroker implements Startable {
     const { clock, store } = this.#components;
     this.#running = true;
     this.#unsubscribe = store.subscribe((commit) => this.#onCommit(commit));
-    this.#gathering = clock.setTimer(NODES_COME_MS, () => this.#onGathered());
+    this.#gathering = clock.setTimer(NODE_CONNECT_TIMEOUT_MS, () => this.#onGathered());
   }
 
   async stop(): Promise<void> {

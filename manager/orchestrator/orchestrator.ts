@@ -26,7 +26,7 @@ const RETRY_MS = 1_000;
 const STEPS_PER_CHECK = 64;
 
 /** One service under reconciliation. */
-interface Desk {
+interface ServiceEntry {
   readonly memory: ServiceMemory;
   /** Something changed since the last decision. */
   dirty: boolean;
@@ -44,7 +44,7 @@ interface Desk {
 export class Orchestrator implements Startable {
   readonly #components: OrchestratorComponents;
   readonly #slices: TimeSlices;
-  readonly #desks = new Map<string, Desk>();
+  readonly #entries = new Map<string, ServiceEntry>();
   /** Services to be decided on, first come first served, and nodes whose services are. */
   readonly #due = new Set<string>();
   readonly #dueNodes = new Set<string>();
@@ -71,7 +71,7 @@ export class Orchestrator implements Startable {
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#unsubscribe();
-    for (const desk of this.#desks.values()) desk.timer?.cancel();
+    for (const entry of this.#entries.values()) entry.timer?.cancel();
     await Promise.all(this.#running);
   }
 
@@ -125,11 +125,11 @@ export class Orchestrator implements Startable {
   #mark(serviceId: string): void {
     // Attachments of standalone containers are nobody's replicas.
     if (serviceId === '' || this.#stopped) return;
-    const desk = this.#desks.get(serviceId) ?? newDesk();
-    this.#desks.set(serviceId, desk);
-    desk.dirty = true;
-    if (desk.busy) return;
-    desk.busy = true;
+    const entry = this.#entries.get(serviceId) ?? newEntry();
+    this.#entries.set(serviceId, entry);
+    entry.dirty = true;
+    if (entry.busy) return;
+    entry.busy = true;
     this.#due.add(serviceId);
   }
 
@@ -159,28 +159,28 @@ export class Orchestrator implements Startable {
     const [serviceId] = this.#due;
     if (serviceId === undefined) return false;
     this.#due.delete(serviceId);
-    const desk = this.#desks.get(serviceId);
-    if (desk) this.#track(this.#reconcile(serviceId, desk));
+    const entry = this.#entries.get(serviceId);
+    if (entry) this.#track(this.#reconcile(serviceId, entry));
     return true;
   }
 
-  async #reconcile(serviceId: string, desk: Desk): Promise<void> {
+  async #reconcile(serviceId: string, entry: ServiceEntry): Promise<void> {
     const { store, clock, logger } = this.#components;
     try {
-      desk.dirty = false;
-      const steps = store.view((tx) => this.#decide(tx, serviceId, desk));
+      entry.dirty = false;
+      const steps = store.view((tx) => this.#decide(tx, serviceId, entry));
       const plan = steps && (await this.#run(steps));
       if (plan && plan.actions.length > 0) await store.batch(plan.actions, applyAction);
-      this.#wakeAt(serviceId, desk, plan?.wakeAt ?? Infinity);
-      if (!plan && !desk.dirty) this.#desks.delete(serviceId);
+      this.#wakeAt(serviceId, entry, plan?.wakeAt ?? Infinity);
+      if (!plan && !entry.dirty) this.#entries.delete(serviceId);
     } catch (error) {
       if (this.#stopped) return;
       logger.warn({ serviceId, err: errorMessage(error) }, 'failed to reconcile service, retrying');
-      this.#wakeAt(serviceId, desk, clock.monotonic() + RETRY_MS);
+      this.#wakeAt(serviceId, entry, clock.monotonic() + RETRY_MS);
     }
     this.#quota.release(serviceId);
-    desk.busy = false;
-    if (desk.dirty) this.#lookAt(serviceId);
+    entry.busy = false;
+    if (entry.dirty) this.#lookAt(serviceId);
   }
 
   /** `stop` waits for what runs. */
@@ -190,12 +190,12 @@ export class Orchestrator implements Startable {
   }
 
   /** Undefined when nothing is left of the service. */
-  #decide(tx: ReadTx, serviceId: string, desk: Desk): Steps<Plan> | undefined {
+  #decide(tx: ReadTx, serviceId: string, entry: ServiceEntry): Steps<Plan> | undefined {
     const service = tx.get('service', serviceId);
     const tasks = tx.find('task', { serviceId });
     if (!service && tasks.length === 0) return undefined;
     const view = this.#viewOf(tx, service ?? Service.fromPartial({ id: serviceId }), tasks);
-    return service ? reconcileService(view, desk.memory) : removeService(view);
+    return service ? reconcileService(view, entry.memory) : removeService(view);
   }
 
   /** What changes between two slices marks the service dirty, as it does while a plan is written. */
@@ -227,15 +227,15 @@ export class Orchestrator implements Startable {
     };
   }
 
-  #wakeAt(serviceId: string, desk: Desk, at: number): void {
+  #wakeAt(serviceId: string, entry: ServiceEntry, at: number): void {
     const { clock } = this.#components;
-    desk.timer?.cancel();
-    desk.timer = undefined;
+    entry.timer?.cancel();
+    entry.timer = undefined;
     if (at === Infinity || this.#stopped) return;
-    desk.timer = clock.setTimer(Math.max(0, at - clock.monotonic()), () => this.#lookAt(serviceId));
+    entry.timer = clock.setTimer(Math.max(0, at - clock.monotonic()), () => this.#lookAt(serviceId));
   }
 }
 
-function newDesk(): Desk {
+function newEntry(): ServiceEntry {
   return { memory: new ServiceMemory(), dirty: false, busy: false, timer: undefined };
 }

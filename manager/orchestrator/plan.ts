@@ -40,7 +40,7 @@ export type Action =
 const QUOTA_RETRY_MS = 30_000;
 
 /** By times of the store, what the monotonic clock showed then. */
-export type Moments = ReadonlyMap<number, number>;
+export type MonotonicTimes = ReadonlyMap<number, number>;
 
 /** Where a new task goes. */
 export interface Placement {
@@ -64,11 +64,11 @@ export class Plan {
   /** Of the tasks that it makes, and of an update that it begins. */
   readonly logicalTime: number;
   /** Those that it needed, for the next plan. */
-  readonly moments = new Map<number, number>();
-  readonly #earlier: Moments;
+  readonly monotonicTimes = new Map<number, number>();
+  readonly #earlier: MonotonicTimes;
   #endpoint: Endpoint | undefined;
 
-  constructor(view: ServiceView, earlier: Moments = new Map()) {
+  constructor(view: ServiceView, earlier: MonotonicTimes = new Map()) {
     this.#earlier = earlier;
     this.logicalTime = nextLogicalTime(view.service, view.tasks, view.wallTime);
     this.view = view;
@@ -161,7 +161,7 @@ export class Plan {
   #momentOf(time: number): number {
     const { now, wallTime } = this.view;
     const moment = this.#earlier.get(time) ?? now - Math.max(0, wallTime - time);
-    this.moments.set(time, moment);
+    this.monotonicTimes.set(time, moment);
     return moment;
   }
 

@@ -2,7 +2,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { modeOf } from './facts.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
-import { type Moments, Plan, type ServiceView, type Steps } from './plan.ts';
+import { type MonotonicTimes, Plan, type ServiceView, type Steps } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
@@ -12,7 +12,7 @@ import { UpdateMemory, updateTasks } from './update.ts';
 export class ServiceMemory {
   readonly starts: StartTimes = new Map();
   readonly update = new UpdateMemory();
-  moments: Moments = new Map();
+  monotonicTimes: MonotonicTimes = new Map();
 }
 
 /**
@@ -20,7 +20,7 @@ export class ServiceMemory {
  * the ids of new tasks; calling it again on the outcome, at the same time, does nothing.
  */
 export function* reconcileService(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
-  const plan = new Plan(view, memory.moments);
+  const plan = new Plan(view, memory.monotonicTimes);
   yield* plan.load();
   switch (modeOf(view.service)) {
     case 'replicated':
@@ -59,7 +59,7 @@ export function* removeService(view: ServiceView): Steps<Plan> {
 }
 
 function* forget(plan: Plan, memory: ServiceMemory): Steps {
-  memory.moments = plan.moments;
+  memory.monotonicTimes = plan.monotonicTimes;
   const gone = new Set(memory.starts.keys());
   if (gone.size === 0) return;
   for (const tasks of plan.slots.values()) {

@@ -57,7 +57,7 @@ function restartTask(
       return;
     }
   }
-  if (!hasEnded(task) && movesGently(plan, task)) {
+  if (!hasEnded(task) && startsFirst(plan, task)) {
     move(plan, starts, task, siblings, mayPlace);
     return;
   }
@@ -75,7 +75,7 @@ function restartTask(
 }
 
 /** A drained node gives its tasks time to be replaced first, if updates of the service do so too. */
-function movesGently(plan: Plan, task: Task): boolean {
+function startsFirst(plan: Plan, task: Task): boolean {
   if (plan.service.spec?.update?.order !== Order.START_FIRST) return false;
   return stateOf(task) === TaskState.RUNNING && !isDown(plan.nodeOf(task));
 }

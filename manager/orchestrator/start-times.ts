@@ -19,7 +19,7 @@ import type { Plan, Steps } from './plan.ts';
 export type StartTimes = Map<string, number>;
 
 /** An old task that does not stop holds up its successor this long, and not longer. */
-const OLD_TASK_PATIENCE_MS = 60_000;
+const OLD_TASK_TIMEOUT_MS = 60_000;
 const GRACE_DEFAULT_MS = 10_000;
 
 /** Lets the tasks start whose delay is over and whose predecessors have stopped. */
@@ -61,15 +61,15 @@ function predecessorsStopped(plan: Plan, task: Task): boolean {
     (other) => other.id !== task.id && !isRunnable(other) && mustWait(plan, other),
   );
   if (running.length === 0) return true;
-  const patience = Math.max(...running.map(patienceMs));
-  const until = plan.watchedSince(task) + patience;
+  const timeoutMs = Math.max(...running.map(stopTimeoutMs));
+  const until = plan.watchedSince(task) + timeoutMs;
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
 }
 
-function patienceMs(task: Task): number {
+function stopTimeoutMs(task: Task): number {
   const runtime = task.spec?.runtime;
-  if (runtime?.$case !== 'container') return OLD_TASK_PATIENCE_MS;
+  if (runtime?.$case !== 'container') return OLD_TASK_TIMEOUT_MS;
   const grace = durationMs(runtime.container.stopGracePeriod, GRACE_DEFAULT_MS);
-  return Math.max(OLD_TASK_PATIENCE_MS, grace + GRACE_DEFAULT_MS);
+  return Math.max(OLD_TASK_TIMEOUT_MS, grace + GRACE_DEFAULT_MS);
 }

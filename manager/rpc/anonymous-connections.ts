@@ -26,8 +26,8 @@ export class AnonymousConnections {
       if (!socket.authorized) this.#admit(socket);
     });
     server.on('session', (session: ServerHttp2Session) => {
-      const isStranger = !(session.socket as TLSSocket).authorized;
-      if (isStranger) session.settings({ maxConcurrentStreams: this.#limits.calls });
+      const isAnonymous = !(session.socket as TLSSocket).authorized;
+      if (isAnonymous) session.settings({ maxConcurrentStreams: this.#limits.calls });
     });
   }
 

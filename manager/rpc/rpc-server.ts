@@ -66,11 +66,11 @@ export class RpcServer implements RpcListener {
     return new Promise((resolve, reject) => {
       this.#server.bindAsync(addr, this.#components.security.serverCredentials(), (error) => {
         if (error) return reject(listenError(addr, error, FAILURE));
-        const strangers = new AnonymousConnections(this.#components.clock);
+        const anonymous = new AnonymousConnections(this.#components.clock);
         try {
           for (const listener of listenersOf(this.#server)) {
             listener.on('connection', (socket: Socket) => this.#track(socket));
-            strangers.watch(listener);
+            anonymous.watch(listener);
           }
           resolve();
         } catch (cause) {

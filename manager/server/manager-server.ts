@@ -19,7 +19,7 @@ export function createManagerServer(
 ): RpcListener {
   const { clock, store, securityConfig: security, identity, createServer } = components;
   const catchUp = new CatchUp(components);
-  const standings: NodeAccessSource = {
+  const nodeAccess: NodeAccessSource = {
     of: (nodeId) => store.view((tx) => nodeAccessIn(tx, identity().clusterId, nodeId)),
     certificateOf: (nodeId) =>
       store.view((tx) => tx.get('node', nodeId)?.certificate?.certificate.toString() ?? ''),
@@ -27,8 +27,8 @@ export function createManagerServer(
   };
   const openCalls = new OpenCalls();
   onAccessRevoked(store, () => openCalls.review());
-  const strangers = new AnonymousRateLimit(clock);
-  const interceptors = [authorizationInterceptor({ identity, standings, openCalls, strangers })];
+  const anonymousRateLimit = new AnonymousRateLimit(clock);
+  const interceptors = [authorizationInterceptor({ identity, nodeAccess, openCalls, anonymousRateLimit })];
   const init = { clock, security, interceptors };
   const server = createServer?.(init) ?? new RpcServer(init);
   addManagerServices({ ...components, server, catchUp });

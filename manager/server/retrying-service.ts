@@ -14,7 +14,7 @@ export interface RetryingServiceComponents {
   readonly ready: () => Promise<void>;
 }
 
-const PATIENCE_MS = 15_000;
+const RETRY_TIMEOUT_MS = 15_000;
 const PAUSE_MS = 100;
 
 type Call = ServerUnaryCall<unknown, unknown>;
@@ -28,9 +28,9 @@ export function retryingService<S extends UntypedServiceImplementation>(
   { clock, ready }: RetryingServiceComponents,
   service: S,
 ): S {
-  const patient = (handler: UntypedHandleCall) => (call: Call, callback: Callback) => {
+  const retrying = (handler: UntypedHandleCall) => (call: Call, callback: Callback) => {
     const handle = handler as (call: Call, callback: Callback) => void;
-    const end = clock.monotonic() + PATIENCE_MS;
+    const end = clock.monotonic() + RETRY_TIMEOUT_MS;
     const answer: Callback = (error, ...rest) => {
       const isAnswered = !error || !neverTaken(error) || clock.monotonic() >= end;
       if (isAnswered || call.cancelled) callback(error, ...rest);
@@ -44,7 +44,7 @@ export function retryingService<S extends UntypedServiceImplementation>(
     };
     handle(call, answer);
   };
-  const methods = Object.entries(service).map(([name, handler]) => [name, patient(handler)]);
+  const methods = Object.entries(service).map(([name, handler]) => [name, retrying(handler)]);
   return Object.fromEntries(methods) as S;
 }
 

@@ -70,7 +70,7 @@ test('a demoted manager loses its open streams and its rights, and stays a node'
 });
 
 /** A client that shows no certificate. */
-function stranger(addr: string): Client {
+function anonymousClient(addr: string): Client {
   const unverified = credentials.createSsl(null, null, null, { rejectUnauthorized: false });
   return new Client(addr, unverified, { 'grpc.ssl_target_name_override': 'swarm-manager' });
 }
@@ -101,7 +101,7 @@ test('who shows no certificate hears nothing of the nodes', async (t) => {
     addr,
     securityConfig.identity.nodeId,
   ]);
-  const client = stranger(follower.addr);
+  const client = anonymousClient(follower.addr);
   onEnd(t, () => client.close());
   const answers = async () => {
     const all: string[] = [];

@@ -40,8 +40,8 @@ export class Failover {
   refused(raftId: number): void {
     const { selfId, leaderId, voters, forgetLeader } = this.#init;
     if (raftId !== leaderId() || raftId === selfId) return;
-    const heirs = voters().filter((id) => id !== raftId);
-    const rank = heirs.indexOf(selfId);
+    const candidates = voters().filter((id) => id !== raftId);
+    const rank = candidates.indexOf(selfId);
     if (rank < 0) return;
     forgetLeader();
     const { clock, random } = this.#components;

@@ -6,7 +6,7 @@ const MISSED_ELECTIONS = 2;
  * After so many times the election timeout it is no use to wait for a leader. Elections end much sooner,
  * but managers that want for a processor need time for theirs.
  */
-const HOPELESS_ELECTIONS = 15;
+const LEADER_WAIT_ELECTIONS = 15;
 
 /** How long there has been no leader. */
 export class LeaderWatch {
@@ -32,7 +32,7 @@ export class LeaderWatch {
 
   /** For how much longer it is worth to wait for a leader; 0 when there has been none for long. */
   get nextLeaderMs(): number {
-    return Math.max(0, HOPELESS_ELECTIONS * this.#electionMs - this.#leaderlessMs);
+    return Math.max(0, LEADER_WAIT_ELECTIONS * this.#electionMs - this.#leaderlessMs);
   }
 
   get #leaderlessMs(): number {

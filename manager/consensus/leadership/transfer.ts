@@ -27,13 +27,13 @@ export class Transfer {
   /** Resolves when this manager does not lead any more. The core gives up after an election timeout. */
   async start(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    const heir = this.#heir();
-    if (heir === undefined) {
+    const transferee = this.#transferee();
+    if (transferee === undefined) {
       const message = 'No other manager can take over leadership now.';
       throw new SwarmError('SWM_FAILED_PRECONDITION', message);
     }
     this.#active = true;
-    this.#init.transferLeader(heir);
+    this.#init.transferLeader(transferee);
     const handedOver = new Promise<void>((resolve, reject) => {
       this.#waiters.push({ resolve, reject });
     });
@@ -61,7 +61,7 @@ export class Transfer {
   }
 
   /** The reachable voter with the longest log. */
-  #heir(): number | undefined {
+  #transferee(): number | undefined {
     const { selfId, isReachable } = this.#init;
     return this.#init
       .status()

@@ -11,7 +11,7 @@ export interface ReadsInit {
   /** Asks the core; the answer, if it comes, has the same `ctx`. */
   readonly request: (ctx: Uint8Array) => void;
   /** Why nobody can answer: there has been no leader for long. Undefined while one may still come. */
-  readonly hopeless: () => SwarmError | undefined;
+  readonly noLeaderError: () => SwarmError | undefined;
   /** Has `pump` called soon. */
   readonly wake: () => void;
   readonly appliedIndex: () => number;
@@ -55,7 +55,7 @@ export class Reads {
 
   read(signal?: AbortSignal): Promise<number> {
     if (signal?.aborted) return Promise.reject(signal.reason);
-    const failure = this.#init.hopeless();
+    const failure = this.#init.noLeaderError();
     if (failure) return Promise.reject(failure);
     return new Promise((resolve, reject) => {
       const abort = () => reject(signal?.reason);
@@ -103,7 +103,7 @@ export class Reads {
   /** To be called every tick. */
   tick(): void {
     if (!this.#round && this.#waiting.length === 0) return;
-    const failure = this.#init.hopeless();
+    const failure = this.#init.noLeaderError();
     if (failure) this.#rejectUnanswered(failure);
     const round = this.#round;
     if (round && this.#clock.monotonic() - round.startedAt >= RETRY_MS) this.#ask(round);

@@ -18,7 +18,7 @@ export interface SnapshotExchangeComponents extends Dialer {
 
 export interface SnapshotExchangeInit {
   readonly selfAddr: string;
-  readonly placeOf: (raftId: number) => ManagerAddress | undefined;
+  readonly locate: (raftId: number) => ManagerAddress | undefined;
   /** How a transfer went; exactly once for each. */
   readonly report: (raftId: number, ok: boolean) => void;
   /** Hands the message to the core and has it handled at once. */
@@ -51,7 +51,7 @@ export class SnapshotExchange {
     const { tail, snapshots, logger } = this.#components;
     const { to, snapshot } = message;
     const manifest = tail.manifest;
-    const place = this.#init.placeOf(to);
+    const place = this.#init.locate(to);
     if (this.#sending.has(to)) return;
     if (!place || !manifest || manifest.index !== snapshot?.metadata.index) {
       this.#init.report(to, false);

@@ -79,7 +79,7 @@ export class Transport {
   }
 
   /** Where the peer is now, as far as known. */
-  placeOf(raftId: number): ManagerAddress | undefined {
+  locate(raftId: number): ManagerAddress | undefined {
     const peer = this.#peers.get(raftId);
     return peer && { nodeId: peer.nodeId, addr: peer.addr };
   }

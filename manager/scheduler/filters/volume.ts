@@ -40,9 +40,9 @@ function fits({ spec, volumeInfo }: Volume, { description }: Node): boolean {
   const plugin = description?.csiInfo.find(({ pluginName }) => pluginName === spec?.driver?.name);
   if (!plugin) return false;
   const reachable = volumeInfo?.accessibleTopology ?? [];
-  return reachable.length === 0 || reachable.some((one) => liesIn(plugin.accessibleTopology, one));
+  return reachable.length === 0 || reachable.some((one) => isInTopology(plugin.accessibleTopology, one));
 }
 
-function liesIn(node: Topology | undefined, wanted: Topology): boolean {
+function isInTopology(node: Topology | undefined, wanted: Topology): boolean {
   return Object.entries(wanted.segments).every(([key, value]) => node?.segments[key] === value);
 }

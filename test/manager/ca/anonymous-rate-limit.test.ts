@@ -14,10 +14,10 @@ import { VirtualClock } from '../../support/virtual-clock.ts';
 import { components, startCaCluster } from './fixture.ts';
 
 /** Calls that are over at once, until one is refused. */
-function callsOf(strangers: AnonymousRateLimit, addr: string): number {
+function callsOf(anonymousRateLimit: AnonymousRateLimit, addr: string): number {
   for (let count = 0; ; count++) {
     try {
-      strangers.enter(addr)();
+      anonymousRateLimit.enter(addr)();
     } catch {
       return count;
     }
@@ -25,43 +25,43 @@ function callsOf(strangers: AnonymousRateLimit, addr: string): number {
 }
 
 test('a hundred machines behind one address join at once', () => {
-  const strangers = new AnonymousRateLimit(new VirtualClock());
-  for (let i = 0; i < 200; i++) strangers.enter('10.0.0.1')();
+  const anonymousRateLimit = new AnonymousRateLimit(new VirtualClock());
+  for (let i = 0; i < 200; i++) anonymousRateLimit.enter('10.0.0.1')();
 });
 
 test('each address has a burst and a rate of its own', () => {
   const clock = new VirtualClock();
-  const strangers = new AnonymousRateLimit(clock);
+  const anonymousRateLimit = new AnonymousRateLimit(clock);
   const { burst, perSecond } = ANONYMOUS_LIMITS;
-  assert.equal(callsOf(strangers, '10.0.0.1'), burst);
-  assert.equal(callsOf(strangers, '10.0.0.2'), burst);
+  assert.equal(callsOf(anonymousRateLimit, '10.0.0.1'), burst);
+  assert.equal(callsOf(anonymousRateLimit, '10.0.0.2'), burst);
   clock.pass(10_000);
-  assert.equal(callsOf(strangers, '10.0.0.1'), 10 * perSecond);
-  assert.throws(() => strangers.enter('10.0.0.1'), { retryMs: 1000 / perSecond });
+  assert.equal(callsOf(anonymousRateLimit, '10.0.0.1'), 10 * perSecond);
+  assert.throws(() => anonymousRateLimit.enter('10.0.0.1'), { retryMs: 1000 / perSecond });
 });
 
 test('calls that do not end take the places of others', () => {
-  const strangers = new AnonymousRateLimit(new VirtualClock());
-  const ends = Array.from({ length: ANONYMOUS_LIMITS.open }, () => strangers.enter('10.0.0.1'));
-  assert.throws(() => strangers.enter('10.0.0.1'), { code: 'SWM_UNAVAILABLE' });
+  const anonymousRateLimit = new AnonymousRateLimit(new VirtualClock());
+  const ends = Array.from({ length: ANONYMOUS_LIMITS.open }, () => anonymousRateLimit.enter('10.0.0.1'));
+  assert.throws(() => anonymousRateLimit.enter('10.0.0.1'), { code: 'SWM_UNAVAILABLE' });
   ends[0]!();
   ends[0]!();
-  strangers.enter('10.0.0.1');
-  assert.throws(() => strangers.enter('10.0.0.1'), { code: 'SWM_UNAVAILABLE' });
+  anonymousRateLimit.enter('10.0.0.1');
+  assert.throws(() => anonymousRateLimit.enter('10.0.0.1'), { code: 'SWM_UNAVAILABLE' });
 });
 
 test('who has many addresses does not fill the memory, and gets no more by them', () => {
   const clock = new VirtualClock();
-  const strangers = new AnonymousRateLimit(clock);
+  const anonymousRateLimit = new AnonymousRateLimit(clock);
   for (let i = 0; i < 5_000; i++) {
     try {
-      strangers.enter(`10.1.${i >> 8}.${i & 255}`);
+      anonymousRateLimit.enter(`10.1.${i >> 8}.${i & 255}`);
     } catch {
       // Those that share.
     }
   }
-  assert.equal(callsOf(strangers, '10.9.9.9'), 0);
-  assert.equal(callsOf(strangers, '10.1.0.1'), ANONYMOUS_LIMITS.burst - 1, 'the first are known');
+  assert.equal(callsOf(anonymousRateLimit, '10.9.9.9'), 0);
+  assert.equal(callsOf(anonymousRateLimit, '10.1.0.1'), ANONYMOUS_LIMITS.burst - 1, 'the first are known');
 });
 
 test('who calls too often is told when to come again', async (t) => {

@@ -24,11 +24,11 @@ const STORE: Record<string, NodeAccess> = {
 const unused = { certificateOf: () => '', catchUp: async () => undefined };
 const components = {
   identity: () => MANAGER,
-  standings: { ...unused, of: (id: string) => STORE[id] ?? 'unknown' },
+  nodeAccess: { ...unused, of: (id: string) => STORE[id] ?? 'unknown' },
 };
 
 const CALLERS: Record<string, CertificateIdentity | undefined> = {
-  stranger: undefined,
+  anonymous: undefined,
   worker: WORKER,
   manager: MANAGER,
   /** Its certificate has yet to follow the role that it has now. */
@@ -44,7 +44,7 @@ const CALLERS: Record<string, CertificateIdentity | undefined> = {
  * `Control`: what managers pass on of it travels in `ControlStream`.
  */
 const TABLE = `
-                                       stranger worker manager demoted promoted removed foreign unknown
+                                      anonymous worker manager demoted promoted removed foreign unknown
 CA/GetRootCACertificate                yes      yes    yes     yes     yes      no      no      yes
 CA/GetUnlockKey                        no       no     yes     no      no       no      no      no
 NodeCA/IssueNodeCertificate            yes      yes    yes     yes     yes      no      no      yes
@@ -83,11 +83,11 @@ function check(path: string, metadata: Metadata, peer: CertificateIdentity | und
 
 /** The paths of all methods in proto/swarm. */
 async function methodsOfContracts(): Promise<string[]> {
-  const folder = new URL('../../../proto/gen/swarm/', import.meta.url);
-  const paths = (await readdir(folder))
+  const directory = new URL('../../../proto/gen/swarm/', import.meta.url);
+  const paths = (await readdir(directory))
     .filter((file) => /\.[tj]s$/.test(file) && !file.endsWith('.d.ts'))
     .map(async (file) => {
-      const module = (await import(new URL(file, folder).href)) as Record<string, object>;
+      const module = (await import(new URL(file, directory).href)) as Record<string, object>;
       return (
         Object.entries(module)
           .filter(([name]) => name.endsWith('Service'))
@@ -137,7 +137,7 @@ test('a method without a rule is refused to all', () => {
 });
 
 test('who is refused learns why', () => {
-  const reasons = { stranger: 'SWM_UNAUTHENTICATED', unknown: 'SWM_NOT_FOUND' };
+  const reasons = { anonymous: 'SWM_UNAUTHENTICATED', unknown: 'SWM_NOT_FOUND' };
   for (const [who, code] of Object.entries(reasons)) {
     const peer = CALLERS[who];
     assert.throws(() => check('/swarm.Dispatcher/Heartbeat', received(peer), peer), { code });
@@ -160,7 +160,7 @@ const CLAIMS = {
   'swarm-forwarded-by': 'm1',
 };
 
-test('claims of workers and strangers about who they are count for nothing', () => {
+test('identity claims of workers and anonymous callers are ignored', () => {
   assert.equal(findCaller({ metadata: received(WORKER, CLAIMS) })?.nodeId, 'w1');
   assert.equal(findCaller({ metadata: received(undefined, CLAIMS) }), undefined);
   assert.equal(forwardedBy({ metadata: received(undefined, CLAIMS) }), '');
@@ -184,11 +184,11 @@ test('a manager forwards the identity that it saw', () => {
 });
 
 test('before a manager has a cluster in its store, certificates alone count', () => {
-  const standings = { ...unused, of: () => undefined };
+  const nodeAccess = { ...unused, of: () => undefined };
   const path = '/swarm.Raft/Health';
   const ask = (peer: CertificateIdentity) =>
     authorize(
-      { ...components, standings },
+      { ...components, nodeAccess },
       { path, rule: METHOD_RULES[path] },
       received(peer),
       peer,

@@ -79,7 +79,7 @@ test('when none signs, each reason is told', async (t) => {
 
 test('what is no sound answer is not used', async (t) => {
   const { signer, ca, csrPem, root } = await bench(t);
-  const stranger = await createRootCa(Date.now());
+  const otherRoot = await createRootCa(Date.now());
   const other = await createCertificateRequest();
   const request = { hosts: ['x'], subject: { CN: 'node1', names: [] } };
   const names = [{ OU: 'swarm-worker', O: 'cluster1' }];
@@ -92,7 +92,7 @@ test('what is no sound answer is not used', async (t) => {
     [{ success: false, result: { certificate: await root.issue(issue) } }, /no certificate/],
     [success('nonsense'), /no certificate in the response/],
     [
-      success(await stranger.issue(issue)),
+      success(await otherRoot.issue(issue)),
       /was issued by CN=swarm-ca, and not signed by the swarm/,
     ],
     [success(await root.issue({ ...issue, csrPem: other.csrPem })), /signed a different key than/],
@@ -122,8 +122,8 @@ test('what is no sound answer is not used', async (t) => {
 
 test('a server of a root that we do not know is not asked', async (t) => {
   const { tls, csrPem, signer, root } = await bench(t);
-  const stranger = await createRootCa(Date.now());
-  const foreign = await CfsslSigner.start(t, stranger, root.certificatePem);
+  const otherRoot = await createRootCa(Date.now());
+  const foreign = await CfsslSigner.start(t, otherRoot, root.certificatePem);
   const components = { clock: systemClock, post: httpsPost, tls: () => tls };
   const init = { urls: [foreign.url], rootPem: root.certificatePem };
   await assert.rejects(new ExternalCa(components, init).issue(csrPem, identity), {

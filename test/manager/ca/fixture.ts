@@ -82,7 +82,7 @@ export async function startCaCluster(
     interceptors: [
       authorizationInterceptor({
         identity: () => security.identity,
-        standings: {
+        nodeAccess: {
           of: (nodeId) =>
             removed.has(nodeId)
               ? 'removed'
@@ -91,7 +91,7 @@ export async function startCaCluster(
           catchUp: async () => undefined,
         },
         openCalls,
-        strangers: new AnonymousRateLimit(systemClock, limits),
+        anonymousRateLimit: new AnonymousRateLimit(systemClock, limits),
       }),
     ],
   });

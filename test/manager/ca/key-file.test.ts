@@ -70,7 +70,7 @@ test('keys count only once they are on disk', async (t) => {
   const file = await KeyFile.open({ random }, { path: join(directory, 'keys.json') });
   const { current, passphrase } = file;
   await rm(directory, { recursive: true });
-  await writeFile(directory, 'no folder');
+  await writeFile(directory, 'no directory');
   await assert.rejects(file.lock(unlockKey));
   assert.deepEqual(
     [file.current, file.passphrase, file.unlockKey],

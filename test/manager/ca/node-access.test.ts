@@ -21,12 +21,12 @@ test('a certificate is news when the store knows none that is as new', async () 
   const issue = (now: number) => root.issue({ csrPem, identity, validityMs: 1e9, now });
   const [older, newer] = [await issue(NOW), await issue(NOW + 5_000)];
   const check = (shown: string, known: string) => {
-    const standings = {
+    const nodeAccess = {
       of: () => 'worker' as const,
       certificateOf: () => known,
       catchUp: async () => undefined,
     };
-    return isNewerThanStore(new X509Certificate(shown).validFrom, standings, 'n');
+    return isNewerThanStore(new X509Certificate(shown).validFrom, nodeAccess, 'n');
   };
   assert.equal(check(newer, older), true, 'it was promoted since');
   assert.equal(check(older, newer), false, 'it was demoted, and has renewed');

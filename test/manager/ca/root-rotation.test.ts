@@ -20,7 +20,7 @@ before(async () => {
 
 const OLD = 0;
 const NEXT = 1;
-const anyTime = { limit: 100, toldLately: () => false };
+const anyTime = { limit: 100, wasMarkedRecently: () => false };
 
 function rootCa(next?: number): RootCA {
   const pem = (i: number) => Buffer.from(roots[i]?.certificatePem ?? '');
@@ -69,8 +69,8 @@ test('those are told who wait, were not told, and are not more than the limit', 
   const subset = fc.subarray(['n0', 'n1', 'n2', 'n3', 'n4', 'n5']);
   fc.assert(
     fc.property(anyNodes, fc.nat(5), subset, (all, limit, lately) => {
-      const toldLately = (id: string) => lately.includes(id);
-      const { tell, waiting } = nextRotationStep(rootCa(NEXT), all, { limit, toldLately });
+      const wasMarkedRecently = (id: string) => lately.includes(id);
+      const { tell, waiting } = nextRotationStep(rootCa(NEXT), all, { limit, wasMarkedRecently });
       assert(tell.length <= limit);
       assert.equal(new Set(tell).size, tell.length);
       const untold = stale(all, NEXT).filter(
@@ -93,10 +93,10 @@ test('without a rotation, only those are told who say that they have another roo
     fc.property(anyNodes, (all) => {
       const { waiting, finished } = nextRotationStep(rootCa(), all, anyTime);
       assert.equal(finished, false);
-      const strangers = stale(all, OLD).filter(({ description }) => description?.tlsInfo);
+      const reporting = stale(all, OLD).filter(({ description }) => description?.tlsInfo);
       assert.deepEqual(
         waiting,
-        strangers.map(({ id }) => id),
+        reporting.map(({ id }) => id),
       );
     }),
   );

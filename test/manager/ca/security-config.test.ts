@@ -325,7 +325,7 @@ test('certificates are valid as long as the spec says when they are signed', asy
   assert.equal(hoursLeft(worker), 2);
 });
 
-test('methods for managers refuse workers and strangers', async (t) => {
+test('methods for managers refuse workers and anonymous callers', async (t) => {
   const cluster = await startCaCluster(t);
   const worker = await joinAs(t, cluster, cluster.tokens.worker);
   const manager = await joinAs(t, cluster, cluster.tokens.manager);

@@ -14,13 +14,13 @@ const NEW = { raftId: 7, nodeId: 'new', addr: 'new:2377', learner: false };
 const sender: PeerIdentity = { nodeId: 'new', isManager: true, from: 7, to: SELF, addr: '' };
 
 /** The gate of a manager that knows of itself alone, and of removed member 5. */
-function gate(knowsMembers: () => Promise<boolean>) {
+function gate(areMembersCurrent: () => Promise<boolean>) {
   const clock = new VirtualClock();
   const members = [{ raftId: SELF, nodeId: 'self', addr: 'self:2377', learner: false }];
   const membership = new Membership({ members, removed: [5] });
   const transport = { hint: () => undefined };
   const components = { clock, membership, transport } as unknown as PeerGateComponents;
-  const peers = new PeerGate(components, { raftId: SELF, knowsMembers });
+  const peers = new PeerGate(components, { raftId: SELF, areMembersCurrent });
   const learn = () => membership.restore({ members: [...members, NEW], removed: [5] });
   return { clock, peers, learn };
 }

@@ -163,7 +163,7 @@ describe('sending snapshots', () => {
       { dial, clock: systemClock, logger: silentLogger, tail, snapshots: store },
       {
         selfAddr: 'x:1',
-        placeOf: () => (addr === undefined ? undefined : { nodeId: 'member', addr }),
+        locate: () => (addr === undefined ? undefined : { nodeId: 'member', addr }),
         report: (id, ok) => reports.push(`${id} ${ok}`),
         step: () => undefined,
         signal,

@@ -170,7 +170,7 @@ describe('reads', () => {
       { clock, random: systemRandom },
       {
         request: (ctx) => asked.push(ctx),
-        hopeless: () => (state.leaderless ? noLeader() : undefined),
+        noLeaderError: () => (state.leaderless ? noLeader() : undefined),
         wake: () => undefined,
         appliedIndex: () => state.applied,
       },

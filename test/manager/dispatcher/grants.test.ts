@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { GrantVerifier } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { publishedOn } from '../../../common/net/published-ports.ts';
-import { GRANT_KEY_PERIOD_MS, GrantKeyKeeper } from '../../../manager/dispatcher/grant-keys.ts';
+import { GRANT_KEY_PERIOD_MS, GrantKeyRotator } from '../../../manager/dispatcher/grant-keys.ts';
 import type { AssignmentsMessage, SessionMessage } from '../../../proto/gen/swarm/dispatcher.ts';
 import { Network, Service, type Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -32,10 +32,10 @@ async function worldWith(tasks: Task[]) {
   );
   await world.put({ tasks });
   const components = { ...world, random: seededRandom(3), logger: silentLogger };
-  const keeper = new GrantKeyKeeper(components, { clusterId: 'cluster' });
-  await keeper.start();
+  const rotator = new GrantKeyRotator(components, { clusterId: 'cluster' });
+  await rotator.start();
   await world.dispatcher.start();
-  return { world, keeper };
+  return { world, rotator };
 }
 
 async function sessionOf(world: Harness): Promise<Reader<SessionMessage>> {
@@ -64,7 +64,7 @@ function grantsIn({ changes }: AssignmentsMessage): Buffer[] {
 }
 
 test('a node can prove to others what it was assigned, with the keys that all are told', async () => {
-  const { world, keeper } = await worldWith([attached('t1', '10.0.0.3/24')]);
+  const { world, rotator } = await worldWith([attached('t1', '10.0.0.3/24')]);
   const session = await sessionOf(world);
   const verifier = new GrantVerifier(session.last.grantKeys);
   const [grant = Buffer.alloc(0)] = grantsIn(
@@ -101,7 +101,7 @@ test('a node can prove to others what it was assigned, with the keys that all ar
   });
   const own = verifier.open(session.last.node?.attachments[0]?.grant ?? Buffer.alloc(0));
   assert.deepEqual([own.address, own.taskId, own.service], ['10.0.0.9', '', undefined]);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });
 
 test('on a network of IPv6 alone a grant has the numbers of addresses', async () => {
@@ -111,7 +111,7 @@ test('on a network of IPv6 alone a grant has the numbers of addresses', async ()
   const networks = [{ network: six, addresses: ['fd00:1::15/64'] }];
   const own = { spec: undefined, ports: [], virtualIps };
   const status = { state: TaskState.ASSIGNED };
-  const { world, keeper } = await worldWith([
+  const { world, rotator } = await worldWith([
     task('t1', 'n1', { networks, endpoint: own, status }),
   ]);
   await world.store.update((tx) => {
@@ -123,11 +123,11 @@ test('on a network of IPv6 alone a grant has the numbers of addresses', async ()
   const [grant] = grantsIn((await assignmentsOf(world, session.last.sessionId)).last);
   const said = new GrantVerifier(session.last.grantKeys).open(grant as Buffer);
   assert.deepEqual([said.address, said.service?.virtualIp], ['0.0.0.21', '0.0.0.2']);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });
 
 test('a port that the service has given up is granted no more', async () => {
-  const { world, keeper } = await worldWith([attached('t1', '10.0.0.3/24')]);
+  const { world, rotator } = await worldWith([attached('t1', '10.0.0.3/24')]);
   await world.store.update((tx) => {
     const service = tx.get('service', 'service');
     assert.ok(service);
@@ -137,14 +137,14 @@ test('a port that the service has given up is granted no more', async () => {
   const [grant] = grantsIn((await assignmentsOf(world, session.last.sessionId)).last);
   const { service } = new GrantVerifier(session.last.grantKeys).open(grant as Buffer);
   assert.deepEqual([service?.virtualIp, service?.ingressPorts], ['', []]);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });
 
 test('a port on some addresses is granted where an earlier release does not look', async () => {
   const open = { name: '', protocol: 0, targetPort: 80, publishedPort: 80, publishMode: 0 };
   const somewhere = { spec: undefined, ports: [publishedOn(open, ['10.9.0.1'])], virtualIps: [] };
   const attachedTask = { ...attached('t1', '10.0.0.3/24'), endpoint: somewhere };
-  const { world, keeper } = await worldWith([attachedTask]);
+  const { world, rotator } = await worldWith([attachedTask]);
   await world.store.update((tx) => {
     const service = tx.get('service', 'service');
     assert.ok(service);
@@ -166,11 +166,11 @@ test('a port on some addresses is granted where an earlier release does not look
       proxyProtocol: 0,
     },
   ]);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });
 
 test('what a node holds is not signed again before the key is another one', async () => {
-  const { world, keeper } = await worldWith([
+  const { world, rotator } = await worldWith([
     attached('old', '10.0.0.3/24', TaskState.RUNNING),
     attached('new', '10.0.0.4/24'),
   ]);
@@ -190,11 +190,11 @@ test('what a node holds is not signed again before the key is another one', asyn
   // Those of encrypted networks take the same turns.
   assert.deepEqual(session.last.espKeys[1], next);
   assert.equal(await signed(before), 2);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });
 
 test('a key is known before it signs, and believed for a period after', async () => {
-  const { world, keeper } = await worldWith([]);
+  const { world, rotator } = await worldWith([]);
   const keys = () =>
     world.store.view((tx) => tx.get('cluster', 'cluster')?.grantKeys ?? []).map(({ seed }) => seed);
   const [next, signing] = keys();
@@ -203,11 +203,11 @@ test('a key is known before it signs, and believed for a period after', async ()
   await world.clock.advance(GRANT_KEY_PERIOD_MS);
   assert.equal(keys().length, 3);
   assert.equal(keys()[2], next);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });
 
 test('the attachments of a node are signed once for each key', async () => {
-  const { world, keeper } = await worldWith([]);
+  const { world, rotator } = await worldWith([]);
   let session = await sessionOf(world);
   const grant = () => session.last.node?.attachments[0]?.grant;
   const first = grant();
@@ -222,5 +222,5 @@ test('the attachments of a node are signed once for each key', async () => {
   await world.clock.advance(GRANT_KEY_PERIOD_MS);
   session = await sessionOf(world);
   assert.notDeepEqual(grant(), first);
-  await Promise.all([keeper.stop(), world.dispatcher.stop()]);
+  await Promise.all([rotator.stop(), world.dispatcher.stop()]);
 });

@@ -17,9 +17,9 @@ async function outcome(...codes: ErrorCode[]): Promise<string> {
     else callback(null, 'done');
   };
   const service = { attach: handler as unknown as UntypedHandleCall };
-  const patient = retryingService({ clock, ready: async () => undefined }, service);
+  const retrying = retryingService({ clock, ready: async () => undefined }, service);
   let heard = 'nothing';
-  (patient.attach as unknown as typeof handler)({}, (error, response = '') => {
+  (retrying.attach as unknown as typeof handler)({}, (error, response = '') => {
     heard = error ? fromServiceError(error).code : response;
   });
   await clock.advance(20_000);
@@ -49,8 +49,8 @@ test('nothing is done for a caller who gave up during the wait', async () => {
   const ready = async () => {
     call.cancelled = true;
   };
-  const patient = retryingService({ clock, ready }, service);
-  (patient.attach as unknown as typeof handler)(call, () => undefined);
+  const retrying = retryingService({ clock, ready }, service);
+  (retrying.attach as unknown as typeof handler)(call, () => undefined);
   await clock.advance(20_000);
   assert.equal(attempts, 1);
 });

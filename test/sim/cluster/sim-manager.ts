@@ -200,14 +200,14 @@ export class SimManager {
   /** The network as `process` sees it. */
   #edge(
     process: SimProcess,
-  ): Pick<ManagerEdge, 'clientOptions' | 'createServer' | 'machineAnswers'> {
+  ): Pick<ManagerEdge, 'clientOptions' | 'createServer' | 'isHostUp'> {
     const { grpc } = this.#components;
     const host = this.name;
     const identify = (metadata: Metadata) => this.#identify(metadata);
     return {
       clientOptions: grpc.clientOptions({ host, process, identify }),
       createServer: () => new SimRpcServer(grpc, { host, process }),
-      machineAnswers: async () => false,
+      isHostUp: async () => false,
     };
   }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrantSigner } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import { GRANT_KEY_PERIOD_MS, GrantKeyKeeper } from '../../../manager/dispatcher/grant-keys.ts';
+import { GRANT_KEY_PERIOD_MS, GrantKeyRotator } from '../../../manager/dispatcher/grant-keys.ts';
 import { Network } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { task } from '../../manager/dispatcher/objects.ts';
@@ -16,11 +16,11 @@ async function start() {
   const world = await AgentWorld.start();
   const { store, clock } = world.manager;
   const components = { store, clock, random: seededRandom(5), logger: silentLogger };
-  const keeper = new GrantKeyKeeper(components, { clusterId: 'cluster' });
-  await keeper.start();
+  const rotator = new GrantKeyRotator(components, { clusterId: 'cluster' });
+  await rotator.start();
   await world.manager.put({ tasks: [task('t1', 'n1', { networks })] });
   await world.reaches('t1', TaskState.RUNNING);
-  const stop = () => Promise.all([world.agent.stop({ leave: false }), keeper.stop()]);
+  const stop = () => Promise.all([world.agent.stop({ leave: false }), rotator.stop()]);
   return { world, stop };
 }
 

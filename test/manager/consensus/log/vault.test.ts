@@ -24,7 +24,7 @@ describe('the vault', () => {
       assert.throws(() => vault.open('name', changed), { code: 'SWM_DAMAGED' }, `byte ${i}`);
       assert.throws(() => vault.open('name', sealed.subarray(0, i)), { code: 'SWM_DAMAGED' });
     }
-    const stranger = new Vault({ keys: keyRing(2), random: systemRandom });
-    assert.throws(() => stranger.open('name', sealed), { code: 'SWM_LOCKED' });
+    const otherVault = new Vault({ keys: keyRing(2), random: systemRandom });
+    assert.throws(() => otherVault.open('name', sealed), { code: 'SWM_LOCKED' });
   });
 });

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { KeyFile } from '../../../manager/ca/key-file.ts';
-import { LockKeeper } from '../../../manager/ca/lock-keeper.ts';
+import { AutolockReconciler } from '../../../manager/ca/autolock-reconciler.ts';
 import { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -23,7 +23,7 @@ test('what the log said once is not followed, only what it says at its end', asy
   bench.members = 3;
   const before = await bench.file();
   await bench.say(OLD_KEY);
-  await bench.keeper.start();
+  await bench.reconciler.start();
   await bench.asked(1);
   await bench.say(undefined);
   bench.answer();
@@ -40,7 +40,7 @@ test('what the log said once is not followed, only what it says at its end', asy
 test('without a leader it waits for one, and does not complain', async (t) => {
   const bench = await lockBench(t);
   await bench.say(KEY);
-  await bench.keeper.start();
+  await bench.reconciler.start();
   await bench.asked(1);
   bench.refuse(new SwarmError('SWM_NO_LEADER', 'The swarm does not have a leader.'));
   await bench.clock.until(() => bench.count() === 2, 10_000);
@@ -55,7 +55,7 @@ test('the only manager is locked with a new key once that was told', async (t) =
   await bench.hesitates();
   await bench.clock.advance(4_000);
   assert.deepEqual(bench.locked(), [undefined, false], 'if it died now, nobody could unlock it');
-  bench.keeper.told(KEY);
+  bench.reconciler.told(KEY);
   await eventually(() => assert.deepEqual(bench.locked(), [KEY, true]));
 });
 
@@ -72,13 +72,13 @@ test('or after five seconds, whether it was told or not', async (t) => {
 test('until then it is locked with the key of before, if there was one', async (t) => {
   const bench = await settledBench(t);
   await bench.say(OLD_KEY);
-  bench.keeper.told(OLD_KEY);
+  bench.reconciler.told(OLD_KEY);
   await eventually(() => assert.deepEqual(bench.locked(), [OLD_KEY, true]));
   await bench.say(KEY);
   await bench.hesitates();
   await bench.clock.advance(3_000);
   // Asked for a moment before: it is not the new one that is known.
-  bench.keeper.told(OLD_KEY);
+  bench.reconciler.told(OLD_KEY);
   await bench.clock.advance(1_999);
   assert.deepEqual(bench.locked(), [OLD_KEY, true]);
   await bench.clock.advance(1);
@@ -96,7 +96,7 @@ test('where others can tell the key, it is locked at once', async (t) => {
 test('a key that is there when a life begins is not new', async (t) => {
   const bench = await lockBench(t, { answers: true });
   await bench.say(KEY);
-  await bench.keeper.start();
+  await bench.reconciler.start();
   await eventually(() => assert.deepEqual(bench.locked(), [KEY, true]));
   await bench.say(undefined);
   await eventually(() => assert.deepEqual(bench.locked(), [undefined, false]));
@@ -106,7 +106,7 @@ test('a key that is there when a life begins is not new', async (t) => {
 async function settledBench(t: TestContext) {
   const bench = await lockBench(t, { answers: true });
   await bench.say(undefined);
-  await bench.keeper.start();
+  await bench.reconciler.start();
   await bench.clock.advance(0);
   return bench;
 }
@@ -139,14 +139,14 @@ async function lockBench(t: TestContext, { answers = false } = {}) {
   };
   const logger = silentLogger.child({});
   logger.warn = ((_: unknown, text: string) => void warnings.push(text)) as typeof logger.warn;
-  const keeper = new LockKeeper(
+  const reconciler = new AutolockReconciler(
     { clock, logger, store, keys, securityConfig, consensus },
     { clusterId: 'c1' },
   );
-  onEnd(t, () => keeper.stop());
+  onEnd(t, () => reconciler.stop());
   return Object.assign(bench, {
     clock,
-    keeper,
+    reconciler,
     hesitates: () => eventually(() => assert.equal(clock.pending, 1)),
     /** With what, and whether the TLS key is too. */
     locked: () => [keys.unlockKey, securityConfig.isKeyEncrypted],

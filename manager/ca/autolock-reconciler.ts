@@ -10,7 +10,7 @@ import type { Store } from '../store/types.ts';
 import type { KeyFile } from './key-file.ts';
 import { unlockKeyOf } from './unlock-key.ts';
 
-export interface LockKeeperComponents {
+export interface AutolockReconcilerComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Pick<Store, 'view' | 'subscribe'>;
@@ -19,7 +19,7 @@ export interface LockKeeperComponents {
   readonly consensus: Pick<Consensus, 'rotateKeys' | 'readIndex' | 'members'>;
 }
 
-export interface LockKeeperInit {
+export interface AutolockReconcilerInit {
   readonly clusterId: string;
 }
 
@@ -43,8 +43,8 @@ const KEY_GRACE_MS = 5_000;
  * made and before it was told, it would be locked with a key that nobody has. So it stays as it was
  * until the key was told, but for 5 s at most: a user who never asks has managers that are locked.
  */
-export class LockKeeper implements Startable {
-  readonly #components: LockKeeperComponents;
+export class AutolockReconciler implements Startable {
+  readonly #components: AutolockReconcilerComponents;
   readonly #clusterId: string;
   readonly #loop: StoreLoop;
   #renewalDue = false;
@@ -54,7 +54,7 @@ export class LockKeeper implements Startable {
   /** A key that was there when this life began may have been told before. */
   #hasFollowed = false;
 
-  constructor(components: LockKeeperComponents, init: LockKeeperInit) {
+  constructor(components: AutolockReconcilerComponents, init: AutolockReconcilerInit) {
     this.#components = components;
     this.#clusterId = init.clusterId;
     this.#loop = new StoreLoop(components, {
