@@ -2,31 +2,31 @@ import type { Clock } from '../../common/async/clock.ts';
 import { networkOf } from '../rpc/caller-network.ts';
 import { RetryLater } from './retry-later.ts';
 
-/** What machines without a certificate may do together that call from one address. */
+/** Limits on calls without a client certificate, per source address. */
 export interface AnonymousLimits {
-  /** Calls at once, after a while without any. A machine that joins makes two. */
+  /** Token bucket size, in calls. A join makes two. */
   readonly burst: number;
   readonly perSecond: number;
-  /** Calls under way. */
+  /** Concurrent calls. */
   readonly open: number;
 }
 
-/** A hundred machines behind one address join at once, and ten more each second. */
+/** Lets 100 machines behind one address join at once, and 10 more each second. */
 export const ANONYMOUS_LIMITS: AnonymousLimits = { burst: 250, perSecond: 20, open: 100 };
 
-/** Addresses that are told apart; the others share what one of them may do. */
+/** Addresses tracked separately; all further addresses share one bucket. */
 const ADDRESSES_MAX = 4096;
 const OTHERS = 'others';
 const PRUNE_MS = 1_000;
 
 interface Account {
   calls: number;
-  /** When `calls` was right, monotonic milliseconds. */
+  /** When `calls` was last updated, in monotonic milliseconds. */
   at: number;
   open: number;
 }
 
-/** Keeps those who are no members from taking up a manager: counts their calls, by address. */
+/** Rate-limits anonymous calls by source address, so that they cannot overload a manager. */
 export class AnonymousRateLimit {
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #limits: AnonymousLimits;
@@ -39,7 +39,7 @@ export class AnonymousRateLimit {
   }
 
   /**
-   * Lets in a call from the IP address `addr`. Returns what is to be called when it is over. Throws
+   * Admits a call from the IP address `addr`. Returns a function to call when it ends. Throws
    * `RetryLater` above a limit.
    */
   enter(addr: string): () => void {
@@ -69,7 +69,7 @@ export class AnonymousRateLimit {
     return account;
   }
 
-  /** Forgets those who could make as many calls as somebody new. */
+  /** Drops idle buckets, which are equivalent to new ones. */
   #prune(now: number): void {
     if (now - this.#prunedAt < PRUNE_MS) return;
     this.#prunedAt = now;

@@ -25,11 +25,11 @@ import { type CertificateRequest, createCertificateRequest, splitPemBundle } fro
 const RPC_TIMEOUT_MS = 5_000;
 const ROUNDS = 5;
 const ROUND_PAUSE_MS = 2_000;
-/** How long it goes on asking managers that tell it to come again later. */
+/** How long to keep retrying while managers answer "retry later". */
 const QUEUEING_MS = 120_000;
-/** What was asked for is mostly there by then. */
+/** Grace period after an abort; the response usually arrives within it. */
 const FINISH_MS = 1_000;
-/** What OpenSSL says of a certificate that is not valid by the clock of this machine. */
+/** OpenSSL's errors for a certificate that is expired or not yet valid by the local clock. */
 const TIME_ERRORS = /certificate (is not yet valid|has expired)/;
 
 export interface EnrollmentRequest {
@@ -41,19 +41,18 @@ export interface EnrollmentRequest {
 }
 
 /**
- * Makes this machine a member: fetches the root certificate from a manager, trusts it only if its
- * digest is that of the token, and has a certificate signed over TLS verified by that root.
- * Where the certificate cannot be used after all, the node that it was issued for is withdrawn.
- * Throws SWM_INVALID_ARGUMENT for a bad token or a root that does not match it, SWM_UNAVAILABLE when
- * no manager answers, and SWM_FAILED_PRECONDITION when the clock here is so wrong that certificates
- * are not valid by it, or the releases do not go together.
+ * Enrolls this machine: fetches the root certificate from a manager, trusts it only if its digest
+ * matches the token, and requests a certificate over TLS verified by that root. If the certificate
+ * turns out to be unusable, its node is withdrawn. Throws SWM_INVALID_ARGUMENT for a bad token or a
+ * mismatching root, SWM_UNAVAILABLE when no manager answers, and SWM_FAILED_PRECONDITION when clock
+ * skew makes certificates invalid or the releases are incompatible.
  */
 export async function enroll(
   components: JoinComponents,
   request: EnrollmentRequest,
 ): Promise<NodeFiles> {
   const token = parseJoinToken(request.token);
-  // One key for all attempts: a manager that was not heard does not admit this machine twice.
+  // One key for all attempts, so that a lost response does not admit this machine twice.
   const key = await createCertificateRequest();
   const { clock, random } = components;
   const deadline = clock.monotonic() + QUEUEING_MS;
@@ -70,7 +69,7 @@ export async function enroll(
         { err: errorMessage(error) },
         'failed to join through any manager, retrying',
       );
-      // Those who were refused together do not come back together.
+      // Jitter keeps clients that were refused together from retrying together.
       const pause = isQueueing ? later * (1 + random.float()) : ROUND_PAUSE_MS;
       await sleep(clock, pause, request.signal);
     }
@@ -106,7 +105,8 @@ async function enrollAt(
     await usable(components, files, clocks, signal);
     return files;
   } catch (error) {
-    // The machine's own clock, by which TLS goes, may be wrong while the managers' agree with it.
+    // TLS uses the system clock, which may be wrong even if the injected clock matches the
+    // managers'.
     if (TIME_ERRORS.test(errorMessage(error))) await checkValidities(clock, rootCaPem, clocks);
     throw error;
   } finally {
@@ -114,7 +114,7 @@ async function enrollAt(
   }
 }
 
-/** The root that the token names; others that come along are told by nobody we know yet. */
+/** The root that matches the token; other certificates in the bundle are not authenticated yet. */
 function namedRoot(
   { certificate }: GetRootCACertificateResponse,
   token: JoinToken,
@@ -133,7 +133,7 @@ function namedRoot(
   );
 }
 
-/** Lets `exchange` go on for a moment after `signal`: who has a certificate can give it back. */
+/** Lets `exchange` run briefly after `signal` aborts: withdrawing needs the certificate. */
 async function finishing<T>(
   clock: Clock,
   signal: AbortSignal | undefined,
@@ -155,7 +155,7 @@ async function finishing<T>(
   }
 }
 
-/** Throws, after the node is withdrawn, where this machine cannot be a member with `files`. */
+/** Withdraws the node and throws if this machine cannot be a member with `files`. */
 async function usable(
   components: JoinComponents,
   files: NodeFiles,
@@ -175,7 +175,7 @@ async function usable(
   }
 }
 
-/** Where clocks differ much, it is better told before the token is used than by TLS after. */
+/** Reports large clock skew before the token is used, rather than as a TLS error afterwards. */
 async function checkClocks(
   { clock, logger }: JoinComponents,
   rootCaPem: string,
@@ -201,7 +201,7 @@ function notAManager(remote: string): SwarmError {
   return new SwarmError('SWM_UNAVAILABLE', `${remote} returned no root CA certificate`);
 }
 
-/** Asks `remote` for its root, without any proof of who it is. */
+/** Fetches the root certificate from `remote` without authenticating the server. */
 async function fetchRootCa(
   clock: Clock,
   remote: string,
@@ -218,7 +218,7 @@ async function fetchRootCa(
   }
 }
 
-/** TLS without a certificate of our own, to a manager that `rootCaPem` vouches for. */
+/** TLS without a client certificate; the manager is verified against `rootCaPem`. */
 function anonymousCredentials(rootCaPem: string) {
   const verified = grpcCredentials.createSsl(Buffer.from(rootCaPem), null, null, {
     checkServerIdentity: (_host, peer) =>

@@ -2,17 +2,17 @@ import { X509Certificate } from 'node:crypto';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
 
-/** What the store of this manager says of a node: a certificate only says what was once so. */
+/** A node's access according to the local store; the role in its certificate may be stale. */
 export type NodeAccess = 'manager' | 'worker' | 'removed' | 'unknown';
 
 export interface NodeAccessSource {
-  /** Undefined while this manager has no cluster in its store: then certificates alone count. */
+  /** Undefined while the store has no cluster: then only certificates are checked. */
   of(nodeId: string): NodeAccess | undefined;
-  /** The last certificate of the node that this store knows, PEM; '' without one. */
+  /** The node's latest certificate in the store, as PEM; '' if there is none. */
   certificateOf(nodeId: string): string;
   /**
-   * Resolves when the store has all that was committed before this call; rejects when there is no
-   * leader. To be asked where the store contradicts a certificate: it may lag.
+   * Resolves when the store has applied everything committed before this call; rejects when there
+   * is no leader. Call it when the store contradicts a certificate, because the store may lag.
    */
   catchUp(): Promise<void>;
 }
@@ -31,8 +31,8 @@ export function nodeAccessIn(
 }
 
 /**
- * Whether a node got the certificate that is valid from `validFrom` after all that the store knows of it:
- * then the store lags, and the role in that certificate is newer than the one here.
+ * Whether a certificate valid from `validFrom` is newer than the node's stored one. If so, the
+ * store lags and the certificate has the more recent role.
  */
 export function isNewerThanStore(
   validFrom: string,
@@ -43,7 +43,7 @@ export function isNewerThanStore(
   return known === '' || Date.parse(validFrom) > Date.parse(new X509Certificate(known).validFrom);
 }
 
-/** Calls `listener` after each commit by which a node may have lost rights. */
+/** Calls `listener` after each commit that may have revoked a node's access. */
 export function onAccessRevoked(store: Pick<Store, 'subscribe'>, listener: () => void): () => void {
   return store.subscribe((commit) => {
     if (mayTakeRights(commit)) listener();

@@ -1,12 +1,12 @@
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { MemberStatus } from './types.ts';
 
-/** Clients of Docker Swarm search for these sentences. */
+/** Docker Swarm's wording, which clients match. */
 export const NO_LEADER_MESSAGE =
   "The swarm does not have a leader. It's possible that too few managers are online. " +
   'Make sure more than half of the managers are online.';
 
-/** `members`: the Raft members as this manager sees them, of whom the hint names who is missing. */
+/** The hint names the unreachable managers among `members`. */
 export function noLeader(members: readonly MemberStatus[] = []): SwarmError {
   const voters = members.filter(({ learner }) => !learner);
   const unreachable = voters.filter(({ reachable, self }) => !reachable && !self);
@@ -18,13 +18,15 @@ export function noLeader(members: readonly MemberStatus[] = []): SwarmError {
   return new SwarmError('SWM_NO_LEADER', NO_LEADER_MESSAGE, { hint });
 }
 
-/** Another one leads, or nobody. */
+/** Another manager is the leader, or there is none. */
 export function notLeader(leader: MemberStatus | undefined): SwarmError {
   const where = leader ? `The leader is at ${leader.addr}.` : 'There is currently no leader.';
   return new SwarmError('SWM_NOT_LEADER', `This manager is not the leader. ${where}`);
 }
 
-/** For changes that were proposed and never heard of; `ended` is why this manager takes no part any more, if so. */
+/**
+ * For proposals with an unknown outcome; `ended` is why Raft stopped on this manager, if it did.
+ */
 export function leaderLost(ended: SwarmError | undefined): SwarmError {
   const message =
     ended?.message ?? 'This manager lost leadership before the change was known to be committed.';
@@ -32,7 +34,7 @@ export function leaderLost(ended: SwarmError | undefined): SwarmError {
   return new SwarmError('SWM_LEADER_LOST', message, { hint });
 }
 
-/** `dir` is where the log lies. */
+/** `dir` is the directory of the Raft log. */
 export function raftFailed(error: unknown, { dir }: { readonly dir: string }): SwarmError {
   const message = `Raft has stopped on this manager: ${errorMessage(error)}`;
   const hint =

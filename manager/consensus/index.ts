@@ -1,13 +1,16 @@
 /**
  * The replicated log between managers: the driver of the Raft core (`raft-ts`).
  *
- *   Consensus    what the rest of a manager sees: leadership, proposals, reads, members
- *   Replica      one copy of log and state: puts the parts below together
- *   RaftLoop     one turn per event loop turn: core in, core out; AppendThread, ApplyThread
- *   LogDisk      the durable log: packs of entries, each value sealed by the Vault; LogTail in memory
- *   Snapshot*    taken beside the running log, stored and sent in chunks
- *   Transport    a stream to each Peer; PeerGate lets theirs in
- *   MemberChanges, Transfer, Failover   who the members are and which of them leads
+ *   consensus.ts     the API for the rest of the manager: leadership, proposals, reads, members
+ *   replica.ts       one copy of the log and state; wires the parts below together
+ *   peer-gate.ts     admits incoming streams from peers
+ *   restore-log.ts   creates a log from a backup
+ *   loop/            drives the core once per event loop turn; append and apply threads
+ *   log/             the durable log (encrypted packs of entries) and its in-memory tail
+ *   snapshot/        background snapshots, stored and sent in chunks
+ *   transport/       one gRPC stream to each peer
+ *   membership/      joins, removals and member addresses
+ *   leadership/      leadership state, transfer and fast failover
  */
 
 export { Consensus } from './consensus.ts';

@@ -9,9 +9,9 @@ import { newRaftId } from './membership/raft-id.ts';
 import { SnapshotStore } from './snapshot/store.ts';
 
 /**
- * More than a cluster writes between a backup and its loss. Indexes are versions of objects, and others
- * have some from after the backup: users who update by version, and nodes that show each other which of two
- * got an address last.
+ * Exceeds the entries that a cluster writes between a backup and its loss. Indexes are object
+ * versions, and versions from after the backup survive elsewhere: in clients that update by
+ * version, and in nodes that compare them to find the latest holder of an address.
  */
 const INDEX_GAP = 1_000_000_000;
 
@@ -22,14 +22,14 @@ export interface RestoreLogComponents {
   readonly openLogDb?: OpenLogDb | undefined;
 }
 
-/** What the new log is to begin with. */
+/** The initial state of the new log. */
 export interface RestoredLog {
-  /** Where the log is to be; there must be none. */
+  /** The log's directory; it must not contain a log yet. */
   readonly dir: string;
   readonly nodeId: string;
-  /** Where this manager is reached from now on. */
+  /** This manager's new advertised address. */
   readonly addr: string;
-  /** Of the state, and the members at that time. */
+  /** The index of the state, and the membership at that index. */
   readonly index: number;
   readonly term: number;
   readonly membership: RaftMembership;
@@ -37,9 +37,9 @@ export interface RestoredLog {
 }
 
 /**
- * Writes a log that begins with a given state and has one member: this node, under a Raft id that was
- * never used, since what the old one promised to others after the state was taken is not known here.
- * Every member of that time is removed. Resolves with the new id.
+ * Writes a log that starts from a given state, with this node as its only member. The node gets a
+ * new Raft id, because its votes and acknowledgements after the backup are unknown. All previous
+ * members are removed. Resolves with the new id.
  */
 export async function restoreLog(
   components: RestoreLogComponents,

@@ -1,12 +1,12 @@
 import { connect } from 'node:net';
 import { parseIpPort } from '../../common/net/ip-port.ts';
 
-/** The kernel asks again after a second: a packet may be lost, or the machine back by then. */
+/** Covers the kernel's SYN retransmission after 1 s, in case of packet loss or a brief outage. */
 const PROBE_TIMEOUT_MS = 1_400;
 
 /**
- * Whether the machine at `address` (host:port) is up: it takes a TCP connection or refuses it. One that
- * has no power does neither.
+ * Whether the host at `address` (host:port) is up: it accepts or refuses a TCP connection. A host
+ * that is powered off does neither.
  */
 export function isHostUp(address: string): Promise<boolean> {
   const target = parseIpPort(address);
@@ -17,7 +17,7 @@ export function isHostUp(address: string): Promise<boolean> {
       socket.destroy();
       resolve(isUp);
     };
-    // Timers come before sockets: a process that was kept waiting has yet to read the answer.
+    // Timers run before socket I/O, so a stalled process may not have read the response yet.
     socket.setTimeout(PROBE_TIMEOUT_MS, () => setImmediate(answer, false));
     socket.once('connect', () => answer(true));
     socket.once('error', ({ code }: NodeJS.ErrnoException) => answer(code === 'ECONNREFUSED'));

@@ -3,12 +3,12 @@ import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../common/async/clock.ts';
 import { networkOf } from './caller-network.ts';
 
-/** A machine that joins makes two connections, one after the other, for a second each. */
+/** A join makes two consecutive connections of about a second each. */
 export const ANONYMOUS_CONNECTIONS = { perAddress: 200, all: 2_000, calls: 8, maxMs: 30_000 };
 
 /**
- * What machines without a certificate may keep open: few connections, each with few calls at a time, and
- * none for long. Beyond that a connection is closed as soon as TLS has shown that nobody vouches for it.
+ * Limits connections without a client certificate: their number, concurrent calls and lifetime. A
+ * connection over the limit is closed as soon as the TLS handshake shows that it is anonymous.
  */
 export class AnonymousConnections {
   readonly #clock: Pick<Clock, 'setTimer'>;

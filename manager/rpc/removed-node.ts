@@ -1,12 +1,12 @@
 import { SwarmError } from '../../common/errors.ts';
 
-/** What a node hears from every manager once it was removed from the swarm. */
+/** The error that managers return to a removed node. Nodes of all releases match its text. */
 export function removedFromSwarm(nodeId: string): SwarmError {
   const message = `Permission denied: node ${nodeId} was removed from swarm`;
   return new SwarmError('SWM_PERMISSION_DENIED', message);
 }
 
-/** Whether this is what `removedFromSwarm` says, as it comes over a wire. */
+/** Whether `message`, received over gRPC, is the one from `removedFromSwarm`. */
 export function isRemovedFromSwarm(message: string): boolean {
   return /^Permission denied: node \S+ was removed from swarm$/.test(message);
 }

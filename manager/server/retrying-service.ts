@@ -10,7 +10,7 @@ import { fromServiceError, neverConnected } from '../../common/grpc/errors.ts';
 
 export interface RetryingServiceComponents {
   readonly clock: Clock;
-  /** Waits for a leader. Rejects when there has been none for long. */
+  /** Waits for a leader. Rejects when the wait times out. */
   readonly ready: () => Promise<void>;
 }
 
@@ -21,8 +21,8 @@ type Call = ServerUnaryCall<unknown, unknown>;
 type Callback = sendUnaryData<unknown>;
 
 /**
- * A service of unary calls that users wait for, and that has them wait for the next leader. What nobody
- * took is asked again; what an old leader may have done is not.
+ * Wraps a service of unary, user-facing calls so that they wait for the next leader. A call that no
+ * leader accepted is retried; one that an old leader may have applied is not.
  */
 export function retryingService<S extends UntypedServiceImplementation>(
   { clock, ready }: RetryingServiceComponents,
@@ -36,10 +36,10 @@ export function retryingService<S extends UntypedServiceImplementation>(
       if (isAnswered || call.cancelled) callback(error, ...rest);
       else clock.setTimer(PAUSE_MS, () => void attempt());
     };
-    // Without a leader the handler is the one to say so.
+    // Without a leader, the handler reports the error.
     const attempt = async () => {
       await ready().catch(() => undefined);
-      // Nobody would know of what is done for a caller who has given up.
+      // Skip a cancelled call: its caller would never learn of the effect.
       if (!call.cancelled) handle(call, answer);
     };
     handle(call, answer);

@@ -14,17 +14,17 @@ export interface FailoverInit {
   readonly campaign: () => void;
 }
 
-/** Long enough for all followers to find out by themselves that the leader is gone. */
+/** Long enough for every follower to detect the leader's exit by itself. */
 const FIRST_MS = 20;
-/** Between two followers, so that the votes are not split. */
+/** Delay between two followers' campaigns, to avoid split votes. */
 const STEP_MS = 150;
 const JITTER_MS = 20;
 
 /**
- * Replaces a leader whose process is gone without waiting for the election timeout. When the host
- * answers that nobody listens, the followers give up the leader and campaign in the order of their
- * ids. This is safe whatever they believe: the preliminary vote (Raft thesis 9.6) only succeeds with
- * a majority that has given up the leader as well, and changes nothing for a leader that is well.
+ * Replaces a leader whose process has exited, without waiting for the election timeout. When its
+ * host refuses connections, the followers forget the leader and campaign in id order. A false alarm
+ * is harmless: pre-vote (Raft thesis 9.6) succeeds only if a majority has forgotten the leader too,
+ * so it does not disturb a healthy leader.
  */
 export class Failover {
   readonly #components: FailoverComponents;
@@ -36,7 +36,7 @@ export class Failover {
     this.#init = init;
   }
 
-  /** The host of this peer says that nobody listens at its address. */
+  /** The peer's host refused a connection. */
   refused(raftId: number): void {
     const { selfId, leaderId, voters, forgetLeader } = this.#init;
     if (raftId !== leaderId() || raftId === selfId) return;

@@ -1,14 +1,14 @@
 import type { Clock } from '../../../common/async/clock.ts';
 
-/** An election may take up to twice the election timeout; a leader is missed only after that. */
+/** An election may take up to two election timeouts; only then is the leader missing. */
 const MISSED_ELECTIONS = 2;
 /**
- * After so many times the election timeout it is no use to wait for a leader. Elections end much sooner,
- * but managers that want for a processor need time for theirs.
+ * Election timeouts after which callers stop waiting for a leader. Elections normally end much
+ * sooner, but CPU-starved managers need longer.
  */
 const LEADER_WAIT_ELECTIONS = 15;
 
-/** How long there has been no leader. */
+/** Tracks how long there has been no leader. */
 export class LeaderWatch {
   readonly #clock: Clock;
   readonly #electionMs: number;
@@ -25,12 +25,12 @@ export class LeaderWatch {
     else this.#since ??= this.#clock.monotonic();
   }
 
-  /** For longer than an election takes. */
+  /** True after more time without a leader than an election takes. */
   get isLeaderless(): boolean {
     return this.#leaderlessMs > MISSED_ELECTIONS * this.#electionMs;
   }
 
-  /** For how much longer it is worth to wait for a leader; 0 when there has been none for long. */
+  /** Remaining time to wait for a leader; 0 once the wait has timed out. */
   get nextLeaderMs(): number {
     return Math.max(0, LEADER_WAIT_ELECTIONS * this.#electionMs - this.#leaderlessMs);
   }

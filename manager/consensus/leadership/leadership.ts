@@ -1,13 +1,13 @@
 import type { Logger } from '../../../common/logger.ts';
 
 export interface LeadershipInit {
-  /** Called after the listeners when leadership is lost: whoever waits for a proposal is told. */
+  /** Called after the listeners when leadership is lost, to reject pending proposals. */
   readonly onLost: () => void;
 }
 
 /**
- * Whether this manager leads as far as the rest of it is concerned: not before it has applied every
- * entry of earlier terms, and not a moment longer than the core says.
+ * Leadership as the rest of the manager sees it: it starts once every entry of earlier terms is
+ * applied, and ends as soon as the core steps down.
  */
 export class Leadership {
   readonly #logger: Logger;
@@ -15,7 +15,7 @@ export class Leadership {
   readonly #listeners = new Set<(isLeader: boolean) => void>();
   #announced = false;
   #term = 0;
-  /** Leads since this entry, once it is applied. */
+  /** Leadership starts when the entry at this index is applied. */
   #from: number | undefined;
 
   constructor(components: { readonly logger: Logger }, init: LeadershipInit) {

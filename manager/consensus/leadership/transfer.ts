@@ -10,7 +10,7 @@ export interface TransferInit {
   readonly transferLeader: (to: number) => void;
 }
 
-/** Handing over leadership (Raft thesis 3.10). While it goes on the leader takes no proposals. */
+/** Leadership transfer (Raft thesis 3.10). The leader accepts no proposals during it. */
 export class Transfer {
   readonly #init: TransferInit;
   #waiters: { resolve(): void; reject(error: unknown): void }[] = [];
@@ -24,7 +24,9 @@ export class Transfer {
     return this.#active;
   }
 
-  /** Resolves when this manager does not lead any more. The core gives up after an election timeout. */
+  /**
+   * Resolves when this manager is no longer the leader. The core aborts after an election timeout.
+   */
   async start(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     const transferee = this.#transferee();
@@ -40,7 +42,7 @@ export class Transfer {
     return signal ? unlessAborted(handedOver, signal) : handedOver;
   }
 
-  /** To be called when the role changed, and every tick. */
+  /** Call on every role change and every tick. */
   check(): void {
     if (!this.#active) return;
     const leads = this.#init.isRaftLeader();

@@ -17,17 +17,17 @@ import type { LogIdentity, StoredLog } from './records.ts';
 
 export interface BootInit {
   readonly nodeId: string;
-  /** Where the other managers reach this one. */
+  /** This manager's advertised address. */
   readonly addr: string;
-  /** Begins a new cluster, if nothing is stored yet. */
+  /** Creates a new cluster, if nothing is stored yet. */
   readonly bootstrap?: boolean;
-  /** Enters an existing one, if nothing is stored yet: the answer to the join request. */
+  /** The join response, for joining an existing cluster if nothing is stored yet. */
   readonly join?: { readonly raftId: number; readonly membership: RaftMembership };
   /** Makes this manager the only member of the cluster whose log is stored. */
   readonly forceNewCluster?: boolean;
 }
 
-/** The log to start from: the stored one, or the first of a new member. */
+/** The log to start from: the stored one, or a new member's initial log. */
 export async function bootLog(
   components: { readonly disk: LogDisk; readonly random: Random },
   init: BootInit,
@@ -51,7 +51,7 @@ export async function bootLog(
   });
 }
 
-/** What a committed entry changes in the membership. */
+/** The membership change in a committed entry. */
 export function changeOf(entry: Entry): { change: ConfChangeV2; member: RaftMember | undefined } {
   const decoded = decodeConfChange(entry);
   const { context } = decoded;
@@ -71,8 +71,8 @@ export function memberChange(type: ConfChangeType, member: RaftMember): ConfChan
 }
 
 /**
- * A new cluster's log begins with the entry that makes its first member a voter, so that whoever joins
- * later and reads the log from its start learns of it.
+ * A new cluster's log begins with the entry that makes its first member a voter, so that later
+ * members learn of it by replaying the log.
  */
 async function bootstrap(disk: LogDisk, random: Random, init: BootInit): Promise<StoredLog> {
   const raftId = newRaftId(random, () => false);
@@ -97,9 +97,9 @@ async function join(
 }
 
 /**
- * Appends the removal of everybody else and calls all of the log committed. What the lost majority had
- * acknowledged is in this log or was never in it; entries nobody knows the fate of are kept, because
- * among them may be acknowledged ones whose commit index this member had not heard of yet.
+ * Appends the removal of all other members and marks the whole log committed. Entries that the lost
+ * majority acknowledged are either in this log or never reached it. Entries of unknown status are
+ * kept: some may have been committed without this member learning the commit index.
  */
 async function forceNewCluster(
   disk: LogDisk,

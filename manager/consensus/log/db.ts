@@ -13,11 +13,11 @@ export interface KeyRange {
 }
 
 /**
- * What the log needs of a disk: ordered keys and atomic batches. A write without `sync` may be lost in
- * a crash, together with all that came after it; one that was cut short is not there at all.
+ * The log's storage interface: ordered keys and atomic batches. A crash may lose a write without
+ * `sync`, and all later ones; a torn write is dropped entirely.
  */
 export interface LogDb {
-  /** Rejects when something is missing that a synced write has put there. */
+  /** Rejects when data from a synced write is missing. */
   open(): Promise<void>;
   close(): Promise<void>;
   get(key: string): Promise<Buffer | undefined>;
@@ -27,8 +27,8 @@ export interface LogDb {
   /** In key order. */
   entries(range: KeyRange): AsyncIterable<readonly [key: string, value: Buffer]>;
   /**
-   * Drops the old values of keys that were written anew, and makes durable what was written before
-   * this was called: LevelDB moves it into tables, and syncs those before it drops anything.
+   * Drops overwritten values and makes all earlier writes durable: LevelDB moves them into tables
+   * and syncs those before it drops anything.
    */
   compact(): Promise<void>;
 }
@@ -41,10 +41,10 @@ const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
 const COUNT_KEY = '#synced';
 const OWN_KEYS = { gte: '$', lt: '~' };
 
-/** LevelDB in the directory `dir`, which is made if need be; `<dir>.mark` is its `WriteMark`. */
+/** LevelDB in `dir`, which is created if missing; `<dir>.mark` is its `WriteMark`. */
 export function levelLogDb(dir: string): LogDb {
   const mark = new WriteMark(`${dir}.mark`);
-  // Made when it is opened: it would begin by itself, and the files are to be looked at before.
+  // Created in `open`: Level opens itself on construction, and the files must be checked first.
   let db!: Level<string, Buffer>;
   return {
     async open() {
@@ -78,7 +78,7 @@ export function levelLogDb(dir: string): LogDb {
     keys: (range) => db.keys(range ?? OWN_KEYS).all(),
     entries: (range) => db.iterator(range),
     compact() {
-      // LevelDB has it, the common interface of `level` does not.
+      // LevelDB has `compactRange`, but the generic `level` interface does not.
       const native = db as unknown as { compactRange(start: string, end: string): Promise<void> };
       return native.compactRange('', OWN_KEYS.lt);
     },

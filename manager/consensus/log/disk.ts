@@ -35,11 +35,11 @@ export interface LogDiskInit {
 export interface LogWrite {
   readonly identity?: LogIdentity;
   readonly hardState?: HardState;
-  /** Consecutive; what the log holds from the first one's index on is void. */
+  /** Consecutive; they replace the log from the first one's index on. */
   readonly entries?: readonly Entry[];
   /** The term of the entry before the first of `entries`. */
   readonly prevTerm?: number;
-  /** Its chunks are on disk. With `resetLog` all entries so far are void. */
+  /** Its chunks are already on disk. With `resetLog`, all existing entries are discarded. */
   readonly snapshot?: SnapshotManifest;
   readonly resetLog?: boolean;
   /** False: may be lost in a power failure, together with all later writes. */
@@ -49,21 +49,21 @@ export interface LogWrite {
 const RESEAL_BATCH = 64;
 
 /**
- * The durable log: a `level` database in which each value is sealed.
+ * The durable log: a `level` database in which the vault seals each value.
  *
- * Invariants: one call of `write` is one atomic batch. `write` is not called concurrently, and not
- * after a call that failed. A pack is deleted in the batch that overwrites its first entry, so reading
- * the packs in key order, each replacing what came before it from its own first index on, gives the log
- * as it was last written.
+ * Invariants: each `write` is one atomic batch. `write` is never called concurrently or after a
+ * failed call. A pack is deleted in the batch that overwrites its first entry. Reading the packs in
+ * key order, each replacing earlier entries from its first index on, therefore yields the log as
+ * last written.
  */
 export class LogDisk {
   readonly dir: string;
   readonly #vault: Vault;
   readonly #db: LogDb;
-  /** Of the packs on disk, in order; a superseded part does not count. */
+  /** Spans of the packs on disk, in order, without superseded entries. */
   #packs: PackSpan[] = [];
   #hardState: HardState | undefined;
-  /** Writes of `putChunk` that have not ended yet; none of these promises rejects. */
+  /** Pending `putChunk` writes; these promises never reject. */
   readonly #chunksUnderWay = new Set<Promise<void>>();
 
   constructor(components: LogDiskComponents, init: LogDiskInit) {
@@ -73,8 +73,8 @@ export class LogDisk {
   }
 
   /**
-   * What the log holds; undefined when it was never written. Chunks of unfinished snapshots are
-   * removed. LevelDB itself drops a batch that was cut short by a crash.
+   * The stored log; undefined if it was never written. Removes the chunks of unfinished snapshots.
+   * LevelDB itself drops a batch torn by a crash.
    */
   async open(): Promise<StoredLog | undefined> {
     await this.#db.open().catch((error) => {
@@ -100,7 +100,8 @@ export class LogDisk {
     const ops: LogOp[] = [];
     if (write.identity) ops.push(this.#put(IDENTITY_KEY, toJson(LOG_FORMAT.stamp(write.identity))));
     this.#hardState = write.hardState ?? this.#hardState;
-    // With every synced write: one that LevelDB lost, in the midst of others, then takes no vote along.
+    // Repeated in every synced write, so that a vote survives if LevelDB loses one write among
+    // others.
     const hardState = write.sync ? this.#hardState : write.hardState;
     if (hardState) ops.push(this.#put(HARD_STATE_KEY, toJson(hardState)));
     if (write.snapshot) ops.push(this.#put(MANIFEST_KEY, toJson(write.snapshot)));
@@ -112,7 +113,7 @@ export class LogDisk {
     await this.#db.batch(ops, { sync: write.sync });
   }
 
-  /** Frees the values that hold nothing above `index`. */
+  /** Deletes the packs that have no entry above `index`. */
   async compact(index: number): Promise<void> {
     const keep = this.#packs.findIndex((pack) => pack.last > index);
     const dropped = keep < 0 ? this.#packs : this.#packs.slice(0, keep);
@@ -125,8 +126,8 @@ export class LogDisk {
   }
 
   /**
-   * Synced by itself: LevelDB syncs one file, and by the time of the `write` that names the snapshot
-   * it may have begun another. Nobody looks for the chunk before that.
+   * Synced separately: LevelDB syncs one file, and may have started another by the `write` that
+   * references the snapshot. The chunk is not read before that.
    */
   putChunk(snapshotId: string, n: number, data: Uint8Array): Promise<void> {
     const key = chunkKey(snapshotId, n);
@@ -159,9 +160,9 @@ export class LogDisk {
   }
 
   /**
-   * Seals with the current key all that was sealed with another, and has LevelDB drop the old values,
-   * after which older keys may be forgotten. Not to run concurrently with `write`. It waits for chunks
-   * that are being written, since those were sealed with an old key if they came before the new one.
+   * Reseals every value that uses an old key with the current one and compacts LevelDB, after which
+   * old keys can be discarded. Must not run concurrently with `write`. Waits for pending chunk
+   * writes, which may still use an old key.
    */
   async reseal(): Promise<void> {
     await Promise.all(this.#chunksUnderWay);
@@ -204,7 +205,7 @@ function del(firstIndex: number): LogOp {
   return { type: 'del', key: packKey(firstIndex) };
 }
 
-/** What LevelDB says of its files. */
+/** Translates LevelDB's errors on open. */
 function openError(dir: string, error: unknown): SwarmError {
   const cause = (error as { cause?: { code?: string } }).cause;
   if (cause?.code === 'LEVEL_LOCKED') {

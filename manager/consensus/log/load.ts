@@ -28,7 +28,7 @@ export interface LoadedLog {
   readonly packs: PackSpan[];
 }
 
-/** Reads and checks the whole log. Throws a SwarmError that names what is wrong and where. */
+/** Reads and validates the whole log. Throws a SwarmError that locates the damage. */
 export async function loadLog(
   db: LogDb,
   vault: Vault,
@@ -52,7 +52,7 @@ export async function loadLog(
   }
   if (!hardState) throw damagedLog(dir, 'the value "hard" is missing.');
   checkStoredLog({ identity, hardState, snapshot, entries, prevTerm }, dir);
-  // The commit index is written now and then only, and a snapshot is of committed entries.
+  // The commit index is written lazily, and a snapshot covers only committed entries.
   const commit = Math.max(hardState.commit, snapshot?.index ?? 0);
   const log = { identity, hardState: { ...hardState, commit }, snapshot, entries, prevTerm };
   return { log, packs };
@@ -97,15 +97,15 @@ class TailReader {
   }
 
   /**
-   * Power may fail between two removals of what a snapshot covers, and take the earlier one with it
-   * alone: what is left then ends before a gap, and nobody needs it.
+   * A power failure during compaction may lose one deletion and keep a later one. The leftover pack
+   * then ends before a gap; the snapshot covers it, so it is not needed.
    */
   #isLeftover(first: number): boolean {
     const expected = this.entries[0]!.index + this.entries.length;
     return first > expected && first <= this.#snapshotIndex + 1;
   }
 
-  /** A pack replaces whatever was written before from its first index on. */
+  /** A pack replaces earlier entries from its first index on. */
   #cutAt(key: string, first: number, prevTerm: number): void {
     const start = this.entries[0]!.index;
     const expected = start + this.entries.length;
@@ -137,7 +137,7 @@ class TailReader {
   }
 }
 
-/** The parts must fit together; a part that was lost shows here. */
+/** Checks that the parts of the log are consistent, which detects a lost part. */
 function checkStoredLog(log: StoredLog, dir: string): void {
   const snapshotIndex = log.snapshot?.index ?? 0;
   const first = log.entries[0]?.index ?? snapshotIndex + 1;
@@ -162,7 +162,7 @@ function checkStoredLog(log: StoredLog, dir: string): void {
   }
 }
 
-/** Opens a value, or throws which one of which log is damaged. */
+/** Unseals a value, or throws an error that names the damaged value and log. */
 export function unseal(vault: Vault, dir: string, key: string, sealed: Buffer): Buffer {
   try {
     return vault.open(key, sealed);

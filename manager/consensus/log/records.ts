@@ -4,11 +4,11 @@ import * as is from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import type { RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 
-/** Whose log this is. Written once, with the first entries. */
+/** The owner of the log. Written once, with the first entries. */
 export interface LogIdentity {
   readonly raftId: number;
   readonly nodeId: string;
-  /** The members as of joining: whom to ask until the log says more. */
+  /** The members at join time: the peers to contact until the log has a membership. */
   readonly joined?: RaftMembership;
 }
 
@@ -22,9 +22,9 @@ export const LOG_FORMAT = new StoredFormat({
   }),
 });
 
-/** A snapshot's description; its data are `chunks` values of their own. */
+/** A snapshot's metadata; its data is stored in `chunks` separate values. */
 export interface SnapshotManifest {
-  /** Names the chunks: no two snapshots of one log share it. */
+  /** Key prefix of the chunks, unique within a log. */
   readonly id: string;
   readonly index: number;
   readonly term: number;
@@ -34,7 +34,7 @@ export interface SnapshotManifest {
   readonly bytes: number;
 }
 
-/** All that a restart needs, checked. */
+/** The validated state that a restart needs. */
 export interface StoredLog {
   readonly identity: LogIdentity;
   readonly hardState: HardState;
@@ -72,7 +72,7 @@ export function fromJson<T>(bytes: Buffer): T {
   return JSON.parse(bytes.toString()) as T;
 }
 
-/** What to throw when the log in `dir` cannot be trusted. Nothing is repaired behind the user's back. */
+/** The error for a damaged log in `dir`. Damage is never repaired automatically. */
 export function damagedLog(dir: string, what: string, cause?: unknown): SwarmError {
   return new SwarmError('SWM_DAMAGED', `The Raft log in ${dir} is damaged: ${what}`, {
     hint:

@@ -19,7 +19,7 @@ const NO_CONF_STATE: ConfState = {
   autoLeave: false,
 };
 
-/** What an entry costs in memory and in messages besides its data, roughly. */
+/** Approximate overhead of an entry in memory and in messages, in bytes. */
 const ENTRY_OVERHEAD = 16;
 
 /**
@@ -29,7 +29,7 @@ const ENTRY_OVERHEAD = 16;
  * Invariant: `#entries` are consecutive from `#first`; `#prevTerm` is the term of `#first - 1`.
  */
 export class LogTail implements Storage {
-  /** As of the start: the core does not ask again. */
+  /** The value at startup: the core reads it only once. */
   readonly #hardState: HardState;
   #manifest: SnapshotManifest | undefined;
   #entries: Entry[] = [];
@@ -91,8 +91,8 @@ export class LogTail implements Storage {
   }
 
   /**
-   * The data of a snapshot are its membership; the state follows in chunks, from disk. One from before
-   * the last change of the members is of no use to a member that was added by it.
+   * A snapshot's data is its membership; the state follows in chunks, from disk. A snapshot that
+   * predates the last membership change is useless to a member that the change added.
    */
   snapshot(): Snapshot {
     const manifest = this.#manifest;
@@ -105,7 +105,7 @@ export class LogTail implements Storage {
     return { metadata: { confState, index, term }, data };
   }
 
-  /** The entry at `index` changed the members. */
+  /** Records that the entry at `index` changed the membership. */
   setChangedAt(index: number): void {
     this.#changedAt = index;
   }
@@ -117,7 +117,7 @@ export class LogTail implements Storage {
     return wanted;
   }
 
-  /** Appends, after cutting off all from the first new index on. */
+  /** Truncates the log from the first new index on, then appends. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const keep = entries[0]!.index - this.#first;
@@ -129,12 +129,12 @@ export class LogTail implements Storage {
     this.#push(entries);
   }
 
-  /** A newer snapshot of the state that these entries lead to. */
+  /** Records a newer snapshot of this log's state. */
   setSnapshot(manifest: SnapshotManifest): void {
     this.#manifest = manifest;
   }
 
-  /** A snapshot of a leader replaces the log. */
+  /** Replaces the log with a snapshot from the leader. */
   reset(manifest: SnapshotManifest): void {
     this.#manifest = manifest;
     this.#entries = [];

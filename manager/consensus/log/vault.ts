@@ -5,9 +5,9 @@ import type { Random } from '../../../common/random.ts';
 
 /** The data encryption keys of this manager. A live view: both may change while the log is open. */
 export interface KeyRing {
-  /** Seals all that is written from now on. 32 bytes. */
+  /** The 32-byte key for new writes. */
   readonly current: Uint8Array;
-  /** Every key that something on disk may still be sealed with, `current` among them. */
+  /** Every key that data on disk may still be sealed with, including `current`. */
   readonly all: readonly Uint8Array[];
 }
 
@@ -100,7 +100,7 @@ export class Vault {
   }
 }
 
-/** True when nothing changed in `sealed` since it was made. Needs no key. */
+/** Verifies the checksum of `sealed`. Needs no key. */
 function isIntact(sealed: Buffer): boolean {
   if (sealed.length < BODY_AT + TAG_SIZE || sealed[0] !== VERSION) return false;
   return sealed.readUInt32BE(CRC_AT) === crc32(sealed.subarray(KEY_ID_AT));

@@ -11,11 +11,13 @@ export interface AppendThreadComponents {
 export interface AppendThreadEvents {
   /** These are on disk, and their responses may be delivered. */
   durable(messages: readonly Message[]): void;
-  /** The stored snapshot that a message of the core refers to. Called when it is pushed. */
+  /** The stored snapshot that a core message refers to. Called when the message is pushed. */
   manifestOf(message: Message): SnapshotManifest;
-  /** The state, and the tail, are to begin with it before the core hears that it is stored. */
+  /**
+   * Restores the state and the tail from the snapshot, before the core learns that it is stored.
+   */
   restore(manifest: SnapshotManifest): Promise<void>;
-  /** The disk failed; nothing is written any more. */
+  /** The disk failed; no further writes happen. */
   failed(error: unknown): void;
 }
 
@@ -31,8 +33,8 @@ type Work = Append | { readonly kind: 'job'; readonly run: () => Promise<void> }
 const GROUP_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * The append thread of the core's asynchronous storage writes: one queue, one write at a time. All
- * that waits when a write begins goes into that one write (group commit).
+ * The append thread of the core's asynchronous storage writes: one queue, one write at a time.
+ * Everything queued when a write starts goes into that write (group commit).
  */
 export class AppendThread {
   readonly #disk: LogDisk;
@@ -57,7 +59,7 @@ export class AppendThread {
     this.#queue.push({ kind: 'append', message, snapshot });
   }
 
-  /** Begins to write what was pushed, unless a write is under way and will go on with it. */
+  /** Starts writing the queue, unless a write in progress will continue with it. */
   kick(): void {
     if (this.#running || this.#stopped || this.#queue.length === 0) return;
     this.#running = this.#run().finally(() => {
@@ -75,7 +77,7 @@ export class AppendThread {
     });
   }
 
-  /** Writes a commit index that was not worth a write of its own. */
+  /** Writes a commit index whose write was deferred. */
   flushCommit(): void {
     if (this.#hardState.commit === this.#durable.commit || this.#queue.length > 0) return;
     if (this.#running) return;
@@ -86,12 +88,12 @@ export class AppendThread {
     }).catch((error) => this.#fail(error));
   }
 
-  /** Resolves when the write under way is over; none begins after it. */
+  /** Resolves when the current write ends; no further write starts. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;
     if (this.#hardState.commit === this.#durable.commit) return;
-    // It spares the next start some work. A disk that does not take it is no reason not to stop.
+    // Only saves work at the next start, so a failure must not prevent stopping.
     await this.#disk.write({ hardState: this.#hardState, sync: true }).catch(() => undefined);
   }
 
@@ -119,8 +121,8 @@ export class AppendThread {
   }
 
   /**
-   * Everything up to the next snapshot or job, or to what would keep the event loop busy for too long;
-   * a snapshot is a group of its own.
+   * Takes appends up to the next snapshot or job, or up to the size limit that keeps the event loop
+   * responsive. A snapshot is a group of its own.
    */
   #takeGroup(): Append[] {
     const group: Append[] = [];
@@ -157,7 +159,7 @@ export class AppendThread {
   }
 }
 
-/** As if the messages were written one after the other: a later one cuts off what it overlaps. */
+/** Merges the messages as if written in order: a later one truncates the entries it overlaps. */
 export function joinEntries(group: readonly Message[]): readonly Entry[] {
   if (group.length === 1) return group[0]!.entries;
   let joined: Entry[] = [];

@@ -9,9 +9,9 @@ export interface ApplyThreadEvents {
 const STOPPED = 'the replica has stopped';
 
 /**
- * The apply thread of the core's asynchronous storage writes. It does not run by itself: the event
- * loop calls `run` with the time it may take. Nothing is applied before `begin`, when the state machine
- * has the snapshot that the log begins with: peers may bring entries while it is being loaded.
+ * The apply thread of the core's asynchronous storage writes. The Raft loop drives it by calling
+ * `run` with a deadline. Nothing is applied before `begin`, because peers may send entries while
+ * the state machine is still loading the initial snapshot.
  */
 export class ApplyThread {
   readonly #events: ApplyThreadEvents;
@@ -37,9 +37,9 @@ export class ApplyThread {
   }
 
   /**
-   * Applies until nothing is left, or `deadline` (of `now`) has passed. True when there is nothing that
-   * it could go on with. The core hears of a message in the turn in which its last entry is applied:
-   * until then it does not campaign, for what it has not heard of may change the configuration.
+   * Applies until the queue is empty or `deadline` (by `now`) passes. Returns true when there is no
+   * more work to do now. The core is notified of a message in the turn that applies its last entry;
+   * until then it does not campaign, because unapplied entries may change the configuration.
    */
   run(deadline: number): boolean {
     if (!this.#begun) return true;
@@ -58,14 +58,14 @@ export class ApplyThread {
     return true;
   }
 
-  /** Resolves when it has begun and nothing waits to be applied; rejects when it never will. */
+  /** Resolves once the thread has begun and its queue is empty; rejects if it stops first. */
   idle(): Promise<void> {
     if (this.#begun && this.#queue.length === 0) return Promise.resolve();
     if (this.#stopped) return Promise.reject(new Error(STOPPED));
     return new Promise((resolve, reject) => this.#idle.push({ resolve, reject }));
   }
 
-  /** Nothing is applied any more. */
+  /** Stops applying entries. */
   stop(): void {
     this.#stopped = true;
     for (const waiter of this.#idle.splice(0)) waiter.reject(new Error(STOPPED));

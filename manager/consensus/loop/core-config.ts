@@ -4,7 +4,7 @@ import type { Random } from '../../../common/random.ts';
 import * as defaults from '../constants.ts';
 import type { ConsensusInit } from '../init.ts';
 
-/** How this project runs the core: see docs of `Config` for what each setting means. */
+/** The Raft core's settings; `Config` documents each of them. */
 export function coreConfig(
   components: { readonly random: Random; readonly logger: Logger },
   init: ConsensusInit,
@@ -26,7 +26,7 @@ export function coreConfig(
     disableProposalForwarding: true,
     stepDownOnRemoval: true,
     random: () => random.float(),
-    // The core reports every election step; what matters of it is logged by those who act on it.
+    // The core logs every election step; the callers log the relevant events themselves.
     logger: {
       debug: (text) => log.trace(text),
       info: (text) => log.debug(text),

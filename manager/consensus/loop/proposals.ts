@@ -4,7 +4,7 @@ import { PROPOSAL_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from '../constants.ts';
 
 export interface ProposalsComponents {
   readonly clock: Clock;
-  /** Told how long each of them took until it was applied, milliseconds. */
+  /** Receives each proposal's latency until it was applied, in milliseconds. */
   readonly onProposed?: ((ms: number) => void) | undefined;
 }
 
@@ -18,8 +18,8 @@ interface Waiter {
 }
 
 /**
- * Those who wait for their entries to be applied, in log order. Each gets exactly one outcome: its
- * entry was applied while this manager led without a break since the proposal, or leadership ended.
+ * Pending proposals, in log order. Each gets exactly one outcome: its entry was applied during
+ * uninterrupted leadership, or leadership ended.
  */
 export class Proposals {
   readonly #components: ProposalsComponents;
@@ -31,12 +31,12 @@ export class Proposals {
     this.#components = components;
   }
 
-  /** Payload of the entries that are waited for. */
+  /** Total payload size of the pending proposals. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Throws SWM_RESOURCE_EXHAUSTED when a proposal of that size cannot be taken, now or at all. */
+  /** Throws SWM_RESOURCE_EXHAUSTED when the proposal is too large or too many bytes are pending. */
   checkRoom(bytes: number): void {
     if (bytes > PROPOSAL_BYTES_MAX) {
       const message = `The change is ${bytes} bytes, and the limit is ${PROPOSAL_BYTES_MAX}.`;
@@ -48,14 +48,14 @@ export class Proposals {
     }
   }
 
-  /** Indexes come in growing order. */
+  /** Indexes must be increasing. */
   add(index: number, bytes: number): Promise<void> {
     this.#bytes += bytes;
     const at = this.#components.clock.monotonic();
     const outcome = new Promise<void>((resolve, reject) => {
       this.#waiters.push({ index, bytes, at, resolve, reject });
     });
-    // Whoever does not look at the outcome must not bring the process down with it.
+    // An ignored outcome must not crash the process with an unhandled rejection.
     outcome.catch(() => undefined);
     return outcome;
   }

@@ -33,21 +33,21 @@ export interface RaftLoopComponents {
 }
 
 export interface RaftLoopEvents extends Omit<AppendThreadEvents, 'durable' | 'failed'> {
-  /** To a peer. */
+  /** Queues a message for a peer. */
   send(message: Message): void;
-  /** What was sent in this turn may leave. */
+  /** Sends the messages queued in this turn. */
   flush(): void;
   /** The core's role or leader changed, or it was elected again in a new term. */
   role(state: SoftState, term: number, lastIndex: number): void;
   apply(index: number, data: Uint8Array): void;
-  /** A change of the membership was applied. */
+  /** A membership change was applied. */
   changed(entry: Entry): void;
   /** Everything up to `index` is applied. Called at least once per turn in which anything was. */
   applied(index: number): void;
   readState(state: ReadState): void;
-  /** The core does not take proposals any more. */
+  /** The core no longer accepts proposals. */
   dropped(): void;
-  /** Nothing will be durable any more. */
+  /** The disk failed; nothing more becomes durable. */
   diskFailed(error: unknown): void;
   /** The core or the state machine failed. */
   failed(error: unknown): void;
@@ -57,13 +57,13 @@ export interface RaftLoopEvents extends Omit<AppendThreadEvents, 'durable' | 'fa
   called(): void;
 }
 
-/** The longest stretch of applying before the event loop gets its turn, milliseconds. */
+/** Maximum time spent applying before yielding to the event loop, in milliseconds. */
 const APPLY_SLICE_MS = 5;
 
 /**
- * Drives the core: all that happened in one turn of the event loop is handled together at its end.
- * Storage writes are asynchronous (Raft thesis 10.2.1): messages leave while the log is being written,
- * and the core learns what is durable, and what is applied, when it is.
+ * Drives the core, batching the work of one event loop turn at its end. Storage writes are
+ * asynchronous (Raft thesis 10.2.1): messages are sent while the log is being written, and the core
+ * is notified when entries become durable and when they are applied.
  */
 export class RaftLoop {
   readonly #node: RawNode;
@@ -131,7 +131,7 @@ export class RaftLoop {
     return this.#confState;
   }
 
-  /** 0 when there is none, or it is not known because nothing happens any more. */
+  /** The leader's id; 0 when there is no leader or the loop has stopped. */
   get lead(): number {
     return this.#halted ? 0 : this.#soft.lead;
   }
@@ -148,12 +148,12 @@ export class RaftLoop {
     return this.#node.status();
   }
 
-  /** Throws an Error that names what does not hold. Walks over everything. */
+  /** Throws an Error that names the violated invariant. Scans the whole state. */
   assertInvariants(): void {
     assertInvariants(this.#node);
   }
 
-  /** `count` ticks have passed. */
+  /** Advances the core by `count` ticks. */
   tick(count: number): void {
     if (this.#halted) return;
     for (let i = 0; i < count; i++) this.#node.tick();
@@ -162,8 +162,8 @@ export class RaftLoop {
   }
 
   /**
-   * The index the entry gets. The core sees all proposals of a turn as one, so that they travel in one
-   * message; if it does not lead any more by then, that shows as the loss of leadership.
+   * Returns the entry's index. The proposals of one turn reach the core together, so that they
+   * travel in one message; if it has stepped down by then, callers see a loss of leadership.
    */
   propose(data: Uint8Array): number {
     this.#proposed.push(data);
@@ -179,7 +179,7 @@ export class RaftLoop {
     return this.#node.lastIndex();
   }
 
-  /** From a peer. */
+  /** Handles a message from a peer. */
   step(message: Message): void {
     if (this.#halted) return;
     this.#events.called();
@@ -228,7 +228,7 @@ export class RaftLoop {
     return this.#append.exclusive(job);
   }
 
-  /** Has a turn at the end of this one of the event loop. */
+  /** Schedules a `turn` at the end of the current event loop turn. */
   schedule(): void {
     if (this.#scheduled || this.#halted) return;
     this.#scheduled = true;
@@ -238,13 +238,13 @@ export class RaftLoop {
     });
   }
 
-  /** The state machine has the state that the log begins with: what follows may be applied. */
+  /** Starts applying entries, once the state machine has the log's initial state. */
   begin(): void {
     this.#apply.begin();
     this.turn();
   }
 
-  /** Handles everything that is there. What fails here leaves this replica in an unknown state. */
+  /** Handles all pending work. A failure here leaves this replica in an unknown state. */
   turn(): void {
     if (this.#halted) return;
     try {
@@ -261,7 +261,7 @@ export class RaftLoop {
     let idle = false;
     while (!idle) {
       while (this.#node.hasReady()) this.#handle(this.#node.ready());
-      // The others and the disk are at work while what is committed is applied.
+      // Send first, so that peers and the disk work while committed entries are applied.
       this.#events.flush();
       this.#append.kick();
       const before = this.#appliedIndex;
@@ -272,13 +272,13 @@ export class RaftLoop {
     }
   }
 
-  /** Nothing happens any more, as if the process had ended. */
+  /** Stops at once, as if the process had exited. */
   halt(): void {
     this.#halted = true;
     this.#apply.stop();
   }
 
-  /** Waits for the write under way; none follows. */
+  /** Waits for the current write; no further write starts. */
   async stop(): Promise<void> {
     this.halt();
     await this.#append.stop();
@@ -337,7 +337,7 @@ export class RaftLoop {
     const { data, index } = entry;
     if (entry.type !== EntryType.Normal) {
       const change = decodeConfChange(entry);
-      // A snapshot that the core has taken meanwhile may have brought this change already.
+      // A snapshot that the core accepted meanwhile may already include this change.
       this.#confState = this.#node.applyConfChange(change, index);
       this.#events.changed(entry);
     } else if (data && data.length > 0) {
@@ -347,7 +347,7 @@ export class RaftLoop {
     this.#appliedTerm = entry.term;
   }
 
-  /** What was committed before the snapshot is applied first: the state never goes back. */
+  /** Applies entries committed before the snapshot first, so that the state never regresses. */
   async #restore(manifest: Parameters<AppendThreadEvents['restore']>[0]): Promise<void> {
     await this.#apply.idle();
     await this.#events.restore(manifest);

@@ -8,11 +8,11 @@ export interface ReadsComponents {
 }
 
 export interface ReadsInit {
-  /** Asks the core; the answer, if it comes, has the same `ctx`. */
+  /** Sends a ReadIndex request to the core; the response, if any, has the same `ctx`. */
   readonly request: (ctx: Uint8Array) => void;
-  /** Why nobody can answer: there has been no leader for long. Undefined while one may still come. */
+  /** The error to fail reads with once the wait for a leader has timed out; otherwise undefined. */
   readonly noLeaderError: () => SwarmError | undefined;
-  /** Has `pump` called soon. */
+  /** Schedules a call of `pump`. */
   readonly wake: () => void;
   readonly appliedIndex: () => number;
 }
@@ -32,14 +32,14 @@ const RETRY_MS = 500;
 const CTX_SIZE = 16;
 
 /**
- * Linearizable reads by ReadIndex (Raft thesis 6.4). One round at a time serves all that waited when
- * it began; a read that comes later must not use its answer and waits for the next round. A round may
- * be lost and is then repeated under a new context: an answer to the old one counts for nothing.
+ * Linearizable reads by ReadIndex (Raft thesis 6.4). One round runs at a time and serves the reads
+ * that were waiting when it started; later reads must wait for the next round. A lost round is
+ * retried with a new context, and responses to the old one are ignored.
  */
 export class Reads {
   readonly #clock: Clock;
   readonly #init: ReadsInit;
-  /** Random, so that no answer to an earlier life of this process is taken for one of this. */
+  /** Random, so that responses to a previous run of this process are ignored. */
   readonly #prefix: Uint8Array;
   #counter = 0;
   #waiting: Waiter[] = [];
@@ -75,7 +75,7 @@ export class Reads {
     });
   }
 
-  /** Begins a round if none is under way and someone waits. */
+  /** Starts a round if reads are waiting and none is in progress. */
   pump(): void {
     if (this.#round || this.#waiting.length === 0) return;
     this.#round = { key: '', startedAt: 0, waiters: this.#waiting };
@@ -92,7 +92,7 @@ export class Reads {
     if (this.#waiting.length > 0) this.#init.wake();
   }
 
-  /** Indexes of later rounds are not lower, so the list is in order. */
+  /** The list is sorted, because later rounds never have lower indexes. */
   applied(index: number): void {
     while (this.#confirmed.length > 0 && this.#confirmed[0]!.index <= index) {
       const { waiters, index: at } = this.#confirmed.shift()!;
@@ -100,7 +100,7 @@ export class Reads {
     }
   }
 
-  /** To be called every tick. */
+  /** Call on every tick. */
   tick(): void {
     if (!this.#round && this.#waiting.length === 0) return;
     const failure = this.#init.noLeaderError();

@@ -4,25 +4,25 @@ export interface TickerInit {
   readonly tickMs: number;
   /** Called with the number of ticks that have passed. */
   readonly tick: (count: number) => void;
-  /** Whether others wait for what this manager does at a tick: its heartbeats, if it leads. */
+  /** Whether peers depend on this manager's ticks: true for the leader, which sends heartbeats. */
   readonly isUrgent: () => boolean;
-  /** How many ticks may pass until the next one at which anything is to be done. */
+  /** The number of ticks until the next one that has work to do. */
   readonly rest: () => number;
 }
 
 /**
- * Counts ticks of `tickMs` of monotonic time. Those at which nothing is to be done are not waited for, but
- * counted with the next one, or when a message wakes this process up anyway.
+ * Counts ticks of `tickMs` of monotonic time. Idle ticks set no timer: they are counted with the
+ * next tick, or when a message wakes the process anyway.
  *
- * Time in which this process did not run is forgotten. The heartbeats of that time wait in the sockets, and
- * an election timer that ran on without them would depose a leader that is well. For the same reason a late
- * tick waits until they are read.
+ * Time during which the process was stalled is not counted. The heartbeats of that time are still
+ * in the sockets, and an election timer that ignored them would depose a healthy leader. For the
+ * same reason, a late tick waits until the sockets are read.
  */
 export class Ticker {
   readonly #clock: Clock;
   readonly #init: TickerInit;
   #timer: Timer | undefined;
-  /** When the last tick was that is counted, and how many are waited for. */
+  /** The time of the last counted tick, and the number of ticks that the timer waits for. */
   #last = 0;
   #waitsFor = 1;
 
@@ -31,7 +31,7 @@ export class Ticker {
     this.#init = init;
   }
 
-  /** Ticks fall on the beats of what else goes on at rest. */
+  /** Aligns ticks with the other idle timers of the process. */
   start(): void {
     const { tickMs } = this.#init;
     this.#last = this.#clock.monotonic() + untilNextTick(this.#clock, tickMs) - tickMs;
@@ -43,11 +43,11 @@ export class Ticker {
     this.#timer = undefined;
   }
 
-  /** To be called before a message of a peer is handled: from it on, time may count anew. */
+  /** Call before handling a peer's message, which may reset the election timer. */
   wake(): void {
     const { isUrgent, rest, tick, tickMs } = this.#init;
     const passed = this.#passed();
-    // When it is late the timer is about to fire, and knows what to do.
+    // A late timer is about to fire and handles the delay itself.
     if (!this.#timer || passed > this.#waitsFor || isUrgent()) return;
     const ticks = rest();
     if (passed === 0 && ticks === this.#waitsFor) return;
@@ -74,7 +74,7 @@ export class Ticker {
     const passed = Math.max(due, this.#passed());
     this.#last += passed * tickMs;
     const urgent = isUrgent();
-    // Nobody has called for as long as all is well: from now on each tick may be the one that decides.
+    // No message arrived within the normal interval, so any further tick may start an election.
     this.#waitFor(urgent ? rest() : 1);
     if (passed === due || urgent) this.#tick(due);
     else setImmediate(() => this.#tick(1));

@@ -4,14 +4,14 @@ import type { MemberStatus } from '../types.ts';
 
 export interface AddressAnnouncerInit {
   readonly addr: string;
-  /** This manager as the log has it. */
+  /** This manager's member record in the log. */
   readonly self: () => RaftMember | undefined;
   readonly leader: () => MemberStatus | undefined;
-  /** Has the leader note the new address. */
+  /** Asks the leader to record the new address. */
   readonly announce: (leader: MemberStatus, moved: RaftMember) => Promise<unknown>;
 }
 
-/** Sees to it that the log follows when this manager has moved to another address. */
+/** Updates the Raft membership when this manager's address has changed. */
 export class AddressAnnouncer {
   readonly #logger: Logger;
   readonly #init: AddressAnnouncerInit;
@@ -22,7 +22,7 @@ export class AddressAnnouncer {
     this.#init = init;
   }
 
-  /** To be called now and then. */
+  /** Call periodically. */
   check(): void {
     const { addr } = this.#init;
     const self = this.#init.self();

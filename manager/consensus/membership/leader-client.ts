@@ -15,7 +15,7 @@ export interface RemoteComponents extends Dialer {
   readonly clock: Clock;
 }
 
-/** Tells the leader where a member is now. */
+/** Sends a member's current address to the leader. */
 export function announceAddress(
   components: RemoteComponents,
   leader: ManagerAddress,
@@ -24,12 +24,12 @@ export function announceAddress(
   return ask(components, leader, (client, ...call) => client.join(self, ...call));
 }
 
-/** Has the leader remove the member that asks. */
+/** Asks the leader to remove the calling member. */
 export function leave(components: RemoteComponents, leader: ManagerAddress): Promise<void> {
   return ask(components, leader, (client, ...call) => client.leave({}, ...call));
 }
 
-/** Rejects with SWM_FAILED_PRECONDITION unless a manager answers there. */
+/** Rejects with SWM_FAILED_PRECONDITION unless a manager answers at the address. */
 export async function checkHealth(
   components: RemoteComponents,
   remote: ManagerAddress,

@@ -21,22 +21,22 @@ export interface MemberChangesInit {
   readonly checkLeader: () => void;
   readonly status: () => Status;
   readonly isReachable: (raftId: number) => boolean;
-  /** Whether it had the time to answer this leader, and did not. */
+  /** Whether the member has failed to answer this leader in time. */
   readonly isSilent: (raftId: number) => boolean;
-  /** Whether a Raft message of it came in after `at`, in milliseconds of the monotonic clock. */
+  /** Whether a Raft message from the member arrived after `at`, in monotonic milliseconds. */
   readonly heardSince: (raftId: number, at: number) => boolean;
   /** Resolves when the entry is applied; rejects when leadership is lost. */
   readonly propose: (change: ConfChangeV2) => { index: number; applied: Promise<void> };
-  /** Rejects when no manager answers there. */
+  /** Rejects when no manager answers at the member's address. */
   readonly checkHealth: (member: { nodeId: string; addr: string }) => Promise<void>;
-  /** Whether the entry at `index` was applied as a change; the core may void it. */
+  /** Whether the entry at `index` was applied as a change; the core may turn it into a no-op. */
   readonly tookEffect: (index: number) => boolean;
 }
 
 export interface AddRequest {
   readonly nodeId: string;
   readonly addr: string;
-  /** The id that the node believes to have; 0 says that it has no log, undefined that it may. */
+  /** The Raft id that the node claims; 0 if it has no log, undefined if it may have one. */
   readonly raftId?: number;
 }
 
@@ -45,14 +45,14 @@ type CallState = 'open' | 'answered' | 'failed';
 const QUORUM_LOSS_MESSAGE =
   "can't remove member from the raft: this would result in a loss of quorum";
 
-/** A learner this near to the leader is made a voter; the rest reaches it within a round trip. */
+/** A learner within this many entries of the leader is promoted; the rest takes one round trip. */
 const PROMOTE_LAG_MAX = 256;
 const RETRY_MS = 50;
 const RETRIES_MAX = 100;
 
 /**
- * Changes of the membership, at the leader, one after the other. A new member begins as a learner, so
- * that it does not count for the quorum before it has the log (Raft thesis 4.2.1).
+ * Serializes membership changes on the leader. A new member starts as a learner, so that it does
+ * not count towards the quorum before it has the log (Raft thesis 4.2.1).
  */
 export class MemberChanges {
   readonly #components: MemberChangesComponents;
@@ -65,7 +65,7 @@ export class MemberChanges {
     this.#init = init;
   }
 
-  /** Resolves once the node is a member, of whatever kind. */
+  /** Resolves once the node is a learner or a voter. */
   async add(request: AddRequest): Promise<RaftMember> {
     this.#init.checkLeader();
     const isSelf = request.nodeId === this.#init.self.nodeId;
@@ -73,18 +73,19 @@ export class MemberChanges {
     return this.#inTurn(() => this.#add(request));
   }
 
-  /** Throws SWM_FAILED_PRECONDITION when the others would be no quorum. */
+  /** Throws SWM_FAILED_PRECONDITION when the removal would lose the quorum. */
   remove(raftId: number): Promise<void> {
     this.#init.checkLeader();
     return this.#inTurn(() => this.#remove(raftId, true));
   }
 
   /**
-   * Throws SWM_FAILED_PRECONDITION when the members without this one would be no quorum. A member that
-   * died less than an election timeout ago still counts as reachable, and without it the removal could
-   * not be undone. So a quorum of the others must answer a call that is made now, since Raft messages
-   * that arrive now may have been sent by a process that is dead; and it must send Raft messages, since
-   * a manager whose disk has failed still answers calls. Takes about as long as a heartbeat.
+   * Throws SWM_FAILED_PRECONDITION when the remaining members would have no quorum.
+   *
+   * A member that died less than an election timeout ago still counts as reachable, and without it
+   * the removal could not be undone. So a quorum of the others must answer a fresh call, because
+   * Raft messages that arrive now may come from a dead process. It must also send Raft messages,
+   * because a manager with a failed disk still answers calls. Takes about one heartbeat interval.
    */
   async confirmRemoval(raftId: number): Promise<void> {
     const { checkLeader, isSilent, heardSince } = this.#init;
@@ -93,7 +94,7 @@ export class MemberChanges {
     const calls = new Map<number, CallState>();
     const mayAnswer = (id: number) => !isSilent(id) && calls.get(id) !== 'failed';
     const hasAnswered = (id: number) => calls.get(id) === 'answered' && heardSince(id, askedAt);
-    // Ends: each call is answered or fails, and a member is heard or found silent.
+    // Terminates: each call is answered or fails, and each member is heard from or times out.
     for (;;) {
       checkLeader();
       if (!this.#isQuorumWithout(raftId, mayAnswer)) {
@@ -105,7 +106,7 @@ export class MemberChanges {
     }
   }
 
-  /** To be called now and then at the leader: makes voters of learners that have caught up. */
+  /** Promotes learners that have caught up. Call periodically on the leader. */
   promote(): void {
     const hasLearner = this.#components.membership.all().some(({ learner }) => learner);
     if (this.#promoting || !hasLearner) return;
@@ -130,7 +131,7 @@ export class MemberChanges {
       await this.#change(ConfChangeType.UpdateNode, moved);
       return moved;
     }
-    // Whoever lost its log must not speak under the old id, which others have heard votes from.
+    // A member that lost its log must not reuse its id, under which it has already voted.
     if (known) await this.#remove(known.raftId, false);
     const isTaken = (id: number) => membership.isRemoved(id) || membership.get(id) !== undefined;
     const member = { raftId: newRaftId(random, isTaken), nodeId, addr, learner: true };
@@ -141,7 +142,7 @@ export class MemberChanges {
 
   #mayKeepId(known: RaftMember, { raftId }: AddRequest): boolean {
     if (raftId === undefined || raftId === known.raftId) return true;
-    // It asks again because it never got our answer, if it has acknowledged nothing so far.
+    // If the member has acknowledged nothing yet, it is retrying after a lost response.
     const progress = this.#init.status().progress.find(({ id }) => id === known.raftId);
     return known.learner && progress?.match === 0;
   }
@@ -158,7 +159,7 @@ export class MemberChanges {
     logger.info({ member }, 'manager removed from the raft members');
   }
 
-  /** Calls the voters, but for this one and `raftId`, that `calls` does not have yet. */
+  /** Calls the voters that are not in `calls` yet, except this manager and `raftId`. */
   #callVotersExcept(raftId: number, calls: Map<number, CallState>): void {
     const { self, status, checkHealth } = this.#init;
     for (const id of status().confState.voters) {
@@ -193,7 +194,7 @@ export class MemberChanges {
     return learner && this.#components.membership.get(learner.id);
   }
 
-  /** Retries while the core still has another change on its way, e.g. one of an earlier leader. */
+  /** Retries while the core has another change pending, e.g. from an earlier leader. */
   async #change(type: ConfChangeType, member: RaftMember): Promise<void> {
     for (let i = 0; i < RETRIES_MAX; i++) {
       this.#init.checkLeader();

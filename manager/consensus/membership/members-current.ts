@@ -2,13 +2,13 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { deadline } from '../../../common/async/deadline.ts';
 import { SwarmError } from '../../../common/errors.ts';
 
-/** Less than a peer waits for its stream to stand. */
+/** Shorter than a peer's timeout for establishing its stream. */
 const READ_MS = 1_000;
 
 /**
- * Resolves with true when the members that are applied here are all that there are now, which a
- * linearizable `read` makes sure of, and with false when there has been no leader for too long who could
- * say so. Rejects with SWM_UNAVAILABLE when it cannot tell yet.
+ * Resolves with true when a linearizable `read` confirms that the local membership is current, and
+ * with false when the wait for a leader has timed out. Rejects with SWM_UNAVAILABLE when it cannot
+ * tell yet.
  */
 export async function areMembersCurrent(
   clock: Clock,

@@ -12,10 +12,10 @@ export interface MembersViewComponents {
 
 export interface MembersViewInit {
   readonly selfId: number;
-  /** A leader hears from every follower each heartbeat; after this long it takes it for gone. */
+  /** Followers answer every heartbeat; the leader marks one unreachable after this much silence. */
   readonly silenceMs: number;
   readonly leaderId: () => number;
-  /** Whether a stream to the member stands. */
+  /** Whether a stream to the member is established. */
   readonly isUp: (raftId: number) => boolean;
 }
 
@@ -25,7 +25,7 @@ interface Told {
   readonly reachable: boolean;
 }
 
-/** The members with what is known of them now, and word of each change. */
+/** The members with their current status, and change notifications. */
 export class MembersView {
   readonly #components: MembersViewComponents;
   readonly #init: MembersViewInit;
@@ -39,17 +39,17 @@ export class MembersView {
     this.#init = init;
   }
 
-  /** This manager has another role, or another term. */
+  /** Call when this manager's role or term changes. */
   setLeading(leads: boolean): void {
     this.#leadsSince = leads ? this.#components.clock.monotonic() : Number.POSITIVE_INFINITY;
   }
 
-  /** A message of this member came in. */
+  /** Records a message from the member. */
   heard(raftId: number): void {
     this.#heardAt.set(raftId, this.#components.clock.monotonic());
   }
 
-  /** Whether a message of it came in after `at`, in milliseconds of the monotonic clock. */
+  /** Whether a message from the member arrived after `at`, in monotonic milliseconds. */
   heardSince(raftId: number, at: number): boolean {
     return (this.#heardAt.get(raftId) ?? Number.NEGATIVE_INFINITY) > at;
   }
@@ -61,8 +61,8 @@ export class MembersView {
   }
 
   /**
-   * Whether another member had the time to answer this leader, and did not. Followers do not talk to each
-   * other, so silence from before the election says nothing.
+   * Whether a member has failed to answer this leader in time. Followers do not talk to each other,
+   * so silence before the election is ignored.
    */
   isSilent(raftId: number): boolean {
     const lately = this.#lately();
@@ -83,7 +83,7 @@ export class MembersView {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Tells the listeners if anything is different from what they were told last. */
+  /** Notifies the listeners if anything changed since the last notification. */
   refresh(): void {
     if (!this.#isNew()) return;
     for (const listener of [...this.#listeners]) {
@@ -99,7 +99,7 @@ export class MembersView {
     return this.#components.clock.monotonic() - this.#init.silenceMs;
   }
 
-  /** Once each tick, so it looks at no more than it must: records of members are replaced, not changed. */
+  /** Runs on every tick, so it is cheap: member records are immutable and compared by identity. */
   #isNew(): boolean {
     const leaderId = this.#init.leaderId();
     const now = this.#components.membership.all().map((member) => ({

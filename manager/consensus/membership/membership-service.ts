@@ -17,10 +17,10 @@ import {
   running,
 } from '../transport/raft-service.ts';
 
-/** Joining and leaving. The leader serves it; others say where the leader is. */
+/** The join and leave RPCs. The leader serves them; other managers redirect to it. */
 export function createRaftMembershipService(
   components: RaftServiceComponents & {
-    /** Throws when the release of a node is too old for a member. */
+    /** Throws when a node's release is too old for a Raft member. */
     readonly checkLevel?: (nodeId: string, featureLevel: number | undefined) => void;
   },
 ): RaftMembershipServiceServer {
@@ -50,7 +50,7 @@ function atLeader<Q, R>(
     const run = async () => {
       const consensus = running(components);
       if (!consensus.isLeader) throw elsewhere(consensus);
-      // Others may not have heard yet of who became a manager, nor may one that leads no longer.
+      // A follower or a deposed leader may not know of a recent promotion yet.
       await consensus.readIndex();
       const { nodeId } = checkManager(components, call);
       return handle(consensus, nodeId, call.request, call);
@@ -73,7 +73,7 @@ function elsewhere(consensus: Consensus): SwarmError {
   return new SwarmError('SWM_NOT_LEADER', `The leader is the manager at ${leader.addr}.`);
 }
 
-/** Puts the address the call came from in place of a host that means "all of mine". */
+/** Replaces a wildcard host with the source address of the call. */
 export function reachableAddr(addr: string, peer: string): string {
   const port = addr.slice(addr.lastIndexOf(':') + 1);
   const host = hostOf(addr);

@@ -2,8 +2,8 @@ import { type ConfChangeSingle, ConfChangeType } from 'raft-ts';
 import type { RaftMember, RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 
 /**
- * Who the members are, as the applied log says. Beside the configuration of the core it knows node
- * ids and addresses, and the ids that were removed: those never come back.
+ * The Raft membership according to the applied log. It adds node ids and addresses to the core's
+ * configuration, and records removed ids, which are never reused.
  */
 export class Membership {
   readonly #members = new Map<number, RaftMember>();
@@ -42,7 +42,7 @@ export class Membership {
     for (const raftId of record.removed) this.#removed.add(raftId);
   }
 
-  /** One change of a committed entry; `context` says who the added or updated member is. */
+  /** Applies one change of a committed entry; `context` describes the added or updated member. */
   apply(change: ConfChangeSingle, context: RaftMember | undefined): void {
     const { nodeId: raftId, type } = change;
     if (type === ConfChangeType.RemoveNode) {

@@ -4,8 +4,8 @@ import type { Random } from '../../../common/random.ts';
 const BITS = 52;
 
 /**
- * A Raft id that nobody has or had: random in [1, 2^52). An id is never used twice, because a member
- * that lost its disk under an id that others remember could break promises it does not know of.
+ * An unused Raft id, random in [1, 2^52). Ids are never reused: a member that lost its disk could
+ * contradict the votes and acknowledgements it made under its old id.
  */
 export function newRaftId(random: Random, isTaken: (raftId: number) => boolean): number {
   for (;;) {

@@ -19,21 +19,21 @@ export interface SnapshotExchangeComponents extends Dialer {
 export interface SnapshotExchangeInit {
   readonly selfAddr: string;
   readonly locate: (raftId: number) => ManagerAddress | undefined;
-  /** How a transfer went; exactly once for each. */
+  /** Reports the result of a transfer, exactly once. */
   readonly report: (raftId: number, ok: boolean) => void;
-  /** Hands the message to the core and has it handled at once. */
+  /** Passes the message to the core, which handles it immediately. */
   readonly step: (message: Message) => void;
   readonly signal: AbortSignal;
 }
 
-/** Snapshots on their way between managers. */
+/** Sends and receives snapshots between managers. */
 export class SnapshotExchange {
   readonly #components: SnapshotExchangeComponents;
   readonly #init: SnapshotExchangeInit;
   readonly #sending = new Map<number, number>();
-  /** Complete on disk, and not yet taken by the core or refused. */
+  /** Snapshots that are complete on disk, and that the core has not accepted or rejected yet. */
   readonly #received = new Map<string, ReceivedSnapshot>();
-  /** On their way to the state machine, in order. */
+  /** Snapshots queued for the state machine, in order. */
   readonly #adopted: ReceivedSnapshot[] = [];
 
   constructor(components: SnapshotExchangeComponents, init: SnapshotExchangeInit) {
@@ -41,12 +41,12 @@ export class SnapshotExchange {
     this.#init = init;
   }
 
-  /** The lowest index of a snapshot on its way: its receiver will need the entries behind it. */
+  /** The lowest index of a snapshot being sent: its receiver will need the entries after it. */
   get lowestIndex(): number {
     return Math.min(...this.#sending.values());
   }
 
-  /** Sends the data of a MsgSnap, beside everything else. */
+  /** Sends the data of a MsgSnap in the background. */
   send(message: Message): void {
     const { tail, snapshots, logger } = this.#components;
     const { to, snapshot } = message;
@@ -78,7 +78,7 @@ export class SnapshotExchange {
       .catch((err) => logger.debug({ err }, 'failed to remove old snapshot data'));
   }
 
-  /** Resolves once the core has decided about the snapshot. */
+  /** Resolves once the core has accepted or rejected the snapshot. */
   async receive(
     between: StreamPeers,
     stream: AsyncIterable<RaftSnapshotChunk>,
@@ -94,7 +94,7 @@ export class SnapshotExchange {
     received.held.release();
   }
 
-  /** The core makes this snapshot the start of its log. Its data are held until it `isInUse`. */
+  /** The core makes this snapshot the start of its log. Its data is held until it `isInUse`. */
   adopt(message: Message): SnapshotManifest {
     const key = keyOf(message);
     const received = this.#received.get(key);

@@ -7,8 +7,8 @@ export interface FrameOptions extends Pacing {
 }
 
 /**
- * Packs pieces of any size, each behind its length, into chunks of `chunkBytes`; only the last one is
- * smaller. Gives the event loop a turn every few milliseconds, whatever the source does.
+ * Packs length-prefixed pieces of any size into chunks of `chunkBytes`; only the last chunk is
+ * smaller. Yields to the event loop every few milliseconds, even if the source never does.
  */
 export async function* frame(
   pieces: AsyncIterable<Uint8Array>,
@@ -37,7 +37,7 @@ export async function* frame(
   if (used > 0) yield chunk.subarray(0, used);
 }
 
-/** The pieces that `frame` packed. Throws a RangeError when the last one is cut short. */
+/** The pieces that `frame` packed. Throws a RangeError when the last one is truncated. */
 export async function* unframe(chunks: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array> {
   let rest: Buffer[] = [];
   let size = 0;

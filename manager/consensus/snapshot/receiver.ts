@@ -10,11 +10,11 @@ import type { HeldSnapshot, SnapshotStore } from './store.ts';
 export interface ReceivedSnapshot {
   readonly message: Message;
   readonly manifest: SnapshotManifest;
-  /** To be released when the log has adopted the snapshot, or the core did not want it. */
+  /** Release it when the log has adopted the snapshot or the core has rejected it. */
   readonly held: HeldSnapshot;
 }
 
-/** Raft ids of those that the stream connects. */
+/** The Raft ids of both ends of the stream. */
 export interface StreamPeers {
   readonly from: number;
   readonly to: number;
@@ -22,7 +22,7 @@ export interface StreamPeers {
 
 const CHUNK_TIMEOUT_MS = 15_000;
 
-/** Stores the chunks of an incoming snapshot under a new id. Throws when the stream breaks off. */
+/** Stores the chunks of an incoming snapshot under a new id. Throws if the stream ends early. */
 export async function receiveSnapshot(
   components: { readonly clock: Clock; readonly snapshots: SnapshotStore },
   { from, to }: StreamPeers,

@@ -16,15 +16,12 @@ export interface SnapshotTransfer {
   readonly chunks: AsyncIterable<Buffer>;
 }
 
-/**
- * A transfer may take as long as it needs, as long as it moves: no chunk, and not the confirmation at
- * the end, may take longer than this.
- */
+/** Timeout for each chunk and for the final confirmation; the whole transfer has none. */
 const CHUNK_TIMEOUT_MS = 10_000;
 
 /**
- * Sends a snapshot on a connection of its own, so that heartbeats do not wait behind it. Resolves once
- * the receiver has all of it on disk and its core has seen the message.
+ * Sends a snapshot on a separate connection, so that it does not delay heartbeats. Resolves once
+ * the receiver has stored all of it and its core has seen the message.
  */
 export async function sendSnapshot(
   components: Dialer & { readonly clock: Clock },
@@ -89,7 +86,7 @@ async function* withLast(
   yield { data: held ?? Buffer.alloc(0), last: true };
 }
 
-/** Resolves when the stream took the chunk, or is over: then the answer says why. */
+/** Resolves when the stream accepts the chunk or ends; if it ends, the response has the reason. */
 function write(
   call: ClientWritableStream<RaftSnapshotChunk>,
   chunk: RaftSnapshotChunk,

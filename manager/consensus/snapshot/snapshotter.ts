@@ -33,7 +33,7 @@ export interface SnapshotterInit {
   readonly failed: (error: unknown) => void;
 }
 
-/** The state as of now: what the applied log up to `index` leads to. */
+/** The state after applying the log up to `index`. */
 export interface AppliedState {
   readonly index: number;
   readonly term: number;
@@ -41,20 +41,20 @@ export interface AppliedState {
   readonly membership: RaftMembership;
 }
 
-/** A state, and what `StateMachine.restore` makes it of. */
+/** A state, with the pieces that `StateMachine.restore` rebuilds it from. */
 export interface Capture {
   readonly state: AppliedState;
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
-/** Entries above this are worth a snapshot, once there are more than the policy keeps. */
+/** Log size that triggers a snapshot, once there are more entries than the policy keeps. */
 const LOG_BYTES_MAX = 64 * 1024 * 1024;
-/** The log is in memory: above this a snapshot is due, however few the entries are. */
+/** Log size that triggers a snapshot regardless of entry count, because the log is in memory. */
 const LOG_BYTES_HARD_MAX = 96 * 1024 * 1024;
-/** What may be kept for followers beyond the policy. */
+/** Maximum bytes kept for followers beyond the policy. */
 const KEEP_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Takes snapshots by policy, beside the running log, and frees the entries they make superfluous. */
+/** Takes snapshots in the background according to the policy, and compacts the log. */
 export class Snapshotter {
   readonly #components: SnapshotterComponents;
   readonly #init: SnapshotterInit;
@@ -79,7 +79,7 @@ export class Snapshotter {
     return tail.bytes > LOG_BYTES_MAX && since > this.#policy.keep;
   }
 
-  /** To be called between two applies: the state machine's pieces are those of this moment. */
+  /** Call between two applies: it captures the state machine at that moment. */
   take(state: AppliedState): Promise<void> {
     if (this.#running) return this.#running;
     const pieces = this.#components.stateMachine.snapshot();
@@ -110,7 +110,7 @@ export class Snapshotter {
 
   async #adopt(manifest: SnapshotManifest): Promise<boolean> {
     const { disk, tail } = this.#components;
-    // A newer one may have come from the leader meanwhile.
+    // The leader may have sent a newer snapshot meanwhile.
     if (manifest.index <= (tail.manifest?.index ?? 0)) return false;
     await disk.write({ snapshot: manifest, sync: true });
     tail.setSnapshot(manifest);
@@ -118,7 +118,7 @@ export class Snapshotter {
     return true;
   }
 
-  /** Keeps what the policy says, and somewhat more for followers that are on their way. */
+  /** Keeps the entries that the policy requires, plus some for followers that are catching up. */
   #compactTo(index: number): number {
     const { tail } = this.#components;
     const byPolicy = index - this.#policy.keep;

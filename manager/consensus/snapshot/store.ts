@@ -10,11 +10,11 @@ export interface SnapshotStoreComponents extends Pacing {
 }
 
 export interface SnapshotStoreInit {
-  /** Bytes per stored value, which is also a message when a snapshot is sent. */
+  /** Bytes per stored value, and per message when a snapshot is sent. */
   readonly chunkBytes?: number;
 }
 
-/** A snapshot that is kept on disk while someone reads or writes it. */
+/** A snapshot that stays on disk while it is being read or written. */
 export interface HeldSnapshot {
   readonly id: string;
   release(): void;
@@ -23,8 +23,8 @@ export interface HeldSnapshot {
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * The data of snapshots, as chunks on disk. A snapshot's chunks stay as long as it is the log's
- * current one or somebody holds it; `collect` removes the others.
+ * Snapshot data, as chunks on disk. A snapshot's chunks are kept while it is the log's current
+ * snapshot or is held; `collect` removes the rest.
  */
 export class SnapshotStore {
   readonly #pacing: Pacing;
@@ -53,7 +53,7 @@ export class SnapshotStore {
     return { id, release };
   }
 
-  /** A new snapshot's name, held by the caller until a manifest names it. */
+  /** A new snapshot id, held by the caller until a manifest references it. */
   holdNew(): HeldSnapshot {
     return this.hold(Buffer.from(this.#random.bytes(8)).toString('hex'));
   }
@@ -81,7 +81,7 @@ export class SnapshotStore {
     for (let n = 0; n < manifest.chunks; n++) yield await this.#disk.getChunk(manifest.id, n);
   }
 
-  /** The pieces as the state machine gave them. */
+  /** The pieces as the state machine produced them. */
   pieces(manifest: SnapshotManifest): AsyncGenerator<Uint8Array> {
     return unframe(this.chunks(manifest));
   }

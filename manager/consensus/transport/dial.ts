@@ -5,29 +5,29 @@ import { RaftClient, RaftMembershipServiceClient } from '../../../proto/gen/swar
 /** How to connect to a manager. */
 export interface Dialing {
   readonly credentials: ChannelCredentials;
-  /** Beside those that all connections between managers have. */
+  /** Added to the options that all connections between managers share. */
   readonly options?: ClientOptions;
 }
 
 export interface Dialer {
   /**
-   * For a connection to the manager `nodeId`, which is empty when only its address is known. Asked for
-   * each connection, so that a renewed certificate is used from then on.
+   * Settings for a connection to the manager `nodeId`, which is empty if only the address is known.
+   * Called for each connection, so that a renewed certificate takes effect.
    */
   dial(nodeId: string): Dialing;
 }
 
-/** A manager and where it is. */
+/** A manager's node id and address. */
 export interface ManagerAddress {
   readonly nodeId: string;
   readonly addr: string;
 }
 
 /**
- * Options of gRPC connections between managers. By keepalive, a connection that is dead without having
- * been closed is noticed. A manager that waits for a processor must not be taken for that: it would have
- * to connect anew, which takes it more time than an answer. Each client has its own connection: one of
- * gRPC's shared pool may be waiting out the backoff of somebody else's failure.
+ * gRPC options for connections between managers. Keepalive detects dead connections, but must
+ * tolerate a CPU-starved manager, for which reconnecting costs more than answering. Each client has
+ * its own connection, because one from gRPC's shared pool may be in backoff after another client's
+ * failure.
  */
 export const MANAGER_CONNECTION: ClientOptions = {
   ...GRPC_OPTIONS,

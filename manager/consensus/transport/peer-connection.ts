@@ -10,21 +10,21 @@ import { isRemovedFromSwarm } from '../../rpc/removed-node.ts';
 import { type Dialer, type ManagerAddress, raftClient } from './dial.ts';
 import { FROM_KEY, MEMBER_REMOVED, SENDER_ADDR_KEY, TO_KEY } from './raft-metadata.ts';
 
-/** Why a connection ended, as far as it matters here. */
+/** Why a connection ended. */
 export type ConnectionEnd =
-  /** The peer says that this manager is no member any more. */
+  /** The peer reports that this manager is no longer a member. */
   | 'removed'
-  /** The peer's host answered, and nobody listens there: the process is gone. */
+  /** The peer's host refused the connection: the process has exited. */
   | 'refused'
-  /** It did not stand in time. */
+  /** The stream was not established in time. */
   | 'late'
   | 'lost';
 
 export interface PeerConnectionEvents {
   up(): void;
-  /** The stream takes messages again. */
+  /** The stream accepts messages again. */
   drain(): void;
-  /** Called once, also when it never was up, but not after `close`. */
+  /** Called once, even if the stream was never established, but not after `close`. */
   end(reason: ConnectionEnd, error: ServiceError): void;
 }
 
@@ -34,15 +34,15 @@ export interface PeerConnectionComponents extends Dialer {
 
 export interface PeerConnectionInit {
   readonly place: ManagerAddress;
-  /** Raft ids of both ends, and where the peer reaches this one. */
+  /** The Raft ids of both ends, and this manager's address. */
   readonly from: number;
   readonly to: number;
   readonly fromAddr: string;
-  /** Within which the stream must stand. */
+  /** Timeout for establishing the stream. */
   readonly limitMs: number;
 }
 
-/** One attempt at a stream to a peer, from its start to its end. Never used again after that. */
+/** One attempt at a stream to a peer. Not reusable. */
 export class PeerConnection {
   readonly #client: RaftClient;
   readonly #call: ClientDuplexStream<RaftMessageBatch, RaftStreamAck>;
@@ -83,7 +83,7 @@ export class PeerConnection {
     call.on('end', () => end(endedByPeer()));
   }
 
-  /** False when the peer does not keep up: wait for `drain`. */
+  /** Returns false on backpressure: wait for `drain`. */
   write(messages: readonly RaftMessage[]): boolean {
     return this.#call.write({ messages });
   }
@@ -99,7 +99,7 @@ export class PeerConnection {
 
 function endReason(error: ServiceError): ConnectionEnd {
   if (error.code === status.NOT_FOUND && error.details === MEMBER_REMOVED) return 'removed';
-  // Its node is no member of the swarm: then its calls do not get as far as Raft.
+  // Calls from a node that was removed from the swarm are refused before they reach Raft.
   if (error.code === status.PERMISSION_DENIED && isRemovedFromSwarm(error.details)) {
     return 'removed';
   }

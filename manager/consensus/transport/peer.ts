@@ -14,13 +14,13 @@ export interface PeerComponents extends Dialer {
 }
 
 export interface PeerEvents {
-  /** It became reachable, or stopped to be. */
+  /** The peer became reachable or unreachable. */
   reachability(raftId: number): void;
-  /** Messages to it were lost. */
+  /** Messages to the peer were lost. */
   unreachable(raftId: number): void;
-  /** Nobody listens at its address: it does not run. */
+  /** The peer's host refused the connection: the process is not running. */
   refused(raftId: number): void;
-  /** It says that this manager was removed. */
+  /** The peer reports that this manager was removed. */
   removed(): void;
 }
 
@@ -34,20 +34,20 @@ export interface PeerInit {
 
 const QUEUE_MAX = 4096;
 const BATCH_BYTES = 1024 * 1024;
-/** How long the news of a commit waits for an append to travel with. */
+/** How long a commit notification waits to piggyback on an append. */
 const COMMIT_DELAY_MS = 2;
 const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 1000;
 /**
- * How long a stream may take to stand. A host with too much to do may need longer for the handshakes, and
- * would never come to an end if each attempt were cut short: so each gets twice the time of the last.
+ * Timeout for establishing a stream. It doubles after each timeout, because an overloaded host
+ * might otherwise never finish the handshakes.
  */
 const ESTABLISH_MIN_MS = 3_000;
 const ESTABLISH_MAX_MS = 12_000;
 
 /**
- * The messages to one peer, over one stream that is made again whenever it ends. The messages of one
- * event loop turn leave together. Nothing is kept for a peer that is away: Raft repeats itself.
+ * Sends messages to one peer over a stream that reconnects whenever it ends. Messages of one event
+ * loop turn are batched. Nothing is buffered for an unreachable peer, because Raft retransmits.
  */
 export class Peer {
   readonly raftId: number;
@@ -61,8 +61,9 @@ export class Peer {
   #queue: RaftMessage[] = [];
   #queueSizes: number[] = [];
   /**
-   * An append without entries. Whoever has had an answer often writes again: then the next append has its
-   * news, and neither it nor its acknowledgement is in the way of that write.
+   * A delayed commit notification (an append without entries). Clients often write again right
+   * after a response; the next append then carries the commit index, and neither this message nor
+   * its acknowledgement delays that write.
    */
   #commit: Message | undefined;
   #commitTimer: Timer | undefined;
@@ -81,7 +82,7 @@ export class Peer {
     this.#connect();
   }
 
-  /** Whether the stream to it stands. */
+  /** Whether the stream is established. */
   get up(): boolean {
     return this.#up;
   }
@@ -94,7 +95,7 @@ export class Peer {
     return this.#nodeId;
   }
 
-  /** Goes to the new place at once. */
+  /** Reconnects to the new address immediately. */
   moveTo({ nodeId, addr }: ManagerAddress): void {
     if (this.#closed || (nodeId === this.#nodeId && addr === this.#addr)) return;
     this.#nodeId = nodeId;
@@ -104,8 +105,8 @@ export class Peer {
   }
 
   /**
-   * There is a sign of life of it: if it waits to connect again, it need not wait any longer, and an attempt
-   * that has gone on for long may have begun when nobody was there.
+   * Call when the peer is known to be alive. Skips the reconnect backoff, and restarts a
+   * long-running attempt, which may have started while the peer was down.
    */
   wake(): void {
     const age = this.#components.clock.monotonic() - this.#connectingSince;
@@ -135,7 +136,10 @@ export class Peer {
     }
   }
 
-  /** Somebody there waits for the news of a commit. While entries are under way, theirs is soon to come. */
+  /**
+   * Sends the delayed commit notification for a caller waiting on the peer, unless uncommitted
+   * entries will trigger one soon.
+   */
   tellCommit(): void {
     if (!this.#commit || isBehind(this.#commit)) return;
     this.#releaseCommit();
@@ -214,7 +218,7 @@ export class Peer {
     if (reason === 'refused') events.refused(this.raftId);
     if (this.#closed || reason === 'removed') return;
     if (reason === 'late') this.#establishMs = Math.min(ESTABLISH_MAX_MS, 2 * this.#establishMs);
-    // The first attempt after a loss is made at once: it tells a dead process from a lost connection.
+    // The first reconnect is immediate: it distinguishes a dead process from a lost connection.
     const backoff = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
     const delay = wasUp ? 0 : backoff * (0.5 + random.float() / 2);
     if (!wasUp) this.#failures++;
@@ -236,10 +240,10 @@ export class Peer {
   }
 }
 
-/** Whether entries are under way that are not committed yet: their commit will be told as well. */
+/** Whether uncommitted entries are in flight; their commit will send a notification too. */
 const isBehind = (append: Message): boolean => append.commit < append.index;
 
-/** Whether `later` says all that `append` says, to a follower whose log agrees so far. */
+/** Whether `later` supersedes `append`, for a follower whose log matches so far. */
 function includes(later: Message, append: Message): boolean {
   return later.term === append.term && later.index >= append.index && later.commit >= append.commit;
 }

@@ -13,7 +13,7 @@ import type { Consensus } from '../consensus.ts';
 import type { PeerIdentity } from '../peer-gate.ts';
 import { FROM_KEY, SENDER_ADDR_KEY, TO_KEY } from './raft-metadata.ts';
 
-/** Who calls, as its certificate says. */
+/** The caller's identity, from its certificate. */
 export interface Caller {
   readonly nodeId: string;
   readonly role: NodeRole;
@@ -26,12 +26,12 @@ export interface AnyCall {
 }
 
 export interface RaftServiceComponents {
-  /** Undefined while this node is no manager yet: it then answers health checks only. */
+  /** Undefined until this node is a manager; until then it answers only health checks. */
   consensus(): Consensus | undefined;
   callerOf(call: AnyCall): Caller;
 }
 
-/** What managers ask of each other. */
+/** The Raft RPCs between managers. */
 export function createRaftService(components: RaftServiceComponents): RaftServer {
   return {
     streamMessages: (call) => void receiveMessages(components, call),
@@ -54,7 +54,7 @@ export function createRaftService(components: RaftServiceComponents): RaftServer
   };
 }
 
-/** Throws SWM_PERMISSION_DENIED unless a manager calls. */
+/** Throws SWM_PERMISSION_DENIED unless the caller is a manager. */
 export function checkManager(components: RaftServiceComponents, call: AnyCall): Caller {
   const caller = components.callerOf(call);
   if (caller.role === NodeRole.MANAGER) return caller;
@@ -87,7 +87,7 @@ async function receiveMessages(
       call.end();
     });
     call.on('cancelled', over);
-    // The first word of the server: the stream stands.
+    // The server's first message signals that the stream is established.
     call.write({});
   } catch (error) {
     end(error);

@@ -12,18 +12,17 @@ export interface TransportInit {
 const RESOLVE_TIMEOUT_MS = 2000;
 
 /**
- * The peers of this manager. It connects to every member ahead of time, so that an election does not
- * begin with handshakes, and to an unknown sender where that says it is, or where another member
- * says it is.
+ * The peers of this manager. It connects to every member in advance, so that elections do not wait
+ * for handshakes. An unknown sender is reached at the address that it or another member reports.
  */
 export class Transport {
   readonly #components: PeerComponents;
   readonly #init: TransportInit;
   readonly #peers = new Map<number, Peer>();
-  /** Where peers said themselves that they are: newer than what the log says. */
+  /** Addresses that peers reported themselves, which are newer than the log's. */
   readonly #hints = new Map<number, ManagerAddress>();
   readonly #resolving = new Set<number>();
-  /** Addresses as the log says, to see when it has news. */
+  /** Addresses from the log, kept to detect changes. */
   readonly #recorded = new Map<number, string>();
   #closed = false;
 
@@ -49,7 +48,7 @@ export class Transport {
     }
   }
 
-  /** A peer that called us told where it is. */
+  /** Records the address that a calling peer reported. */
   hint(raftId: number, place: ManagerAddress): void {
     if (this.#closed || !place.addr || raftId === this.#init.self.raftId) return;
     this.#hints.set(raftId, place);
@@ -78,7 +77,7 @@ export class Transport {
     return this.#peers.get(raftId)?.up ?? false;
   }
 
-  /** Where the peer is now, as far as known. */
+  /** The peer's latest known address. */
   locate(raftId: number): ManagerAddress | undefined {
     const peer = this.#peers.get(raftId);
     return peer && { nodeId: peer.nodeId, addr: peer.addr };
@@ -100,7 +99,9 @@ export class Transport {
     this.#peers.set(raftId, new Peer(this.#components, { raftId, ...place, self, events }));
   }
 
-  /** Asks the members in turn. The message that needs the answer is lost; Raft sends another. */
+  /**
+   * Asks the members in turn for the address. The triggering message is dropped; Raft retransmits.
+   */
   #resolve(raftId: number): void {
     if (this.#resolving.has(raftId)) return;
     this.#resolving.add(raftId);

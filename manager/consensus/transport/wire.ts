@@ -16,7 +16,7 @@ const NO_CONF_STATE: RaftConfState = {
   autoLeave: false,
 };
 
-/** Types that a peer may send. The others are a node's talk with itself. */
+/** Message types that a peer may send. The others are local to a node. */
 const FROM_PEERS: ReadonlySet<number> = new Set([
   MessageType.App,
   MessageType.AppResp,
@@ -32,7 +32,7 @@ const FROM_PEERS: ReadonlySet<number> = new Set([
   MessageType.PreVoteResp,
 ]);
 
-/** The data of a snapshot, which is its membership, travel as the context of the message. */
+/** A snapshot's data, which is its membership, is sent as the message's context. */
 export function toWire(message: Message): RaftMessage {
   const { snapshot } = message;
   return {
@@ -52,7 +52,7 @@ export function toWire(message: Message): RaftMessage {
   };
 }
 
-/** Undefined for a message that no peer has a reason to send. */
+/** Undefined for a message that a peer must not send. */
 export function fromWire(message: RaftMessage): Message | undefined {
   if (!FROM_PEERS.has(message.type) || message.to === 0 || message.from === 0) return undefined;
   const isSnapshot = message.type === MessageType.Snap;
@@ -75,7 +75,7 @@ export function fromWire(message: RaftMessage): Message | undefined {
   };
 }
 
-/** Bytes on the wire, near enough to keep batches below a limit. */
+/** Approximate size on the wire, for limiting batches. */
 export function wireSize(message: Message): number {
   let size = 64 + (message.context?.length ?? 0);
   for (const entry of message.entries) size += 16 + (entry.data?.length ?? 0);
