@@ -4,6 +4,7 @@ import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService as MembershipService } from '../proto/gen/swarm/raft.ts';
 import { writeBackup } from './backup/write-backup.ts';
+import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import {
   type ExternalCaComponents,
   formatUnlockKey,
@@ -11,7 +12,6 @@ import {
   type KeyFile,
   unlockKeyOf,
 } from './ca/index.ts';
-import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import type { Consensus, MemberStatus } from './consensus/index.ts';
 import {
   type ControlContext,

@@ -124,7 +124,9 @@ class Admission {
   /** The store may not have yet what the certificate says: a role that is new, or a node. */
   async #lookAgain(metadata: Metadata, proceed: (metadata: Metadata) => void): Promise<void> {
     try {
-      await this.#components.nodeAccess.catchUp().catch((error) => Promise.reject(undecided(error)));
+      await this.#components.nodeAccess
+        .catchUp()
+        .catch((error) => Promise.reject(undecided(error)));
       const objection = this.#objection(metadata);
       if (objection === undefined) this.#admit(metadata, proceed);
       else this.#refuse(objection);

@@ -105,8 +105,7 @@ async function enrollAt(
     await usable(components, files, clocks, signal);
     return files;
   } catch (error) {
-    // TLS uses the system clock, which may be wrong even if the injected clock matches the
-    // managers'.
+    // TLS uses the system clock, which may be wrong even if the check above found no skew.
     if (TIME_ERRORS.test(errorMessage(error))) await checkValidities(clock, rootCaPem, clocks);
     throw error;
   } finally {

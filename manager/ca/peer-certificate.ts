@@ -21,9 +21,7 @@ export function peerCertificate(
       socket.destroy();
       reject(new SwarmError('SWM_UNAVAILABLE', `TLS handshake with ${addr} failed: ${reason}`));
     };
-    const timer = clock.setTimer(TIMEOUT_MS, () =>
-      fail(`no answer within ${TIMEOUT_MS / 1000} s`),
-    );
+    const timer = clock.setTimer(TIMEOUT_MS, () => fail(`no answer within ${TIMEOUT_MS / 1000} s`));
     socket.on('error', (error) => fail(error.message));
     socket.once('secureConnect', () => {
       const { raw } = socket.getPeerCertificate();

@@ -81,7 +81,8 @@ export class RootRotator implements Startable {
       rootCa &&
       nextRotationStep(rootCa, tx.all('node'), {
         limit: now < this.#nextBatchAt ? 0 : BATCH,
-        wasMarkedRecently: (nodeId) => now - (this.#told.get(nodeId) ?? -Infinity) < RECENTLY_MARKED_MS,
+        wasMarkedRecently: (nodeId) =>
+          now - (this.#told.get(nodeId) ?? -Infinity) < RECENTLY_MARKED_MS,
       })
     );
   }

@@ -45,15 +45,14 @@ export class Consensus implements ConsensusApi, Startable {
   readonly #ticker: Ticker;
   #ticks = 0;
   #stopping: Promise<void> | undefined;
-  /** Why this manager takes no part any more, if so. */
+  /** Why Raft stopped on this manager, if it did. */
   #ended: SwarmError | undefined;
-  /** Its disk failed, and since nobody else has a vote, what it has applied is all that there is. */
+  /** The disk failed, but this is the only voter, so its applied state is still current. */
   #readsAlone = false;
 
   /**
-   * Opens the log in `init.dir`, or begins one as `init` says. Nothing runs before `start`. Rejects
-   * with SWM_FAILED_PRECONDITION when there is none and none is to be begun, SWM_LOCKED without the
-   * right key, SWM_DAMAGED when it is damaged.
+   * Opens the log in `init.dir`, or creates one if `init` says so. Nothing runs before `start`.
+   * Rejects with SWM_FAILED_PRECONDITION (no log), SWM_LOCKED (wrong key) or SWM_DAMAGED.
    */
   static async open(components: ConsensusComponents, init: ConsensusInit): Promise<Consensus> {
     const vault = new Vault(components);
@@ -217,7 +216,6 @@ export class Consensus implements ConsensusApi, Startable {
     return this.#replica.capture();
   }
 
-  /** For metrics. */
   stats(): ConsensusStats {
     const { loop, logStart } = this.#replica;
     const { term, commit } = loop.status().hardState;
@@ -226,12 +224,12 @@ export class Consensus implements ConsensusApi, Startable {
     return { term, commitIndex: commit, appliedIndex, lastIndex, ...logStart, pendingBytes };
   }
 
-  /** The state of the core, for people. */
+  /** The core's state as human-readable text. */
   describe(): string {
     return describeStatus(this.#replica.loop.status());
   }
 
-  /** Throws when something that must always hold of the core does not. For simulations. */
+  /** Throws when an invariant of the core is violated. For simulations. */
   assertInvariants(): void {
     this.#replica.loop.assertInvariants();
   }
@@ -318,7 +316,7 @@ export class Consensus implements ConsensusApi, Startable {
     if (fault) this.#fail(new Error(fault));
   }
 
-  /** While all is well, a leader has to send heartbeats, and the others miss none. */
+  /** Ticks until the next heartbeat is due (leader) or overdue (follower). */
   #ticksAtRest(): number {
     const { confState, isRaftLeader, lead } = this.#replica.loop;
     if (lead === 0 || this.#transfer.active || confState.learners.length > 0) return 1;
@@ -349,7 +347,7 @@ export class Consensus implements ConsensusApi, Startable {
     this.#init.onRemoved?.();
   }
 
-  /** Nothing is promised from here on; heartbeats need no disk, so that another can take over first. */
+  /** Acknowledges nothing more. Heartbeats need no disk, so leadership is transferred first. */
   #onDiskFailed(error: unknown): void {
     if (this.#ended || this.#stopping) return;
     this.#components.logger.error({ err: error }, 'the raft log cannot be written');
@@ -369,7 +367,7 @@ export class Consensus implements ConsensusApi, Startable {
     this.#init.onFailure?.(ended);
   }
 
-  /** From here on this manager neither votes nor acknowledges, and says so. */
+  /** Stops voting and acknowledging, and fails pending calls with `reason`. */
   #end(reason: SwarmError): void {
     this.#ended ??= reason;
     this.#ticker.stop();
@@ -377,11 +375,11 @@ export class Consensus implements ConsensusApi, Startable {
     this.#leadership.lost();
     this.#reads.close(reason);
     this.#transfer.close(reason);
-    // Those who wait for a leader are told as well: nobody leads here any more.
+    // Also wakes callers that are waiting for a leader.
     this.#replica.view.refresh();
   }
 
-  /** If there is somebody to take over; the core gives up after an election timeout. */
+  /** Transfers leadership if there is another voter; the core aborts after an election timeout. */
   async #handOver(): Promise<void> {
     const { loop } = this.#replica;
     if (!loop.isRaftLeader || loop.confState.voters.length < 2) return;

@@ -232,7 +232,9 @@ export class Orchestrator implements Startable {
     entry.timer?.cancel();
     entry.timer = undefined;
     if (at === Infinity || this.#stopped) return;
-    entry.timer = clock.setTimer(Math.max(0, at - clock.monotonic()), () => this.#lookAt(serviceId));
+    entry.timer = clock.setTimer(Math.max(0, at - clock.monotonic()), () =>
+      this.#lookAt(serviceId),
+    );
   }
 }
 

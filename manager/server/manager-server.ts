@@ -28,7 +28,9 @@ export function createManagerServer(
   const openCalls = new OpenCalls();
   onAccessRevoked(store, () => openCalls.review());
   const anonymousRateLimit = new AnonymousRateLimit(clock);
-  const interceptors = [authorizationInterceptor({ identity, nodeAccess, openCalls, anonymousRateLimit })];
+  const interceptors = [
+    authorizationInterceptor({ identity, nodeAccess, openCalls, anonymousRateLimit }),
+  ];
   const init = { clock, security, interceptors };
   const server = createServer?.(init) ?? new RpcServer(init);
   addManagerServices({ ...components, server, catchUp });

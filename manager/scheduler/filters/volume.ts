@@ -40,7 +40,9 @@ function fits({ spec, volumeInfo }: Volume, { description }: Node): boolean {
   const plugin = description?.csiInfo.find(({ pluginName }) => pluginName === spec?.driver?.name);
   if (!plugin) return false;
   const reachable = volumeInfo?.accessibleTopology ?? [];
-  return reachable.length === 0 || reachable.some((one) => isInTopology(plugin.accessibleTopology, one));
+  return (
+    reachable.length === 0 || reachable.some((one) => isInTopology(plugin.accessibleTopology, one))
+  );
 }
 
 function isInTopology(node: Topology | undefined, wanted: Topology): boolean {

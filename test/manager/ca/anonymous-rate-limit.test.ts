@@ -42,7 +42,9 @@ test('each address has a burst and a rate of its own', () => {
 
 test('calls that do not end take the places of others', () => {
   const anonymousRateLimit = new AnonymousRateLimit(new VirtualClock());
-  const ends = Array.from({ length: ANONYMOUS_LIMITS.open }, () => anonymousRateLimit.enter('10.0.0.1'));
+  const ends = Array.from({ length: ANONYMOUS_LIMITS.open }, () =>
+    anonymousRateLimit.enter('10.0.0.1'),
+  );
   assert.throws(() => anonymousRateLimit.enter('10.0.0.1'), { code: 'SWM_UNAVAILABLE' });
   ends[0]!();
   ends[0]!();
@@ -61,7 +63,11 @@ test('who has many addresses does not fill the memory, and gets no more by them'
     }
   }
   assert.equal(callsOf(anonymousRateLimit, '10.9.9.9'), 0);
-  assert.equal(callsOf(anonymousRateLimit, '10.1.0.1'), ANONYMOUS_LIMITS.burst - 1, 'the first are known');
+  assert.equal(
+    callsOf(anonymousRateLimit, '10.1.0.1'),
+    ANONYMOUS_LIMITS.burst - 1,
+    'the first are known',
+  );
 });
 
 test('who calls too often is told when to come again', async (t) => {

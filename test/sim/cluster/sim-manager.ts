@@ -198,9 +198,7 @@ export class SimManager {
   }
 
   /** The network as `process` sees it. */
-  #edge(
-    process: SimProcess,
-  ): Pick<ManagerEdge, 'clientOptions' | 'createServer' | 'isHostUp'> {
+  #edge(process: SimProcess): Pick<ManagerEdge, 'clientOptions' | 'createServer' | 'isHostUp'> {
     const { grpc } = this.#components;
     const host = this.name;
     const identify = (metadata: Metadata) => this.#identify(metadata);
