@@ -84,7 +84,7 @@ test('the log tells of each conflict once, and of its end', async () => {
     lines.map(({ level, msg }) => [level, msg.slice(0, 34)]),
     [
       [40, 'the subnet 10.5.0.0/24 of network '],
-      [30, 'resolved: the subnet 10.5.0.0/24 '],
+      [30, 'resolved: the subnet 10.5.0.0/24 o'],
     ],
   );
 });

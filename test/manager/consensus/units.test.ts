@@ -266,7 +266,7 @@ it('a proposal too large, and those above what may wait, are refused', () => {
   const refused = (message: string) => ({ code: 'SWM_RESOURCE_EXHAUSTED', message });
   assert.throws(
     () => proposals.checkRoom(largest + 1),
-    refused('The change takes 2097153 bytes, and the limit is 2097152.'),
+    refused('The change is 2097153 bytes, and the limit is 2097152.'),
   );
   for (let index = 1; index <= room / largest; index++) {
     proposals.checkRoom(largest);

@@ -283,7 +283,7 @@ test('a node registers no gossip identity but its own', async () => {
   const refused: [NodeDescription, RegExp][] = [
     [{ ...describe('n2'), gossipPeerId: describe('n1').gossipPeerId }, /without a valid proof/],
     [{ ...describe('n1') }, /without a valid proof/],
-    [describe('n2', 'n1'), /which node n1 has/],
+    [describe('n2', 'n1'), /that belongs to node n1/],
     [{ ...describe('n2'), gossipPeerId: 'none' }, /"none" is not a valid gossip identity/],
     [{ ...describe('n2'), gossipAddr: 'none' }, /"none" is not a valid gossip address/],
     [{ ...describe('n2'), dataPathAddr: 'none' }, /"none" is not a valid data path address/],
