@@ -345,7 +345,8 @@ test('methods for managers refuse workers and anonymous callers', async (t) => {
   await call(manager);
   await assert.rejects(call(worker), {
     code: 'SWM_PERMISSION_DENIED',
-    message: 'Permission denied: /swarm.CA/GetUnlockKey requires the role swarm-manager, but the caller is a swarm-worker',
+    message:
+      'Permission denied: /swarm.CA/GetUnlockKey requires the role swarm-manager, but the caller is a swarm-worker',
   });
 });
 
