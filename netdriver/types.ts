@@ -14,17 +14,17 @@ export interface SubnetConfig {
   /** VXLAN network identifier; overlay only. */
   readonly vni?: number;
   /**
-   * Of the same endpoints, whose IPv6 addresses follow from their IPv4 ones. Where a network has it alone,
-   * `subnet` only numbers them (see `ordinalsOf`), and is shown to nobody.
+   * The IPv6 subnet of the same endpoints, whose IPv6 addresses derive from their IPv4 ones. On an IPv6-only
+   * network, `subnet` only numbers them (see `ordinalsOf`) and is never shown.
    */
   readonly ipv6?: Pick<SubnetConfig, 'subnet' | 'gateway' | 'range' | 'reserved'>;
-  /** CIDR inside `subnet` to hand out from; bridge only. */
+  /** The CIDR within `subnet` to allocate from; bridge only. */
   readonly range?: string;
-  /** Addresses that no container gets, by the names of who has them; bridge only. */
+  /** Auxiliary addresses by name, never allocated to containers; bridge only. */
   readonly reserved?: Readonly<Record<string, string>>;
 }
 
-/** A network as a node needs to know it in order to wire an endpoint. */
+/** The network settings that a node needs to connect an endpoint. */
 export interface NetworkConfig {
   readonly id: string;
   readonly name: string;
@@ -35,26 +35,26 @@ export interface NetworkConfig {
   readonly attachable: boolean;
   readonly options: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
-  /** Of an overlay: packets travel between the nodes by IPv6. */
+  /** Overlay only: the underlay is IPv6. */
   readonly isOverIpv6?: boolean;
 }
 
-/** A network of this node alone (drivers bridge, host, null), as users create them. */
+/** A node-local network (drivers bridge, host, null). */
 export interface LocalNetwork extends NetworkConfig {
   readonly createdAt: number; // milliseconds since the epoch
   readonly ipamDriver: string;
-  /** Of the default driver, which has none: they are only shown. */
+  /** Only displayed: the default IPAM driver has no options. */
   readonly ipamOptions?: Readonly<Record<string, string>>;
   readonly predefined: boolean;
-  /** Each node has a bridge of its own for a network of the swarm, while it has an endpoint there. */
+  /** A swarm-scoped bridge network, present on a node while it has an endpoint there. */
   readonly ofSwarm?: boolean;
-  /** It was asked for with both families; those that take over its settings have them too. */
+  /** Created with IPv6 enabled; networks that use it as `configFrom` inherit that. */
   readonly ipv6?: boolean;
-  /** It has IPv6 alone. */
+  /** The network is IPv6-only. */
   readonly ipv4Disabled?: boolean;
-  /** It has settings that other networks take over, and never a container. */
+  /** A configuration network: other networks use its settings, and it has no containers. */
   readonly configOnly?: boolean;
-  /** The name of the network that its settings are from. */
+  /** The name of its configuration network. */
   readonly configFrom?: string;
 }
 
@@ -62,7 +62,7 @@ export interface LocalNetwork extends NetworkConfig {
 export interface EndpointService {
   readonly id: string;
   readonly name: string;
-  /** Without prefix; '' in dnsrr mode. */
+  /** The VIP, without prefix length; '' in dnsrr mode. */
   readonly virtualIp: string;
   readonly aliases: readonly string[];
   /** On the ingress network only. */
@@ -73,19 +73,19 @@ export interface EndpointConfig extends DeviceSettings {
   /** 64 hexadecimal digits, chosen by the caller. */
   readonly endpointId: string;
   readonly network: NetworkConfig;
-  /** CIDR. Overlay: as allocated by the manager. Bridge: as asked for, or empty for a free one. */
+  /** CIDR. Overlay: allocated by the manager. Bridge: as requested, or empty to allocate one. */
   readonly addresses: readonly string[];
-  /** Bridge only: on an overlay it follows from the address. */
+  /** Bridge only: on an overlay it derives from the IP address. */
   readonly macAddress?: string;
-  /** The network with the highest is the container's way outside; 0 where none is given. */
+  /** The endpoint with the highest priority provides the default gateway. Defaults to 0. */
   readonly gatewayPriority?: number;
-  /** Names of this container alone on this network. */
+  /** DNS aliases of this container on this network. */
   readonly aliases: readonly string[];
-  /** Names that this container alone has for others on this network, with their own names. */
+  /** Aliases that only this container sees, mapped to the names of other containers on this network. */
   readonly links?: Readonly<Record<string, string>>;
   readonly service?: EndpointService;
   readonly taskId?: string;
-  /** Overlay: the manager's SignedGrant in base64, without which no other node believes in it. */
+  /** Overlay only: the manager's SignedGrant in base64. Other nodes reject an endpoint without one. */
   readonly grant?: string;
 }
 
@@ -94,7 +94,7 @@ export interface SandboxConfig {
   readonly containerId: string;
   readonly containerName: string;
   readonly hostname: string;
-  /** What is behind the first dot of its full name, unless the host name has that. */
+  /** The domain part of the FQDN, unless `hostname` includes it. */
   readonly domainname?: string;
   readonly mode: 'container' | 'host' | 'none';
   /** Published on this host: through the bridge network, or through swarm_gwbridge on overlays. */
@@ -107,9 +107,9 @@ export interface SandboxConfig {
   /** "name:IP" lines of --add-host. */
   readonly extraHosts: readonly string[];
   readonly sysctls: Readonly<Record<string, string>>;
-  /** It has CAP_NET_ADMIN: what it changes in its namespace stays as it is. */
+  /** The container has CAP_NET_ADMIN, so changes in its namespace are not reconciled. */
   readonly configuresNetwork?: boolean;
-  /** Where its /etc/hosts and /etc/resolv.conf are, which its programs may change. */
+  /** The directory of its /etc/hosts and /etc/resolv.conf, which the container may modify. */
   readonly filesDir?: string;
 }
 
@@ -130,17 +130,17 @@ export interface EndpointInfo {
   readonly dnsNames: readonly string[];
 }
 
-/** What the OCI spec and the container's files need; `''` for the host's own namespace. */
+/** Input for the OCI spec and the container's files; `netnsPath` is '' for the host's namespace. */
 export interface SandboxInfo {
   readonly netnsPath: string;
-  /** The bindings as they came to be, host ports filled in. */
+  /** The effective bindings, with host ports filled in. */
   readonly ports: readonly PortBinding[];
   readonly resolvConf: string;
   readonly hosts: string;
   readonly endpoints: readonly EndpointInfo[];
 }
 
-/** All that is needed to take over a running container's sandbox after a restart of the daemon. */
+/** The state needed to restore a running container's sandbox after a daemon restart. */
 export interface SandboxState {
   readonly config: SandboxConfig;
   readonly endpoints: readonly EndpointConfig[];
@@ -159,7 +159,7 @@ export interface NetworkView {
         name: string;
         endpointId: string;
         macAddress: string;
-        /** CIDR, '' where the network has only the other family; so is the next. */
+        /** CIDR; this and `ipv6Address` are '' if the network lacks the family. */
         ipv4Address: string;
         ipv6Address: string;
       }
@@ -183,32 +183,32 @@ export interface ServiceView {
   }[];
 }
 
-/** How packets of an overlay get from this node to the others that have it. */
+/** The results of probing an overlay from this node to the other nodes on it. */
 export interface NetworkPaths extends TracedNetwork {
-  /** The namespace that they are sent from. */
+  /** The namespace that sends the probes. */
   readonly balancer: string;
   readonly ways: readonly PathCheck[];
 }
 
 export interface PathCheck {
   readonly nodeId: string;
-  /** Of its balancer, on the network. */
+  /** The overlay address of the node's load balancer. */
   readonly address: string;
-  /** The addresses between which packets to it go in clear, where they do. */
+  /** The underlay addresses, if traffic to the node is unencrypted. */
   readonly wire?: NodePair;
-  /** Gossip hears the node. */
+  /** Gossip considers the node alive. */
   readonly isAlive: boolean;
-  /** Milliseconds there and back; undefined when no packet came back. */
+  /** Round-trip time; undefined without a reply. */
   readonly replyMs?: number;
-  /** Bytes of the largest packet that came back; undefined too where TCP is answered and pings are not. */
+  /** The largest packet that got a reply, in bytes; also undefined if TCP is answered and pings are not. */
   readonly largest?: number;
-  /** Of several small packets, as `2 of 7`, where some got lost. */
+  /** Partial loss of small packets, as `2 of 7`. */
   readonly lost?: string;
-  /** Pings are answered and TCP is not: somebody spoils its checksums. */
+  /** Pings are answered and TCP is not, which suggests corrupt checksums. */
   readonly losesTcp?: boolean;
-  /** When both last agreed on keys, where WireGuard encrypts; ISO 8601. */
+  /** The time of the last WireGuard handshake; ISO 8601. */
   readonly agreedAt?: string;
-  /** On encrypted networks one of both: since when packets pass, or do not; ISO 8601. */
+  /** Encrypted networks have this or `failingSince`: since when probes pass, or fail; ISO 8601. */
   readonly encryptedSince?: string;
   readonly failingSince?: string;
 }
@@ -225,41 +225,43 @@ export interface SwarmIdentity {
 }
 
 /**
- * Everything that touches Linux networking on one node. Calls for one container are made one after
- * the other; calls for different containers may overlap. All throw SwarmError and undo what they did
- * before they throw.
+ * All Linux networking on one node. Calls for one container are sequential; calls for different containers
+ * may overlap. On failure, methods roll back and throw a SwarmError.
  */
 export interface NetDriverApi {
-  /** Takes over the sandboxes of containers that still run and removes whatever else is left. */
+  /** Restores the sandboxes of running containers and removes all other leftovers. */
   start(running: readonly SandboxState[]): Promise<void>;
-  /** Leaves every sandbox, rule and device as it is: containers go on while the daemon is away. */
+  /** Leaves all sandboxes, rules and devices in place, so that containers keep working while the daemon is down. */
   stop(): Promise<void>;
 
   joinSwarm(identity: SwarmIdentity): Promise<void>;
   /** Removes ingress, overlays and gossip. Attached containers are disconnected. */
   leaveSwarm(): Promise<void>;
   /**
-   * What the managers tell all nodes alike, whenever any of it changed: the members of the swarm with
-   * their gossip peers, the public keys that grants are signed with, and the secret ones that those of
-   * encrypted networks are derived from. Keys have 32 bytes each. Without `espKeys`, which are on no disk,
-   * it is what this node remembers while no manager answers.
+   * Called whenever the managers' cluster-wide data changes: the gossip peers, the public keys that verify
+   * grants, and the secret keys from which those of encrypted networks derive. Keys have 32 bytes. `espKeys`
+   * are never stored on disk, so they are absent when the node uses cached data while no manager is
+   * reachable.
    */
   setPeers(
     peers: readonly GossipPeer[],
     grantKeys: readonly Uint8Array[],
     espKeys?: readonly Uint8Array[],
   ): void;
-  /** The swarm's UDP port for overlays, which counts in place of that of `joinSwarm`: who joins does not know it. */
+  /**
+   * Sets the swarm's overlay UDP port. Overrides the port of `joinSwarm`, since a joining node does not know
+   * it yet.
+   */
   setDataPathPort(port: number): Promise<void>;
-  /** For the managers to tell the others, see `NodeDescription`; empty when this kernel cannot encrypt. */
+  /** Distributed by the managers, see `NodeDescription`; empty if this kernel lacks IPsec. */
   readonly espNonce: Buffer;
-  /** The same of WireGuard, known once this node is in its swarm. */
+  /** The WireGuard public key, distributed likewise; known once this node is in a swarm. */
   readonly wireguardKey: Buffer;
   /** Calls `listener` when there is a new nonce. */
   onEspNonce(listener: () => void): void;
-  /** CIDR: where this host has routes to, for the managers as well; without default routes and our bridges. */
+  /** The host's route destinations (CIDR), reported to the managers. Excludes default routes and our bridges. */
   readonly hostRoutes: readonly string[];
-  /** Calls `listener` when they changed, at most every 10 seconds. */
+  /** Calls `listener` when `hostRoutes` changes, at most every 10 seconds. */
   onHostRoutes(listener: () => void): void;
   /**
    * This node's own attachments: the load balancer's address on each overlay that the manager
@@ -268,28 +270,31 @@ export interface NetDriverApi {
   setNodeAttachments(attachments: readonly NetworkAttachment[]): Promise<void>;
 
   createSandbox(config: SandboxConfig): Promise<SandboxInfo>;
-  /** Attaches at once, also to a running container. A network appears on the node with its first endpoint. */
+  /**
+   * Attaches immediately, also to a running container. A network is created on the node with its first
+   * endpoint.
+   */
   connect(containerId: string, endpoint: EndpointConfig): Promise<EndpointInfo>;
-  /** Puts a newer grant in the place of the one that the task's endpoint was connected with. */
+  /** Replaces the grant of the task's endpoint with a newer one. */
   renewGrant(taskId: string, networkId: string, grant: string): void;
-  /** From now on others find it by this name. Nothing happens to one that has no sandbox. */
+  /** Changes the container's DNS name. Does nothing if it has no sandbox. */
   rename(containerId: string, containerName: string): void;
-  /** A network vanishes from the node with its last endpoint. */
+  /** A network is removed from the node with its last endpoint. */
   disconnect(containerId: string, networkId: string): Promise<void>;
-  /** Undefined once removed; current otherwise, for the container's record. */
+  /** The current state, for the container's record; undefined once removed. */
   sandbox(containerId: string): SandboxState | undefined;
   /** Idempotent. */
   removeSandbox(containerId: string): Promise<void>;
-  /** Whether others can connect by TCP to one of these ports of the container. */
+  /** Whether the container accepts external TCP connections on one of these ports. */
   listens(containerId: string, ports: readonly number[]): boolean;
   /**
-   * Starts sending the services' traffic to this container: it runs and is healthy. One that is `starting` has
-   * its names, and gets connections only while no other task takes them.
+   * Starts sending service traffic to a running, healthy container. A `starting` container is in DNS, but
+   * gets connections only while no other task accepts them.
    */
   enableService(containerId: string, how?: { starting: boolean }): Promise<void>;
   /**
-   * Stops new connections to it; resolves when the nodes of its networks have had time to follow,
-   * so that the stop signal may be sent.
+   * Stops new connections to the container. Resolves when the other nodes have had time to converge, so that
+   * the stop signal may be sent.
    */
   disableService(containerId: string): Promise<void>;
 
@@ -301,9 +306,9 @@ export interface NetDriverApi {
     attachable: boolean;
     options: Readonly<Record<string, string>>;
     labels: Readonly<Record<string, string>>;
-    /** With an IPv6 subnet too, chosen here where `subnets` has none. */
+    /** Adds an IPv6 subnet, allocated here if `subnets` has none. */
     ipv6?: boolean;
-    /** With that one alone. */
+    /** Makes the network IPv6-only. */
     ipv4Disabled?: boolean;
     configOnly?: boolean;
     configFrom?: string;
@@ -314,16 +319,19 @@ export interface NetDriverApi {
   /** The networks of the swarm that are present on this node now. */
   swarmNetworks(): readonly NetworkConfig[];
   inspect(networkId: string): NetworkView | undefined;
-  /** What is wrong with this host's network that only its administrator can put right. */
+  /** Host network problems that only an administrator can fix. */
   warnings(): readonly string[];
-  /** Whether the host's own connection tracker has no room for new connections. */
+  /** Whether the host's conntrack table is full. */
   isConntrackFull(): boolean;
-  /** Undefined where the network, or without an id the ingress network, is not on this node. */
+  /**
+   * Probes the paths to other nodes. Undefined if the network (by default the ingress network) is not on this
+   * node.
+   */
   checkWays(networkId?: string): Promise<NetworkPaths | undefined>;
-  /** Follows packets. */
+  /** The packet tracer behind `network trace`. */
   readonly tracer: TracerApi;
   /** Nodes as gossip sees them. */
   members(): readonly { nodeId: string; alive: boolean }[];
-  /** Calls `listener` when gossip's opinion of a node's life changed. */
+  /** Calls `listener` when gossip marks a node alive or down. */
   onMembers(listener: (nodeId: string, alive: boolean) => void): () => void;
 }

@@ -12,7 +12,7 @@ import { contains, ipOf, prefixOf } from './ipv4.ts';
 
 type Subnets = Pick<NetworkConfig, 'subnets'>;
 
-/** The IPv6 address (CIDR) of who has an IPv4 address; undefined where the network has one family. */
+/** The IPv6 address (CIDR) paired with an IPv4 address; undefined on a single-stack network. */
 export function ipv6CidrFor({ subnets }: Subnets, ipv4: string): string | undefined {
   for (const { ipv6, subnet } of subnets) {
     if (!ipv6 || !contains(subnet, ipv4)) continue;
@@ -27,7 +27,7 @@ export function ipv6For(network: Subnets, ipv4: string): string | undefined {
   return ipv6CidrFor(network, ipv4)?.split('/')[0];
 }
 
-/** The IPv4 address of who has an IPv6 address. */
+/** The IPv4 address paired with an IPv6 address. */
 export function ipv4For({ subnets }: Subnets, ipv6: string): string | undefined {
   for (const { ipv6: own, subnet } of subnets) {
     const ipv4 = own && pairedIpv4Of(ipv6, { ipv4: subnet, ipv6: own.subnet });
@@ -36,18 +36,18 @@ export function ipv4For({ subnets }: Subnets, ipv6: string): string | undefined 
   return undefined;
 }
 
-/** What the device of an endpoint has, as CIDR, from its IPv4 address or what only numbers it. */
+/** An endpoint's interface addresses (CIDR), from its IPv4 address or ordinal. */
 export function addressesOf(network: Subnets, address: string): string[] {
   const ipv6 = ipv6CidrFor(network, ipOf(address));
   return [...(isOrdinal(address) ? [] : [address]), ...(ipv6 ? [ipv6] : [])];
 }
 
-/** How others know an endpoint: by its IPv4 address, or where that only numbers it by the IPv6 one. */
+/** An endpoint's IPv4 address, or its IPv6 address on an IPv6-only network. */
 export function primaryAddressOf(network: Subnets, ipv4: string): string {
   return isOrdinal(ipv4) ? (ipv6For(network, ipv4) ?? '') : ipv4;
 }
 
-/** What `addressesOf` makes addresses from; undefined for those that the network does not have. */
+/** The inverse of `addressesOf`; undefined for addresses outside the network. */
 export function numberOf(network: Subnets, addresses: readonly string[]): string | undefined {
   const ipv4 = addresses.find((address) => !address.includes(':'));
   const [ipv6 = ''] = addresses;
@@ -57,7 +57,7 @@ export function numberOf(network: Subnets, addresses: readonly string[]): string
   return subnet && `${found}/${prefixOf(subnet.subnet)}`;
 }
 
-/** A subnet of a network with IPv6 alone. */
+/** The subnet of an IPv6-only network. */
 export function numberedSubnet(ipv6: NonNullable<SubnetConfig['ipv6']>): SubnetConfig {
   const { gateway, range, reserved, subnet } = ipv6;
   const names = Object.entries(reserved ?? {}).flatMap(([name, address]) => {
@@ -66,7 +66,7 @@ export function numberedSubnet(ipv6: NonNullable<SubnetConfig['ipv6']>): SubnetC
   });
   return {
     subnet: ordinalsOf(subnet),
-    // One that is too far away to be numbered takes the number of nobody.
+    // A gateway beyond the range of ordinals gets one that no endpoint has.
     gateway: ordinalOf(gateway, subnet) ?? '0.0.0.0',
     ipv6: { ...ipv6, gateway: canonicalIpv6(gateway) },
     ...(range ? { range: `${ordinalOf(ipOf(range), subnet)}/${prefixOf(ordinalsOf(range))}` } : {}),
@@ -79,8 +79,8 @@ export function hasIpv6({ subnets }: Subnets): boolean {
 }
 
 /**
- * The ingress network as a node has it: of both families where the host is. Managers need not know. A
- * prefix that they did not choose is a unique local one (RFC 4193) that follows from the network's id.
+ * The ingress network on this node: dual-stack if the host is, without involving the managers. If they chose
+ * no prefix, a unique local one (RFC 4193) is derived from the network id.
  */
 export function meshNetwork<Network extends Pick<NetworkConfig, 'id' | 'ingress' | 'subnets'>>(
   network: Network,
@@ -94,7 +94,7 @@ export function meshNetwork<Network extends Pick<NetworkConfig, 'id' | 'ingress'
   return { ...network, subnets };
 }
 
-/** The same subnets with one family. */
+/** The same subnets without IPv6. */
 export function ipv4SubnetsOf({ subnets }: Subnets): SubnetConfig[] {
   return subnets.map(({ ipv6: _, ...subnet }) => subnet);
 }
@@ -109,8 +109,8 @@ function prefixFor(
 }
 
 /**
- * Settings of a device that gets an IPv6 address; others have the family switched off. Nobody else can
- * have its address of the link either: while the kernel asked for that, it would look for no neighbour.
+ * Sysctls for a device that gets an IPv6 address; other devices have IPv6 disabled. Duplicate address
+ * detection is off: the link-local address is unique, and neighbour discovery would wait for it.
  */
 export function ipv6Sysctls(device: string): Record<string, string> {
   return {
@@ -120,7 +120,7 @@ export function ipv6Sysctls(device: string): Record<string, string> {
   };
 }
 
-/** The address that a device gives itself (RFC 4291, appendix A). */
+/** The EUI-64 link-local address of a MAC address (RFC 4291, appendix A). */
 export function linkLocalOf(mac: string): string {
   const [a = 0, b, c, d, e, f] = mac.split(':').map((byte) => Number.parseInt(byte, 16));
   const bytes = [a ^ 2, b, c, 0xff, 0xfe, d, e, f] as number[];

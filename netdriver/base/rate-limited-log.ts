@@ -8,14 +8,14 @@ interface Noted {
   more: number;
 }
 
-/** Of what others send, by the field of the log that names them. */
+/** Log messages, keyed by the log field that identifies the source. */
 const MESSAGES = {
   nodeId: 'rejected gossip from a node',
   containerId: 'dropped DNS queries from a container',
   server: 'dropped responses from a DNS server',
 } as const;
 
-/** Says in the log who sends what this node refuses: a line per source and minute. */
+/** Logs rejected input, at most one line per source and minute. */
 export class RateLimitedLog {
   readonly #clock: Clock;
   readonly #logger: Logger;

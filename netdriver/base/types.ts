@@ -3,38 +3,38 @@ export type NetworkDriverName = 'overlay' | 'bridge' | 'host' | 'null';
 export interface PortBinding {
   readonly protocol: 'tcp' | 'udp' | 'sctp';
   readonly containerPort: number;
-  /** 0: any free port; the answer says which. */
+  /** 0 requests any free port; the result has the actual one. */
   readonly hostPort: number;
-  /** The first free port from `hostPort` to this one, in place of `hostPort` alone; not in the answer. */
+  /** Requests the first free port from `hostPort` to this one; absent in the result. */
   readonly hostPortEnd?: number;
-  /** '' is every address; `::` and 0.0.0.0 are every one of their family. */
+  /** '' is all addresses; `::` and 0.0.0.0 are all addresses of one family. */
   readonly hostIp: string;
   /**
-   * A host without the address goes without the port, until it has it. `hostIp` may then name an interface,
-   * for all of its addresses.
+   * The port is published only while the host has the address. `hostIp` may then name an interface, meaning
+   * all its addresses.
    */
   readonly ifPresent?: boolean;
 }
 
-/** Two nodes, by their addresses for the data path. */
+/** The data path addresses of two nodes. */
 export interface NodePair {
   readonly source: string;
   readonly destination: string;
 }
 
-/** A network as packets meet it on this node. */
+/** A network's data plane on this node. */
 export interface TracedNetwork {
   readonly id: string;
   readonly name: string;
   readonly isOverlay: boolean;
-  /** Where its devices are. */
+  /** The namespace of its devices. */
   readonly netns: string;
-  /** Bytes of the largest packet that containers send. */
+  /** The MTU that containers see. */
   readonly mtu: number;
-  /** How many bytes more it has between the nodes. */
+  /** Encapsulation overhead in bytes. */
   readonly overhead: number;
-  /** UDP, between the nodes. */
+  /** The UDP port between nodes. */
   readonly dataPathPort: number;
-  /** What arrives at that port came in packets of ESP. */
+  /** Traffic to that port is encapsulated in ESP. */
   readonly isEsp: boolean;
 }

@@ -1,6 +1,6 @@
 import type { DropCount, Netns, TraceEvent } from '../kernel/types.ts';
 
-/** What dropped more packets than before. */
+/** The drop sources whose counters increased. */
 export function suspects(
   netns: Netns,
   before: readonly DropCount[],

@@ -3,19 +3,19 @@ import { HOST, type Kernel, type Netns } from '../kernel/types.ts';
 const COUNT = 'net.netfilter.nf_conntrack_count';
 const MOST = 'net.netfilter.nf_conntrack_max';
 const PORTS = 'net.ipv4.ip_local_port_range';
-/** The kernel makes room while it can, so that the count stays just below. */
+/** The kernel evicts entries while it can, so the count stays just below the limit. */
 const FULL = 0.98;
 
 const MORE_ROOM = `Find the source of the connections (conntrack -L), or raise ${MOST}.`;
 
-/** A table of the kernel without room for more connections. */
+/** A full conntrack table. */
 export interface Exhaustion {
   readonly netns: Netns;
   /** As in `262144 of 262144`. */
   readonly used: string;
 }
 
-/** The connection trackers that are full. */
+/** The full conntrack tables among the namespaces. */
 export function exhaustionsIn(
   kernel: Pick<Kernel, 'sysctl'>,
   namespaces: readonly Netns[],
@@ -27,7 +27,7 @@ export function exhaustionsIn(
   });
 }
 
-/** False too when it cannot be read, as without a free descriptor: heartbeats ask, and must go on. */
+/** False if the sysctls cannot be read, as on EMFILE: heartbeats call this and must not fail. */
 export function isHostConntrackFull(kernel: Pick<Kernel, 'sysctl'>): boolean {
   try {
     return exhaustionsIn(kernel, [HOST]).length > 0;
@@ -41,7 +41,7 @@ export function exhaustionWarning({ netns, used }: Exhaustion): string {
   return `The conntrack table is full${where} (${used}): new connections are dropped. ${MORE_ROOM}`;
 }
 
-/** Whether the programs of a namespace have no port left for another connection to an address. */
+/** Whether a namespace has run out of ephemeral ports for a destination. */
 export function isOutOfPorts(
   kernel: Pick<Kernel, 'connectionsTo' | 'sysctl'>,
   netns: Netns,

@@ -12,38 +12,38 @@ import {
   type NextHop,
 } from '../kernel/types.ts';
 
-/** From a namespace to an address. */
+/** A path from a namespace to an address. */
 export interface Egress {
   readonly netns: Netns;
   readonly address: string;
-  /** Packets of others pass there. */
+  /** The namespace forwards these packets. */
   readonly forwards?: boolean;
-  /** Of the largest packet that must pass. */
+  /** The size of the largest packet that must pass. */
   readonly bytes?: number;
-  /** How packets begin that are not the kernel's choice: rules for routes may look at that. */
+  /** The source and port, if not chosen by the kernel; routing rules may match on them. */
   readonly flow?: Flow;
 }
 
-/** A way that ends before it begins, leads elsewhere than to the network of the address, or carries too little. */
+/** A path that has no route, leads away from the address's network, or has too small an MTU. */
 export interface Misroute extends Egress {
-  /** Why there is none, as an errno's name. */
+  /** The errno name of the failed route lookup. */
   readonly failure?: string;
-  /** The source of the flow is no address of the namespace. */
+  /** The flow's source is not an address of the namespace. */
   readonly lacksSource?: true;
-  /** With which the kernel throws packets away: `net.ipv4.conf.eth0.forwarding=0`. */
+  /** A sysctl that makes the kernel drop packets: `net.ipv4.conf.eth0.forwarding=0`. */
   readonly setting?: string;
-  /** The device or router that packets go to, and the device that has the network. */
+  /** The device or router that the route uses, and the device that is on the network. */
   readonly leads?: string;
   readonly network?: string;
-  /** The device that packets go to, and what it is set to: `mtu 1200`, `arp off`. */
+  /** The egress device and its bad setting: `mtu 1200`, `arp off`. */
   readonly device?: { readonly name: string; readonly is: string };
-  /** A neighbour that somebody wrote down for good, as `ip neigh` prints it. */
+  /** A permanent neighbour entry, as `ip neigh` prints it. */
   readonly neighbour?: string;
 }
 
 type Reader = Pick<Kernel, 'nextHop' | 'peerEntries' | 'state' | 'sysctl'>;
 
-/** Nobody takes back what others add or set for one device, and it can hide what was made. */
+/** Finds foreign routes and per-device settings. Reconciliation leaves them alone, but they can shadow ours. */
 export function misroutesIn(kernel: Reader, ways: readonly Egress[]): Misroute[] {
   return ways.flatMap((way): Misroute[] => {
     const { addresses, ipv6, links } = kernel.state(way.netns);
@@ -76,7 +76,7 @@ function unfitDevice(way: Egress, links: readonly Link[], { dev }: NextHop): Mis
   return [...narrow, ...link.hindrances].map((is) => ({ ...way, device: { name: dev, is } }));
 }
 
-/** Those of swarmd follow from the address. Whether another one is right, only who wrote it knows. */
+/** swarmd's own entries derive from the address. Others cannot be verified, so they are reported. */
 function fixedNeighbour(kernel: Reader, way: Egress, { dev, via }: NextHop): Misroute[] {
   const next = via ?? way.address;
   return kernel
@@ -85,13 +85,13 @@ function fixedNeighbour(kernel: Reader, way: Egress, { dev, via }: NextHop): Mis
     .map(({ ip, mac }) => ({ ...way, neighbour: `${ip} dev ${dev} lladdr ${mac}` }));
 }
 
-/** The devices to the outside, or all, on which somebody turned the family off. */
+/** The external devices, or `all`, that have IPv6 disabled. */
 function withoutIpv6(kernel: Reader, netns: Netns, links: readonly Link[]): string[] {
   const devices = links.filter(({ name }) => name !== 'lo' && !isContainerBridge(name));
   const isOff = (name: string) =>
     kernel.sysctl(netns, `net/ipv6/conf/${name}/disable_ipv6`) === '1';
   const off = devices.flatMap(({ master, name }) => (master ? [] : [name])).filter(isOff);
-  // `all` only remembers what was written last: devices may have been turned on since.
+  // `all` only holds the value last written: devices may have been enabled since.
   return [...(off.length > 0 && isOff('all') ? ['all'] : []), ...off].map(
     (name) => `net.ipv6.conf.${name}.disable_ipv6=1`,
   );
@@ -107,8 +107,8 @@ function hopOf(kernel: Reader, { address, flow, netns }: Egress): NextHop | stri
 }
 
 /**
- * Of the device, and on hosts of the one to the balancer. Strict filters do no harm there, where answers take
- * the way of the questions.
+ * Checks the egress device, and on hosts the device to the load balancer. Strict reverse path filtering is
+ * harmless there, because routing is symmetric.
  */
 function wrongSettings(kernel: Reader, { netns }: Egress, dev: string): string[] {
   const wrong = [
@@ -119,7 +119,7 @@ function wrongSettings(kernel: Reader, { netns }: Egress, dev: string): string[]
   ];
   return wrong.filter((setting) => {
     const [key = '', value] = setting.split('=');
-    // Names of devices may have dots.
+    // Device names may contain dots.
     const path = key.replace(/^net\.ipv4\.conf\.(.*)\.(\w+)$/, 'net/ipv4/conf/$1/$2');
     return kernel.sysctl(netns, path) === value;
   });

@@ -15,17 +15,17 @@ import type { EncryptedProbe, EncryptionWatch } from './encryption-watch.ts';
 import { type PingComponents, type PingInit, ping } from './ping.ts';
 
 export const SMALL_PACKET_BYTES = 64;
-/** Of both ends together: a busy node answers late. */
+/** Covers delays at both ends: a busy node replies late. */
 const TIMEOUT_MS = 500;
 const TRIES = 2;
-/** The kernel asks a second time after one second, and a third time after three. */
+/** The kernel retransmits a SYN after one second, and again after three. */
 const TCP_TIMEOUT_MS = 3_500;
-/** "tcpmux", which no balancer has, and hardly a task. */
+/** "tcpmux": unused by load balancers, and by almost all tasks. */
 export const UNUSED_PORT = 1;
 const AT_ONCE = 32;
-/** Packets of which some may get lost, how many are enough, and after how many nobody answers at all. */
+/** Loss test: probes to send, losses that are enough to report, and losses that mean no reply at all. */
 const [PROBES, LOST, SILENT] = [16, 2, 4] as const;
-/** So near to the largest packet that passes. */
+/** The precision of the path MTU search, in bytes. */
 const PRECISION = 8;
 
 export interface PathCheckComponents extends PingComponents {
@@ -36,8 +36,8 @@ export interface PathCheckComponents extends PingComponents {
 }
 
 /**
- * Sends packets through an overlay, the ingress network without an id, to the balancer of each other node
- * that has it, or to those in `only`. Undefined where the network is not on this node, or has no balancer here yet.
+ * Probes an overlay (by default the ingress network) to the load balancer of every other node on it, or of
+ * the nodes in `only`. Undefined if this node lacks the network or its load balancer.
  */
 export async function checkPaths(
   components: PathCheckComponents & { readonly encryptionWatch?: Pick<EncryptionWatch, 'since'> },
@@ -78,7 +78,7 @@ export async function checkPaths(
   return { ...traced, balancer, ways: await Promise.all(checking) };
 }
 
-/** Whether packets come back from each node that shares an encrypted network with this one. */
+/** Probes each node that shares an encrypted network with this one. */
 export async function tryEncryption(components: LinesComponents): Promise<EncryptedProbe[]> {
   const lines = new Map<string, Line & Pick<EncryptedProbe, 'encryption'>>();
   for (const overlay of components.overlays.list()) {
@@ -101,23 +101,23 @@ export async function tryEncryption(components: LinesComponents): Promise<Encryp
   return Promise.all(trying);
 }
 
-/** From the balancer of an overlay on this node to that on another one. */
+/** The path from an overlay's load balancer on this node to the one on another node. */
 interface Line extends Pick<PingInit, 'netns' | 'source' | 'address'> {
   readonly nodeId: string;
-  /** As gossip has it. */
+  /** As announced by gossip. */
   readonly ip: string;
 }
 
 type LinesComponents = PingComponents & Pick<PathCheckComponents, 'overlays' | 'records'>;
 
-/** Undefined while there is no balancer here. */
+/** Undefined until this node has a load balancer. */
 function linesOf(
   { overlays, records }: LinesComponents,
   { balancer, network }: Overlay,
 ): Line[] | undefined {
   if (!balancer) return undefined;
   const { netns } = balancer.sandbox;
-  // By IPv6 the kernel would choose the virtual address of a service, which others have as well.
+  // With IPv6 the kernel would choose a service VIP as the source, which other nodes have too.
   const source = primaryAddressOf(network, ipOf(balancer.endpoint.address));
   const name = balancerName(network);
   return records
@@ -140,7 +140,7 @@ async function measure(
   if (replyMs === undefined) {
     replyMs = await refusalMs(components, line);
     if (replyMs === undefined) return {};
-    // On a way that loses many packets, the first pings may have been among them.
+    // On a lossy path, the first pings may just have been lost.
     if ((await pingPatiently(components, line, SMALL_PACKET_BYTES)) === undefined)
       return { replyMs };
   }
@@ -152,14 +152,14 @@ async function measure(
     const init = { netns, address, bytes: SMALL_PACKET_BYTES, timeoutMs: 2 * TIMEOUT_MS };
     return (await ping(components, { ...init, ...(source && { source }) })) !== undefined;
   });
-  // That takes seconds, in which the whole way may have broken.
+  // The TCP probe takes seconds, during which the whole path may have failed.
   const losesTcp = (await isTcpLost(components, line)) && (await passes(SMALL_PACKET_BYTES));
   return { replyMs, largest, ...(lost && { lost }), ...(losesTcp ? { losesTcp } : {}) };
 }
 
 /**
- * Whether nobody refuses a connection to a port that nobody has. The checksums of pings are computed by the
- * kernel, those of TCP by a network card that says it can, also inside packets of VXLAN.
+ * Whether a connection to an unused port gets no reset. The kernel computes ICMP checksums, but TCP checksums
+ * may be offloaded to the NIC, even inside VXLAN.
  */
 async function isTcpLost(components: PingComponents, line: Line): Promise<boolean> {
   for (let tries = 0; tries < TRIES; tries++) {
@@ -172,7 +172,7 @@ function knock(components: PingComponents, { address, netns, source }: Line, tim
   return connectOut(components, netns, { address, source, port: UNUSED_PORT, mark: 0, timeoutMs });
 }
 
-/** How long a refusal takes: it shows the way to a balancer that ignores pings. */
+/** The round-trip time of a refused connection, for load balancers that ignore pings. */
 async function refusalMs(components: PingComponents, line: Line): Promise<number | undefined> {
   const start = components.clock.monotonic();
   const { kind } = await knock(components, line, TIMEOUT_MS);
@@ -192,7 +192,7 @@ async function pingPatiently(
   return undefined;
 }
 
-/** How many of the same packets got lost, as `2 of 7`; undefined where all or none do. */
+/** Packet loss as `2 of 7`; undefined if all probes or none are lost. */
 export async function lossOf(passes: () => Promise<boolean>): Promise<string | undefined> {
   let lost = 0;
   for (let sent = 1; sent <= PROBES && lost < SILENT; sent++) {

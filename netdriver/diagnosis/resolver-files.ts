@@ -5,12 +5,12 @@ import { parseResolvConf, RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import type { SandboxInfo } from '../types.ts';
 import type { TracedFamily } from './types.ts';
 
-/** Programs may write as much as they like. */
+/** Read limit: a container can make these files arbitrarily large. */
 const READ_BYTES = 64 * 1024;
 
 export type ResolverFiles = Pick<SandboxInfo, 'hosts' | 'resolvConf'>;
 
-/** The files as the programs of a container have them by now; `made` is what swarmd wrote. */
+/** The container's current /etc/hosts and /etc/resolv.conf; `made` is what swarmd wrote. */
 export function resolverFilesIn(filesDir: string | undefined, made: ResolverFiles): ResolverFiles {
   if (!filesDir) return made;
   return {
@@ -19,7 +19,7 @@ export function resolverFilesIn(filesDir: string | undefined, made: ResolverFile
   };
 }
 
-/** The address that /etc/hosts has for a name: nobody else is asked then. */
+/** The address of a name in /etc/hosts, which takes precedence over DNS. */
 export function hostsFileAddress(
   hosts: string,
   { family, name }: { readonly name: string; readonly family: TracedFamily },
@@ -31,7 +31,7 @@ export function hostsFileAddress(
   return found?.[0];
 }
 
-/** The name server that programs ask instead of the one of the container; 'none' without any. */
+/** The name server configured in place of the embedded resolver; 'none' if there is none at all. */
 export function foreignNameserver(resolvConf: string): string | undefined {
   const [first = 'none'] = parseResolvConf(resolvConf).nameservers;
   return first === RESOLVER_ADDRESS ? undefined : first;

@@ -10,7 +10,7 @@ export type { RepairedDrift } from '../reconcile/repair-log.ts';
 export type { Exhaustion } from './exhaustion.ts';
 export type { Egress, Misroute } from './misroutes.ts';
 
-/** What a container, or a host, has of the network. */
+/** The network state of a container or a host. */
 export interface InterfaceState {
   /** '' for the host's own namespace. */
   readonly netns: Netns;
@@ -19,65 +19,65 @@ export interface InterfaceState {
     readonly network: string;
     readonly driver: NetworkDriverName;
     readonly address: string;
-    /** Where the network has both families. */
+    /** Set on dual-stack networks. */
     readonly ipv6?: string;
   }[];
-  /** Of a host, where others may reach it. */
+  /** For a host: its externally reachable addresses. */
   readonly addresses?: readonly string[];
   readonly listeners: readonly Listener[];
-  /** Of the host, that lead to it. */
+  /** The host ports published for it. */
   readonly ports: readonly PortBinding[];
-  /** What is not as it was made: `no route to 10.0.1.0/24`. */
+  /** Descriptions of drift: `no route to 10.0.1.0/24`. */
   readonly damage: readonly string[];
-  /** It may configure its network, so that nobody puts that right. */
+  /** The container may configure its own network, so drift is not repaired. */
   readonly isLeftAlone: boolean;
 }
 
 export interface NameResolution {
-  /** None for a name that means nothing. */
+  /** Empty if the name does not resolve. */
   readonly addresses: readonly string[];
-  /** Who should know does not answer. */
+  /** The responsible name server does not respond. */
   readonly isSilent: boolean;
-  /** By the container's /etc/hosts. */
+  /** The name was resolved by the container's /etc/hosts. */
   readonly isFixed?: boolean;
-  /** Who is asked instead of the swarm, by the container's /etc/resolv.conf. */
+  /** The name server that the container's /etc/resolv.conf has in place of the embedded resolver. */
   readonly stranger?: string;
 }
 
-/** Who may get what is sent to an address. */
+/** A backend that may receive traffic sent to an address. */
 export interface Candidate {
   readonly name: string;
   readonly nodeId: string;
   readonly containerId: string;
   readonly address: string;
   readonly port: number;
-  /** Of the port, inside the container: that of the mesh leads to another one. */
+  /** The port inside the container, which may differ from the published port. */
   readonly targetPort: number;
   /** 0 for a task that gets no new connections. */
   readonly weight: number;
-  /** The addresses between which packets to another node go in clear, where they do. */
+  /** The underlay addresses, if traffic to another node is unencrypted. */
   readonly wire?: NodePair;
-  /** What this node's kernel lacks on the way to it. */
+  /** Drift in this node's kernel state on the path to the backend. */
   readonly lacks: readonly string[];
 }
 
 /** Where an address, or a port of a host, leads. */
 export interface Destination {
-  /** Undefined where there is no way; `failure` has the kernel's word for it then. */
+  /** Undefined if there is no route; `failure` then has the errno name. */
   readonly nextHop?: NextHop;
   readonly failure?: string;
   /** The network that the address is on. */
   readonly network?: TracedNetwork;
-  /** The namespace of the balancer that chooses among the candidates. */
+  /** The namespace of the load balancer that selects a candidate. */
   readonly balancer?: Netns;
   readonly candidates: readonly Candidate[];
-  /** The address of the balancer to which the host leads a published port. */
+  /** The load balancer address to which the host forwards a published port. */
   readonly gate?: string;
-  /** Where behind that it leads one that is published on some addresses alone. */
+  /** The address behind `gate` for a port that is published on specific addresses only. */
   readonly hostSide?: string;
-  /** A container has the port, but only at these other addresses of the host; 0.0.0.0 is all of IPv4. */
+  /** A container publishes the port, but only on these other host addresses; 0.0.0.0 is all of IPv4. */
   readonly elsewhere?: readonly string[];
-  /** A program of the host that has the port. */
+  /** The host process that holds the port. */
   readonly program?: string;
 }
 
@@ -85,21 +85,21 @@ export type TracedFamily = 4 | 6;
 
 export type TracedProtocol = 'tcp' | 'udp';
 
-/** What became of a real packet. */
+/** The result of a probe. */
 export interface Outcome {
-  /** `silent`: nothing came back, which is no bad sign where a protocol needs no answer. */
+  /** `silent`: no reply, which is normal for protocols that need none. */
   readonly kind: 'answered' | 'refused' | 'silent' | 'failed';
-  /** Why it could not be sent, as an errno's name. */
+  /** The errno name, if the probe could not be sent. */
   readonly code?: string;
-  /** Of its sightings. */
+  /** The mark of its trace events. */
   readonly mark: number;
-  /** The address that it was sent from; undefined where there is no way. */
+  /** The source address; undefined if there is no route. */
   readonly source?: string;
-  /** Milliseconds until the answer to a ping, whatever the port does; undefined without one. */
+  /** The ping round-trip time, regardless of the port's result; undefined without a reply. */
   readonly replyMs?: number;
-  /** Bytes of the largest packet that came back, where that was asked for. */
+  /** The largest packet that got a reply, in bytes, if `Attempt.mtu` was set. */
   readonly largest?: number;
-  /** As in `Way`, where `largest` was asked for. */
+  /** As in `PathCheck`, if `Attempt.mtu` was set. */
   readonly lost?: string;
 }
 
@@ -108,41 +108,38 @@ export interface Attempt {
   /** 0 pings only. */
   readonly port: number;
   readonly protocol: TracedProtocol;
-  /** How long an answer is waited for. */
+  /** How long to wait for a reply. */
   readonly timeoutMs: number;
-  /** Bytes of the largest packet that should pass, to see whether it does. */
+  /** The expected path MTU, to be verified. */
   readonly mtu?: number;
 }
 
-/** What a node is asked about packets. Each question has an answer of its own. */
+/** A node's tracing queries, each independent of the others. Other nodes call the methods by name. */
 export interface TracerApi {
-  /** Of the host without a container; undefined for one that has no place in the network here. */
+  /** The state of a container, or of the host for ''; undefined for a container without a sandbox here. */
   station(containerId: string): InterfaceState | undefined;
-  /**
-   * The addresses of one family that a name means for a container. Others' name servers are asked only
-   * with `isForeign`.
-   */
+  /** Resolves a name for a container, in one family. External name servers are queried only with `isForeign`. */
   lookUp(
     containerId: string,
     question: { readonly name: string; readonly family: TracedFamily; readonly isForeign: boolean },
   ): Promise<NameResolution>;
-  /** What an address means for a container or the host. */
+  /** Where an address leads from a container or the host. */
   destination(containerId: string, address: string, port: number): Destination;
   /** Where a port at an address of this host leads. */
   entry(
     protocol: TracedProtocol,
     at: { readonly address: string; readonly port: number },
   ): Destination;
-  /** Sends real packets from a namespace. */
+  /** Sends probes from a namespace. */
   attempt(netns: Netns, attempts: readonly Attempt[]): Promise<readonly Outcome[]>;
-  /** Looks for `ms` what the kernel does with packets of `attempt`, of whichever node. */
+  /** Traces probes from any node through the kernel for `ms`. */
   watch(namespaces: readonly Netns[], ms: number): Promise<readonly TraceEvent[]>;
-  /** Waits until the watches that were asked for have begun. */
+  /** Resolves when the requested watches have started. */
   watching(): Promise<void>;
-  /** Which of the namespaces cannot keep more connections. */
+  /** The namespaces whose conntrack table is full. */
   shortages(namespaces: readonly Netns[]): readonly Exhaustion[];
-  /** What leads packets astray, of the ways that exist here. */
+  /** The misroutes among the given paths that exist on this node. */
   detours(ways: readonly Egress[]): readonly Misroute[];
-  /** Of the last minutes. */
+  /** The repairs of the last minutes. */
   pastDamage(): readonly RepairedDrift[];
 }

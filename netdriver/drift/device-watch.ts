@@ -30,13 +30,13 @@ interface Components extends NamespaceWatchComponents {
 }
 
 /**
- * Keeps devices, addresses, routes, neighbours and settings in every namespace of ours. What
- * makes devices comes before what leads routes over them.
+ * Reconciles devices, addresses, routes, neighbours and sysctls in all our namespaces. Devices are repaired
+ * before the routes that use them.
  */
 export function deviceWatch(components: Components): NamespaceWatch {
   const { kernel, networks, bridges, overlays, firewall, gate, wiring, sandboxes } = components;
   const { pathRoutes, routeReport } = components;
-  /** Without its name a namespace lives on, but cannot be entered. */
+  /** A namespace survives the removal of its bind mount, but cannot be entered. */
   const named = ({ namespaces, repair }: Reconciled): Reconciled => ({
     namespaces,
     repair: async (earlier) => {
@@ -69,7 +69,7 @@ export function deviceWatch(components: Components): NamespaceWatch {
           const namespaces = [
             devices.netns,
             ...(balancer ? [balancer.sandbox.netns] : []),
-            // There are the policies of IPsec, or the device of WireGuard.
+            // That namespace has the IPsec policies or the WireGuard device.
             ...(encryptionOf(network.options) ? [vxlanNetns(network)] : []),
           ];
           return { namespaces, repair: () => overlays.repair(network.id) };

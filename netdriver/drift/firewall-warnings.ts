@@ -4,7 +4,7 @@ import type { HostBridge } from '../bridge/host-rules.ts';
 import type { Device } from '../kernel/nftables/packet.ts';
 import type { HookedPacket, Link, Route } from '../kernel/types.ts';
 
-/** Traffic that chains of others must let pass, and how a rule tells it from other traffic. */
+/** Traffic that foreign chains must accept, and the rule match that selects it. */
 export interface RequiredTraffic extends HookedPacket {
   readonly what: 'containers' | 'nodes';
   /** As in `iifname "swarm0"`. */
@@ -17,22 +17,22 @@ export interface HostFacts {
   readonly links: readonly Link[];
   readonly routes: readonly Route[];
   readonly ipv6: { readonly routes: readonly Route[] };
-  /** Ports on which the other nodes send; absent while there are none. */
+  /** The ports that receive traffic from other nodes; absent without peers. */
   readonly swarm?: {
     readonly gossip: number;
     readonly dataPath: number;
-    /** Where packets of networks encrypted by each arrive, if there is one here. */
+    /** The port for each kind of encryption, if this node has such a network. */
     readonly esp?: number;
     readonly wireguard?: number;
-    /** The nodes reach each other by IPv6. */
+    /** The nodes communicate over IPv6. */
     readonly isIpv6?: boolean;
   };
 }
 
-/** Any port that a firewall does not know by name. */
+/** An arbitrary port that firewalls are unlikely to have a rule for. */
 const SOME_PORT = 50_000;
 
-/** The first packets of the connections that must be possible, through the way out of the host. */
+/** The first packets of the connections that must pass the host's default-route interface. */
 export function requiredTraffic({
   bridges,
   links,
@@ -67,7 +67,7 @@ export function requiredTraffic({
   };
   const crossings = bridges.flatMap((bridge) => [
     ...(bridge.subnet ? crossingsOf(bridge, bridge.subnet, outside) : []),
-    // The gateway bridge has IPv6 on most hosts. One that is on no such network may well drop all of it.
+    // The gateway bridge has IPv6 on most hosts, but a host without IPv6 connectivity may drop it all.
     ...(bridge.ipv6 && outsideByIpv6 ? crossingsOf(bridge, bridge.ipv6, outsideByIpv6) : []),
   ]);
   if (!swarm) return crossings;
@@ -87,13 +87,13 @@ export function requiredTraffic({
     ...(swarm.wireguard === undefined ? [] : [arrival('udp', swarm.wireguard)]),
   ];
   if (swarm.esp === undefined) return [...crossings, ...arrivals];
-  // They pass twice: encrypted, and as what was in them.
+  // Packets pass the input hook twice: as ESP, and decrypted.
   const packet = { ...arriving, protocol: 'esp' } as const;
   const esp = { what: 'nodes', hook: 'input', key: 'meta l4proto', value: 'esp', packet } as const;
   return [...crossings, ...arrivals, arrival('udp', swarm.esp), esp];
 }
 
-/** The device of the default route, or of any network beside ours. */
+/** The device of the IPv6 default route, or else of any route that is not ours. */
 function ipv6WayOf(routes: readonly Route[], bridges: readonly HostBridge[]): string | undefined {
   const ours = ['lo', ...bridges.map(({ device }) => device)];
   const others = routes.filter(({ dev }) => !ours.includes(dev));
@@ -106,8 +106,8 @@ function firstContainerIn(subnet: string): string {
 }
 
 /**
- * One warning for each chain, with the commands that let pass what it drops. `blockades` has the chains
- * that drop each of the needs.
+ * One warning per dropping chain, with the commands that allow the traffic. `droppingChains` has the chains
+ * that drop each of `needs`.
  */
 export function firewallWarnings(
   needs: readonly RequiredTraffic[],

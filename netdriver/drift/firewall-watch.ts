@@ -22,8 +22,8 @@ interface Components extends NamespaceWatchComponents {
 }
 
 /**
- * Keeps our rules as they were written, in every namespace that has some. Firewalls are loaded after
- * us, and replace everything or forbid what is forwarded.
+ * Reconciles our nftables rules in every namespace. A firewall loaded later may flush the ruleset or block
+ * forwarding.
  */
 export class FirewallWatch extends NamespaceWatch {
   readonly #components: Components;
@@ -37,7 +37,7 @@ export class FirewallWatch extends NamespaceWatch {
     this.#components = components;
   }
 
-  /** What chains of others drop, and the rules to add to them. */
+  /** Required traffic that foreign chains drop, and the rules to add. */
   get warnings(): readonly string[] {
     return this.#warnings;
   }
@@ -62,7 +62,7 @@ export class FirewallWatch extends NamespaceWatch {
         ]),
       ...[...sandboxes()].flatMap((sandbox) => {
         const { rules, netns, config } = sandbox;
-        // Who may change rules there may also make so many that to read them would stop this program.
+        // A container with NET_ADMIN could add so many rules that reading them would stall the daemon.
         if (!rules || config.configuresNetwork) return [];
         const repair = async () => {
           const damage = await rules.repair();
@@ -106,7 +106,7 @@ function table(netns: Netns, repair: () => Promise<string | undefined>): Reconci
         const what = await repair();
         return what ? [{ kind: 'nftables', what, netns }] : [];
       } catch (error) {
-        // A namespace that went meanwhile has nothing to repair.
+        // The namespace was removed meanwhile.
         if (isKernelError(error, 'ENOENT')) return [];
         throw error;
       }

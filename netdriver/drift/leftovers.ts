@@ -13,14 +13,14 @@ interface Components {
   readonly bridges: Pick<Bridges, 'endpoints'>;
 }
 
-/** Removes what earlier lives left and nobody uses: namespaces, bridges, and ports of bridges. */
+/** Removes unused namespaces, bridges and bridge ports left by previous runs. */
 export async function removeLeftovers(
   { kernel, networks, bridges }: Components,
   inUse: ReadonlySet<Netns>,
 ): Promise<void> {
   const stale = kernel.netnsNames().filter((name) => isOurNetns(name) && !inUse.has(name));
   for (const name of stale) {
-    // They hold a VNI or a port until the kernel has cleared the namespace.
+    // These devices would hold a VNI or a port until the kernel has destroyed the namespace.
     const held = linksOf(kernel, name).filter(({ kind }) => HOLDING.includes(kind));
     await kernel.deleteLinks(
       name,
@@ -43,10 +43,10 @@ export async function removeLeftovers(
   for (const network of local) if (!used.includes(network)) await networks.dismiss(network.id);
 }
 
-/** Removes all that a node has in the kernel, when no container is left and no daemon runs. */
+/** Removes all of a node's kernel state. Requires that no container is left and no daemon runs. */
 export async function clearKernel(kernel: Kernel, init: { stateDir: string }): Promise<void> {
   const networks = (await networksFile(init.stateDir).load())?.networks ?? [];
-  // What the swarm provided is for the next daemon to dismiss.
+  // The next daemon removes the networks that the swarm provided.
   const nobody = { list: () => networks, dismiss: async () => {}, endpoints: () => [] };
   await removeLeftovers({ kernel, networks: nobody, bridges: nobody }, new Set());
   const devices = networks.filter(({ driver }) => driver === 'bridge').map(deviceOf);
@@ -60,7 +60,7 @@ export async function clearKernel(kernel: Kernel, init: { stateDir: string }): P
   for (const family of ['ip', 'ip6']) await kernel.removeNftTable(HOST, `${family} ${TABLE}`);
 }
 
-/** Bridges of ours with nobody on them, and ports of our bridges that belong to nobody. */
+/** Our bridges without endpoints, and orphaned ports of our bridges. */
 export function staleHostLinks(
   links: readonly Link[],
   ours: {

@@ -3,9 +3,9 @@ import type { Clock, Timer } from '../../common/async/clock.ts';
 import { prefixLength } from '../bridge/host-routes.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
 
-/** A router may know a million. The shortest prefixes cover most. */
+/** A router may have a million routes. The shortest prefixes cover most of them. */
 const MAX_ROUTES = 256;
-/** Between two reports: routes may come and go all the time. */
+/** The minimum interval between reports, since routes may flap. */
 const REST_MS = 10_000;
 
 interface Components {
@@ -13,7 +13,7 @@ interface Components {
   readonly clock: Clock;
 }
 
-/** What the managers are told of the host's routes, so that no network of the swarm gets their addresses. */
+/** Reports the host's routes to the managers, so that swarm subnets do not overlap them. */
 export class RouteReport {
   readonly #components: Components;
   #routes: readonly string[] = [];
@@ -34,7 +34,7 @@ export class RouteReport {
     this.#listener = listener;
   }
 
-  /** To be called when something changed in the host's namespace. */
+  /** Call after a change in the host's namespace. */
   follow(): void {
     if (this.#timer) return;
     const { clock, networks } = this.#components;

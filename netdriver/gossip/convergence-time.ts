@@ -3,8 +3,8 @@ const PER_DOUBLING_MS = 200;
 const MAX_MS = 2000;
 
 /**
- * Milliseconds until a change has reached all of `nodes` with great likelihood: changes leave with
- * the next tick of gossip, and the number of hops grows with the logarithm of the nodes.
+ * Milliseconds until a change has very likely reached all `nodes`: it is sent on the next gossip tick, and
+ * the hop count is logarithmic in the number of nodes.
  */
 export function convergenceTime(nodes: number): number {
   if (nodes <= 1) return 0;

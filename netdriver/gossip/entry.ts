@@ -3,17 +3,17 @@ import { KEY_LENGTH_MAX, VALUE_BYTES_MAX } from './constants.ts';
 import { contentOf, type Keyring } from './keyring.ts';
 import type { GossipTable } from './types.ts';
 
-/** A row as it is kept. One that is gone stays as a tombstone, so that no late copy can revive it. */
+/** A stored gossip entry. A deleted one stays as a tombstone, so that a late copy cannot revive it. */
 export interface Entry {
   readonly networkId: string;
   readonly table: GossipTable;
   readonly key: string;
   readonly owner: string;
   readonly version: number;
-  /** The same array as long as the content is the same: then it is checked once. */
+  /** The array's identity is stable while the content is, so that it is validated once. */
   value: Uint8Array;
   readonly deleting: boolean;
-  /** As it travels: with the signature of its owner. */
+  /** The wire form, with the owner's signature. */
   readonly sealed: Buffer;
 }
 
@@ -24,9 +24,9 @@ export function sealEntry(keyring: Keyring, row: Omit<Entry, 'sealed'>): Entry {
   return { ...row, sealed: keyring.seal('row', content) };
 }
 
-/** Throws when it is no row that a node of ours would write. Its signature is not looked at. */
+/** Throws if the entry is malformed. Does not verify the signature. */
 export function openEntry(sealed: Uint8Array): Entry {
-  // A copy of its own: a part of the message would keep all of the message in memory.
+  // Copied, because a slice would keep the whole message in memory.
   const own = Buffer.from(new Uint8Array(sealed).buffer);
   const row = GossipRow.decode(contentOf(own));
   if (!TABLES.includes(row.table)) throw new Error(`unknown table ${row.table.slice(0, 20)}`);
@@ -36,7 +36,7 @@ export function openEntry(sealed: Uint8Array): Entry {
   return { ...row, table: row.table as GossipTable, sealed: own };
 }
 
-/** Of a statement: signatures differ whenever anything does. */
+/** Hashes a signed statement by its signature, which changes with any content. */
 export function hashOf(sealed: Buffer): number {
   return sealed.readUInt32LE(0);
 }

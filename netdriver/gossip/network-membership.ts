@@ -2,13 +2,13 @@ import { MemberState } from '../../proto/gen/swarm/gossip.ts';
 import { ANNOUNCEMENT_BYTES_MAX, NETWORKS_MAX } from './constants.ts';
 import { contentOf, type Keyring } from './keyring.ts';
 
-/** What a node said of itself. */
+/** A node's signed list of its networks. */
 export interface Announcement {
   readonly nodeId: string;
   readonly version: number;
-  /** The networks that it has, and from which version on its rows there count. */
+  /** For each of its networks, the lowest valid version of its entries. */
   readonly networks: ReadonlyMap<string, number>;
-  /** As it travels: with the signature of the node. */
+  /** The wire form, with the node's signature. */
   readonly sealed: Buffer;
 }
 
@@ -21,9 +21,9 @@ export function sealAnnouncement(
   return { ...said, sealed: keyring.seal('member', content) };
 }
 
-/** Throws when it is no statement that a node of ours would make. Its signature is not looked at. */
+/** Throws if the announcement is malformed. Does not verify the signature. */
 export function openAnnouncement(sealed: Uint8Array): Announcement {
-  // Everybody passes it on with every exchange.
+  // Announcements are forwarded in every sync.
   if (sealed.length > ANNOUNCEMENT_BYTES_MAX)
     throw new Error('membership announcement is too long');
   const own = Buffer.from(new Uint8Array(sealed).buffer);
@@ -33,7 +33,7 @@ export function openAnnouncement(sealed: Uint8Array): Announcement {
   return { nodeId, version, networks: since, sealed: own };
 }
 
-/** Which node has which networks: for each node the newest of what it said of itself. */
+/** Which nodes are on which networks, from each node's latest announcement. */
 export class NetworkMembership {
   readonly #statements = new Map<string, Announcement>();
 
@@ -59,8 +59,8 @@ export class NetworkMembership {
   }
 
   /**
-   * Rows of the node on the network count from this version on: what it wrote before is void, also when
-   * somebody comes with a genuine copy.
+   * The lowest valid version of the node's entries on the network. Older entries are void even if correctly
+   * signed.
    */
   validFrom(nodeId: string, networkId: string): number {
     const said = this.#statements.get(nodeId);

@@ -1,10 +1,10 @@
 import type { Clock } from '../../common/async/clock.ts';
 import type { Logger } from '../../common/logger.ts';
 
-/** So long an address is not mentioned again. */
+/** How long an address is not logged again. */
 const FORGET_MS = 60 * 60_000;
 const ADDRESSES_MAX = 1_000;
-/** A node that has just joined dials others before they have heard of it. */
+/** A new node dials its peers before they learn of it. */
 const JOINING_MS = 60_000;
 
 interface Sighting {
@@ -12,7 +12,7 @@ interface Sighting {
   isWritten: boolean;
 }
 
-/** Writes one line for each address from which somebody tries to get in who is no member. */
+/** Logs one line per address for connection attempts by non-members. */
 export class RejectedPeerLog {
   readonly #components: { readonly clock: Clock; readonly logger: Logger };
   readonly #sightings = new Map<string, Sighting>();
@@ -21,7 +21,7 @@ export class RejectedPeerLog {
     this.#components = components;
   }
 
-  /** With a peer id, it behaves as nodes do, and may become a member yet. */
+  /** A peer id means that the handshake succeeded: the peer may be about to join. */
   report(address: string, peerId: string | undefined): void {
     const now = this.#components.clock.monotonic();
     const [first] = this.#sightings.values();

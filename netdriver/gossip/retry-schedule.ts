@@ -2,10 +2,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Random } from '../../common/random.ts';
 import { RECONNECT_MAX_MS, RECONNECT_MIN_MS } from './constants.ts';
 
-/**
- * Something that is done again whenever it is needed, but not all the time; and later each time while it
- * fails.
- */
+/** Runs an operation on demand, with a minimum interval that backs off while it fails. */
 export class RetrySchedule<T> {
   readonly #components: { readonly clock: Clock; readonly random: Random };
   readonly #attempt: () => Promise<T>;
@@ -26,7 +23,7 @@ export class RetrySchedule<T> {
     return !this.#running && this.#components.clock.monotonic() >= this.#nextAt;
   }
 
-  /** The outcome of the attempt that is under way, or of a new one. */
+  /** The result of the running attempt, or of a new one. */
   now(): Promise<T> {
     this.#running ??= this.#try().finally(() => {
       this.#running = undefined;

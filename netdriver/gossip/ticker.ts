@@ -1,21 +1,21 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { COALESCE_MS } from './constants.ts';
 
-/** After a longer rest the beats are these, at which other parts of the daemon wake up too. */
+/** The tick interval after a longer idle time, aligned with the daemon's other wake-ups. */
 const REST_BEAT_MS = 500;
-/** The longest rest: some things are only looked at now and then. */
+/** The longest idle time, because some checks are polled. */
 const REST_MAX_MS = 1_000;
 /** Timers may fire a little early. */
 const EARLY_MS = 5;
 
 export interface TickerInit {
-  /** Told for how long it was not to be called. */
+  /** Receives the length of the planned idle time. */
   readonly act: (restedMs: number) => void;
   /** For how long there is nothing to do. */
   readonly restMs: () => number;
 }
 
-/** Has the work of gossip done at beats of `COALESCE_MS`, and leaves out those with nothing to do. */
+/** Runs gossip's work on ticks of `COALESCE_MS`, skipping idle ticks. */
 export class Ticker {
   readonly #clock: Clock;
   readonly #init: TickerInit;
@@ -38,7 +38,7 @@ export class Ticker {
     this.#timer = undefined;
   }
 
-  /** There is something to do at the next beat. */
+  /** Requests a run at the next tick. */
   soon(): void {
     if (!this.#timer || this.#dueAt - this.#clock.monotonic() <= COALESCE_MS) return;
     this.#timer.cancel();

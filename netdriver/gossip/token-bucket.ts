@@ -6,12 +6,12 @@ interface Bucket {
 }
 
 export interface Rate {
-  /** What a node may spend at once after it was quiet. */
+  /** The bucket's capacity. */
   readonly burst: number;
   readonly perSecond: number;
 }
 
-/** What each of the other nodes may cost this one: a token bucket per node. */
+/** Rate limits other nodes with one token bucket each. */
 export class TokenBuckets {
   readonly #clock: Clock;
   readonly #rate: Rate;
@@ -26,7 +26,7 @@ export class TokenBuckets {
     return this.#left(nodeId) >= cost;
   }
 
-  /** False, and nothing is spent, when the node has used up what it may. */
+  /** Returns false, and spends nothing, if the node has too few tokens. */
   spend(nodeId: string, cost = 1): boolean {
     const left = this.#left(nodeId);
     if (left < cost) return false;

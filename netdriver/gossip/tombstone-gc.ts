@@ -1,19 +1,18 @@
 import { TOMBSTONE_GC_DELAY_MS, TOMBSTONE_MS, TOMBSTONES_MAX } from './constants.ts';
 
 interface Horizon {
-  /** Rows of this node with a lower version count no more. */
+  /** This node's entries with a lower version are void. */
   since: number;
   next?: { readonly since: number; readonly at: number };
-  /** Deletions since the rows were last written anew. */
+  /** Deletions since the entries were last rewritten. */
   deletions: number;
   firstDeletionAt: number;
 }
 
 /**
- * Until when this node's deletions must be remembered, for each of its networks. Somebody may keep a
- * genuine copy of a row that is gone, and bring it when all have forgotten that it is. So nobody forgets by
- * himself: after a while the node signs its living rows anew, and once they have spread it declares
- * everything older void, tombstones included.
+ * Garbage-collects this node's tombstones, per network. A peer could replay a signed copy of a deleted entry
+ * once its tombstone is gone, so tombstones never just expire. Instead the owner re-signs its live entries,
+ * waits for them to spread, then declares all older versions void, tombstones included.
  */
 export class TombstoneGc {
   readonly #startedAt: number;
@@ -23,9 +22,9 @@ export class TombstoneGc {
     this.#startedAt = now;
   }
 
-  /** Rows from before `version` are those of an earlier time that this node had the network. */
+  /** Entries older than `version` are from an earlier membership of the network. */
   join(networkId: string, version: number, now: number): void {
-    // After a restart of the daemon they are what the others go on with until they are written again.
+    // After a daemon restart, peers keep using the old entries until they are rewritten.
     const settled = this.#startedAt + TOMBSTONE_GC_DELAY_MS;
     const horizon = { deletions: 0, firstDeletionAt: 0 };
     if (now >= settled) this.#networks.set(networkId, { ...horizon, since: version });
@@ -46,7 +45,7 @@ export class TombstoneGc {
     horizon.deletions += 1;
   }
 
-  /** The networks on which this node's rows are to be written anew. */
+  /** The networks whose entries are due to be rewritten. */
   due(now: number): string[] {
     const isDue = (horizon: Horizon) =>
       horizon.next === undefined &&
@@ -55,7 +54,7 @@ export class TombstoneGc {
     return [...this.#networks].filter(([, horizon]) => isDue(horizon)).map(([id]) => id);
   }
 
-  /** All living rows have been written anew, with `version` or higher. */
+  /** Records that all live entries were rewritten with `version` or higher. */
   renewed(networkId: string, version: number, now: number): void {
     const horizon = this.#networks.get(networkId);
     if (!horizon) return;
@@ -63,7 +62,7 @@ export class TombstoneGc {
     horizon.deletions = 0;
   }
 
-  /** True when something became void: to be told to the others. */
+  /** Returns true if entries became void, which must be announced. */
   advance(now: number): boolean {
     let advanced = false;
     for (const horizon of this.#networks.values()) {
@@ -75,7 +74,7 @@ export class TombstoneGc {
     return advanced;
   }
 
-  /** For each network the version from which on rows count. */
+  /** The lowest valid version for each network. */
   get since(): ReadonlyMap<string, number> {
     return new Map([...this.#networks].map(([networkId, { since }]) => [networkId, since]));
   }

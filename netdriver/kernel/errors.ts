@@ -1,4 +1,4 @@
-/** What the kernel refused. `code` is the errno's name, such as EEXIST. */
+/** A failed kernel operation. `code` is the errno name, such as EEXIST. */
 export class KernelError extends Error {
   readonly code: string;
 

@@ -8,7 +8,7 @@ import type { TableState } from './nftables/table-state.ts';
 export { isKernelError, KernelError } from './errors.ts';
 export type { L4Protocol };
 
-/** A network namespace by its name under the namespace folder; `HOST` is the one swarmd runs in. */
+/** The name of a network namespace in the namespace directory; `HOST` is the one swarmd runs in. */
 export type Netns = string;
 
 export const HOST: Netns = '';
@@ -19,7 +19,10 @@ export const HOST: Netns = '';
  */
 export type LinkOp =
   | { op: 'add-bridge'; name: string; mac?: string }
-  /** `name` may end in `%d`: the kernel takes the lowest free number. It comes up, its peer does not. */
+  /**
+   * `name` may end in `%d`, which the kernel replaces with the lowest free number. The device is set up, its
+   * peer is not.
+   */
   | {
       op: 'add-veth';
       name: string;
@@ -30,8 +33,8 @@ export type LinkOp =
       peer: { name: string; netns: Netns; mac: string };
     }
   /**
-   * The device appears in `netns`, its UDP socket stays in the namespace the operation is applied
-   * to. (Moving the device there afterwards has the same end, but waits for an RCU period.)
+   * The device is created in `netns`; its UDP socket stays in the namespace that the operation is applied to.
+   * (Moving the device afterwards has the same result, but waits for an RCU grace period.)
    */
   | {
       op: 'add-vxlan';
@@ -40,12 +43,12 @@ export type LinkOp =
       vni: number;
       port: number;
       mtu: number;
-      /** The other ends have IPv6 addresses: a device knows one family. */
+      /** The remote VTEPs have IPv6 addresses; a device supports one family. */
       isIpv6?: boolean;
     }
-  /** As a VXLAN device: what it encrypts leaves from the namespace the operation is applied to. */
+  /** As with VXLAN, encrypted packets leave from the namespace that the operation is applied to. */
   | { op: 'add-wireguard'; name: string; netns: Netns }
-  /** `isolated` is a property of a port, lost with its bridge. */
+  /** `isolated` is a port property, lost when the link leaves its bridge. */
   | {
       op: 'set-link';
       name: string;
@@ -54,43 +57,43 @@ export type LinkOp =
       up?: boolean;
       mtu?: number;
       mac?: string;
-      /** To be taken away, as in `Link`. */
+      /** Settings to reset; see `Link.badSettings`. */
       hindrances?: readonly string[];
     }
   | { op: 'add-address'; dev: string; address: string }
   | { op: 'del-address'; dev: string; address: string }
-  /** Those of `LOCAL_TABLE` lead to this machine, and stand beside others for the same. */
+  /** Routes in `LOCAL_TABLE` deliver locally, and coexist with other routes to the same destination. */
   | { op: 'set-route'; to: string; via?: string; dev?: string; table?: number; mtu?: number }
   | { op: 'del-route'; to: string; via?: string; dev?: string; table?: number }
-  /** Permanent, replaces what is there. */
+  /** A permanent entry; replaces an existing one. */
   | { op: 'set-neighbour'; dev: string; ip: string; mac: string }
   | { op: 'del-neighbour'; dev: string; ip: string }
-  /** Forwarding entry of a VXLAN device. */
+  /** An FDB entry of a VXLAN device. */
   | { op: 'set-fdb'; dev: string; mac: string; vtep: string }
   | { op: 'del-fdb'; dev: string; mac: string; vtep: string }
-  /** Of one family each, default IPv4. */
+  /** A rule applies to one family, by default IPv4. */
   | { op: 'add-rule'; mark: number; table: number; priority: number; isIpv6?: boolean }
   | { op: 'del-rule'; mark: number; table: number; priority: number; isIpv6?: boolean };
 
-/** The routing table that has the addresses of the machine. */
+/** The kernel's `local` routing table. */
 export const LOCAL_TABLE = 255;
 
-/** Connections that IPVS spreads: those whose first packet has this mark. */
+/** An IPVS fwmark service: balances the connections whose first packet has this mark. */
 export interface IpvsService {
   readonly mark: number;
   readonly isIpv6: boolean;
-  /** By address; 0 takes nothing new, and goes on with what it has. */
+  /** By backend address; weight 0 keeps existing connections and gets no new ones. */
   readonly weights: ReadonlyMap<string, number>;
 }
 
-/** One change of IPVS. What a service still has goes with it, and so do its connections. */
+/** One IPVS change. Deleting a service also deletes its destinations and connections. */
 export type IpvsOp =
   | { op: 'add-service'; mark: number; isIpv6: boolean }
   | { op: 'del-service'; mark: number; isIpv6: boolean }
   | { op: 'add-destination'; mark: number; address: string; weight: number }
   | { op: 'set-destination'; mark: number; address: string; weight: number }
   | { op: 'del-destination'; mark: number; address: string }
-  /** For how long a connection of TCP may be silent before it is forgotten. */
+  /** The idle timeout of TCP connections. */
   | { op: 'set-timeout'; seconds: number };
 
 export interface Link {
@@ -101,15 +104,15 @@ export interface Link {
   readonly mac: string;
   readonly mtu: number;
   readonly up: boolean;
-  /** Its other side is up too: of a veth, the device in the container. */
+  /** For a veth: its peer in the container is up too. */
   readonly hasCarrier: boolean;
   /** Index of the bridge it is a port of, 0 for none. */
   readonly master: number;
-  /** As a port of a bridge. */
+  /** The link is an isolated bridge port. */
   readonly isolated: boolean;
-  /** Settings that no new device has, and that keep packets from passing: `arp off`, `learning off`. */
+  /** Non-default settings that block traffic: `arp off`, `learning off`. */
   readonly hindrances: readonly string[];
-  /** Of a veth: the index that its other end has in the namespace where that is. */
+  /** For a veth: the peer's ifindex in the peer's namespace. */
   readonly peer?: number | undefined;
   readonly vni: number | undefined;
 }
@@ -134,28 +137,28 @@ export interface PolicyRule {
   readonly priority: number;
 }
 
-/** A neighbour (`ip`) or, of a VXLAN device, a forwarding entry (`vtep`). */
+/** Neighbour entries (`ip`) and FDB entries (`vtep`) of a VXLAN device. */
 export interface PeerEntries {
   readonly neighbours: readonly { ip: string; mac: string }[];
   readonly fdb: readonly { mac: string; vtep: string }[];
 }
 
-/** Where netfilter looks at packets: those for this machine, or those that it passes on. */
+/** The netfilter hooks for local and for forwarded packets. */
 export type Hook = 'input' | 'forward';
 
-/** A packet, and the hook that it comes by. */
+/** A packet and the hook that it traverses. */
 export interface HookedPacket {
   readonly hook: Hook;
   readonly packet: Packet;
 }
 
-/** A socket held open so that nobody else takes the port. */
+/** A socket held open to reserve its port. */
 export interface PortReservation {
   readonly port: number;
   release(): void;
 }
 
-/** A socket that waits for clients. */
+/** A listening socket. */
 export interface Listener {
   readonly protocol: 'tcp' | 'udp';
   /** `0.0.0.0` or `::` for every address. */
@@ -163,10 +166,10 @@ export interface Listener {
   readonly port: number;
 }
 
-/** What packets have besides where they go. */
+/** Inputs of a route lookup besides the destination address. */
 export interface Flow {
   readonly source: string;
-  /** Of UDP, where they go. */
+  /** The UDP destination port. */
   readonly port: number;
 }
 
@@ -174,14 +177,11 @@ export interface Flow {
 export interface NextHop {
   readonly dev: string;
   readonly via: string | undefined;
-  /** The address that it would come from. */
+  /** The source address that the kernel would select. */
   readonly source: string;
 }
 
-/**
- * Where netfilter sees a packet: at its beginning and its end in a namespace, or on its way through. The last
- * two are those of a bridge.
- */
+/** A netfilter hook at which a packet is seen in a namespace. The last two are bridge hooks. */
 export type Checkpoint =
   | 'sent'
   | 'arrived'
@@ -191,60 +191,63 @@ export type Checkpoint =
   | 'entered'
   | 'bridged';
 
-/** A packet of this program that passed a checkpoint, or that a rule dropped. */
+/** A probe packet passed a checkpoint, or was dropped by a rule. */
 export interface TraceEvent {
   /** '' for the host's namespace. */
   readonly netns: Netns;
   /**
-   * `diverted`: a rule of others gave it another destination. `suspected`: meanwhile this rule dropped something,
-   * and nobody can tell what.
+   * `diverted`: a foreign rule changed the destination. `suspected`: this rule dropped some packet during the
+   * watch, not necessarily the probe.
    */
   readonly at: Checkpoint | 'dropped' | 'diverted' | 'suspected';
   readonly source: string;
   readonly destination: string;
-  /** Under which `watchPackets` knows it; undefined for the packet between nodes that it is in. */
+  /** The probe's port or ping id; undefined for the outer packet that encapsulates it. */
   readonly mark: number | undefined;
-  /** It comes from whom this program asked. */
+  /** The packet is a reply to a probe. */
   readonly isReply: boolean;
   /** What dropped or diverted it. */
   readonly by?: DropSource;
 }
 
-/** `chain input of table ip filter`, and the rule if nft can read it; or something else, as `qdisc netem of eth0`. */
+/**
+ * `chain input of table ip filter` with the rule, if nft can read it; or another source, such as `qdisc netem
+ * of eth0`.
+ */
 export interface DropSource {
   readonly chain: string;
   readonly rule: string;
-  /** The command that shows what is no rule of a firewall. */
+  /** The command that shows a source other than a firewall rule. */
   readonly see?: string;
 }
 
-/** How many packets something dropped so far; of which, nobody can tell. */
+/** A drop counter, which does not tell which packets were dropped. */
 export interface DropCount {
   readonly by: DropSource;
   readonly packets: number;
 }
 
 export interface PacketWatch {
-  /** Ends it; resolves with what was seen, in this order. */
+  /** Ends the watch; resolves with the events in order. */
   end(): Promise<readonly TraceEvent[]>;
 }
 
-/** What a namespace has. */
+/** The actual state of a namespace. */
 export interface NamespaceState {
   readonly links: readonly Link[];
   readonly addresses: readonly LinkAddress[];
   readonly routes: readonly Route[];
   readonly rules: readonly PolicyRule[];
-  /** Of the other family, without what is for one link alone. */
+  /** The IPv6 state, without link-local entries. */
   readonly ipv6: Pick<NamespaceState, 'addresses' | 'routes' | 'rules'>;
-  /** The devices that have a carrier, and no link-local address of IPv6. */
+  /** The devices with a carrier but no IPv6 link-local address. */
   readonly withoutLinkLocal: readonly string[];
 }
 
 /**
- * The only way to the kernel. Questions and settings are synchronous and take microseconds. What
- * changes devices and routes is asynchronous: it waits for a lock that the kernel holds for tens of
- * milliseconds while it clears away namespaces.
+ * The only interface to the kernel. Queries and sysctls are synchronous and take microseconds. Device and
+ * route changes are asynchronous: they wait for a lock that the kernel holds for tens of milliseconds while
+ * it destroys namespaces.
  */
 export interface Kernel {
   netnsPath(name: Netns): string;
@@ -252,20 +255,20 @@ export interface Kernel {
   hasNetns(name: Netns): boolean;
   /** Throws EEXIST. Its loopback is up. */
   createNetns(name: Netns): Promise<void>;
-  /** Idempotent. The links inside go with it, unless a process still lives there. */
+  /** Idempotent. Its links are deleted too, unless a process still runs in it. */
   removeNetns(name: Netns): void;
 
   /**
-   * Gives a namespace its name back when somebody took it; false when nobody did, or `deviceChanges`
-   * took no note of the namespace before.
+   * Restores a namespace's removed bind mount. False if the mount is intact, or if `deviceChanges` was not
+   * watching the namespace.
    */
   restoreNetns(name: Netns): boolean;
 
   /** Applies in order; rejects with a KernelError that names the operation that failed. */
   apply(netns: Netns, ops: readonly LinkOp[]): Promise<void>;
-  /** Like `apply`, going on after operations that fail because the thing is not there any more. */
+  /** Like `apply`, but skips operations that fail because their object no longer exists. */
   tryApply(netns: Netns, ops: readonly LinkOp[]): Promise<void>;
-  /** Idempotent. Slow: every deletion of a device waits for an RCU period (15 ms). */
+  /** Idempotent. Slow: each device deletion waits for an RCU grace period (15 ms). */
   deleteLinks(netns: Netns, names: readonly string[]): Promise<void>;
 
   hasLink(netns: Netns, name: string): boolean;
@@ -276,17 +279,18 @@ export interface Kernel {
   peerEntries(netns: Netns, dev: string): PeerEntries;
 
   /**
-   * Those of the namespaces in which anybody changed devices, addresses, routes, rules, permanent
-   * neighbours or forwarding, or removed what `applyIpsec` made, since the call before. Ends and begins as `firewallChanges`.
+   * The namespaces in which devices, addresses, routes, rules, permanent neighbours or FDB entries changed,
+   * or objects of `applyIpsec` were removed, since the previous call. Watching starts and stops as in
+   * `firewallChanges`.
    */
   deviceChanges(namespaces: readonly Netns[]): readonly Netns[];
 
   /**
-   * In order, each whatever became of those before; rejects with the first failure. To remove what is not there
-   * is none.
+   * Applies all operations in order, even after a failure, then rejects with the first failure. Deleting an
+   * absent object succeeds.
    */
   applyIpsec(ops: readonly IpsecOp[]): Promise<void>;
-  /** Of the host's namespace, whoever made them. */
+  /** All ESP states of the host's namespace, foreign ones included. */
   espStates(): readonly EspState[];
 
   hasWireguard(): boolean;
@@ -295,18 +299,17 @@ export interface Kernel {
   /** As `applyIpsec`. */
   applyWireguard(netns: Netns, device: string, ops: readonly WireguardOp[]): Promise<void>;
 
-  /** Keys as sysctl(8) takes them, with dots or with slashes. Unknown keys are skipped. */
+  /** Keys are in sysctl(8) syntax, with dots or slashes. Unknown keys are skipped. */
   setSysctls(netns: Netns, values: Readonly<Record<string, string>>): void;
   sysctl(netns: Netns, key: string): string | undefined;
-  /** How many connections of TCP were accepted in a namespace so far; 0 without the namespace. */
+  /** The number of TCP connections accepted in a namespace so far; 0 if it does not exist. */
   acceptedConnections(netns: Netns): number;
 
   /** Runs one atomic nft script. */
   nft(netns: Netns, script: RuleText): Promise<void>;
   /**
-   * Lets packets pass devices where iptables drops what is forwarded, as Docker and ufw make it do;
-   * our own rules have judged them already. Resolves with the changes that it took, as arguments of
-   * iptables(8): none where nobody drops.
+   * Allows forwarding through the devices if iptables drops it by default, as with Docker and ufw; our own
+   * rules still filter. Resolves with the iptables(8) arguments of the changes made, if any.
    */
   acceptForwarding(
     netns: Netns,
@@ -316,24 +319,24 @@ export interface Kernel {
   /** Differs after any change of the rules that `acceptForwarding` looks at. */
   forwardingDigest(netns: Netns): string;
   /**
-   * Those of the namespaces in which others changed nftables since the call before, and the host's
-   * when its iptables-legacy changed. The first call with a namespace begins to take note of it, the
-   * first without it ends that.
+   * The namespaces with external nftables changes since the previous call, and the host's if its
+   * iptables-legacy tables changed. Watching a namespace starts with the first call that lists it, and stops
+   * with the first that does not.
    */
   firewallChanges(namespaces: readonly Netns[]): readonly Netns[];
-  /** For each packet, the nftables chains that drop it for certain, as `family table chain`. */
+  /** For each packet, the nftables chains that certainly drop it, as `family table chain`. */
   blockades(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[];
   /** The names of the nft tables of a namespace, as `family name`. */
   nftTables(netns: Netns): readonly string[];
-  /** What is in a table, named as `nftTables` does; undefined when there is none. */
+  /** The state of a table, named as in `nftTables`; undefined if it does not exist. */
   nftTable(netns: Netns, name: string): TableState | undefined;
-  /** How many packets the counters in the rules of a table saw, by chain. */
+  /** The packet counts of a table's rule counters, by chain. */
   nftCounts(netns: Netns, table: string): ReadonlyMap<string, number>;
   /** Idempotent. */
   removeNftTable(netns: Netns, name: string): Promise<void>;
   /**
-   * Whether this nft turns four bytes of a packet into the machine's byte order when they become a
-   * mark. Versions differ, and the ruleset does not show it.
+   * Whether this nft converts four payload bytes to host byte order when it sets a mark from them. Versions
+   * differ, and the ruleset does not show it.
    */
   nftOrdersMarks(): Promise<boolean>;
   /** The elements of a map: the parts of each key and of its value. */
@@ -344,42 +347,42 @@ export interface Kernel {
   ): Promise<readonly { key: readonly string[]; value: readonly string[] }[]>;
   /** Loads the module if there is one. */
   hasIpvs(): boolean;
-  /** Those that were made for a mark. */
+  /** The fwmark services. */
   ipvs(netns: Netns): readonly IpvsService[];
-  /** As `applyIpsec`, except that nothing may be missing. */
+  /** Like `applyIpsec`, but an absent object is an error. */
   applyIpvs(netns: Netns, ops: readonly IpvsOp[]): Promise<void>;
-  /** Forgets the flows that match any of the filters. */
+  /** Deletes the conntrack entries that match any of the filters. */
   deleteFlows(netns: Netns, filters: readonly FlowFilter[]): Promise<void>;
-  /** Forgets the flows of UDP whose destination nothing translated. */
+  /** Deletes the conntrack entries of UDP flows without DNAT. */
   forgetStrays(netns: Netns): Promise<void>;
-  /** The addresses that flows of UDP lead to whose destination was translated. */
+  /** The translated destinations of UDP flows with DNAT. */
   datagramTargets(netns: Netns): Promise<ReadonlySet<string>>;
 
   /**
-   * A bound socket inside a namespace, non-blocking, for `dgram` or `net` to take over by its file
-   * descriptor. Port 0 is any; TCP does not listen yet.
+   * A bound, non-blocking socket inside a namespace, for `dgram` or `net` to adopt by file descriptor. Port 0
+   * is any; a TCP socket is not listening yet.
    */
   openSocket(
     netns: Netns,
     init: { protocol: L4Protocol | 'icmp'; address: string; port: number },
   ): { fd: number; port: number };
-  /** Throws EADDRINUSE. Protocols that the kernel lacks are reserved by nobody and succeed. */
+  /** Throws EADDRINUSE. For a protocol that the kernel lacks, it succeeds without reserving anything. */
   reservePort(netns: Netns, protocol: L4Protocol, address: string, port: number): PortReservation;
   listeners(netns: Netns): readonly Listener[];
-  /** Of TCP, in whichever state: each has a port of its own. */
+  /** Counts TCP connections in any state, since each holds an ephemeral port. */
   connectionsTo(netns: Netns, address: string, port: number): number;
-  /** Throws ENETUNREACH, or another code, where there is no way. */
+  /** Throws ENETUNREACH, or another code, if there is no route. */
   nextHop(netns: Netns, address: string, flow?: Flow): NextHop;
   /**
-   * Follows those packets through the rules of a namespace whose client has one of `WATCHED_PORTS`, also
-   * inside those of VXLAN to `vxlanPort`.
+   * Traces packets whose client port is in `WATCHED_PORTS` through a namespace's rules, also inside VXLAN
+   * packets to `vxlanPort`.
    */
   watchPackets(netns: Netns, init: { vxlanPort: number }): Promise<PacketWatch>;
   /**
-   * Of all that drops packets and that `watchPackets` cannot follow them through: iptables-legacy, traffic control
-   * and a connection tracker without room.
+   * Drop counters of what `watchPackets` cannot trace: iptables-legacy, traffic control and a full conntrack
+   * table.
    */
   dropCounts(netns: Netns): Promise<readonly DropCount[]>;
-  /** Who listens on a port, as "name (pid N)"; undefined when nobody is found. */
+  /** The process listening on a port, as "name (pid N)"; undefined if none is found. */
   portOwner(netns: Netns, protocol: L4Protocol, port: number): string | undefined;
 }

@@ -1,6 +1,6 @@
 import type { LinkOp } from '../kernel/types.ts';
 
-/** What is missing or wrong where an operation is to be done again: `no address 10.0.1.2/24 on eth0`. */
+/** Describes the drift that an operation repairs: `no address 10.0.1.2/24 on eth0`. */
 export function describeDrift(op: LinkOp): string {
   switch (op.op) {
     case 'add-bridge':

@@ -8,10 +8,9 @@ type SetLink = LinkOp & { op: 'set-link' };
 const TABLE_MAIN = 254;
 
 /**
- * What is to be done so that a namespace is as `plan` makes it. The plan is the operations that make
- * everything from nothing, in their order. Those whose result is there are left out, and a device
- * that is there in another state is put right instead of made. What the plan does not name is not
- * looked at.
+ * The operations that bring a namespace in line with `plan`, the ordered operations that build it from
+ * scratch. Satisfied operations are omitted, and an existing device is corrected instead of created. Anything
+ * outside the plan is ignored.
  */
 export function differences(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
   const present = indexed(state);
@@ -41,11 +40,11 @@ export function differences(plan: readonly LinkOp[], state: NamespaceState): Lin
   return [...ops, ...linkLocalOps(plan, state)];
 }
 
-/** A balancer has thousands of addresses, and as many routes. */
+/** Indexed, because a load balancer has thousands of addresses and routes. */
 interface Present extends NamespaceState {
   /** As `device address/length`. */
   readonly known: ReadonlySet<string>;
-  /** By where they lead. */
+  /** Routes by destination. */
   readonly ways: ReadonlyMap<string, readonly Route[]>;
 }
 
@@ -61,7 +60,7 @@ function indexed(state: NamespaceState): Present {
   return { ...state, known: new Set(known), ways };
 }
 
-/** Only with the properties that differ: to set the others again could disturb the traffic. */
+/** Sets only the properties that differ: resetting the others could disrupt traffic. */
 function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
   const link = present.links.find(({ name }) => name === wanted.name);
   if (!link) return [wanted];
@@ -70,10 +69,10 @@ function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
   const keys = (['mac', 'mtu', 'master', 'isolated', 'up'] as const).filter(
     (key) => wanted[key] !== undefined && wanted[key] !== is[key],
   );
-  // A port that joins a bridge anew has forgotten what it was on the old one.
+  // A port loses its settings when it changes bridges.
   if (keys.includes('master') && wanted.isolated && !keys.includes('isolated'))
     keys.push('isolated');
-  // What is about to come up is looked at again: a port forwards only once its bridge is up.
+  // A link that is being brought up is checked again later: a port forwards only once its bridge is up.
   const isUp = wanted.up && link.up && (!bridge || bridge.up);
   const hindrances = isUp ? link.hindrances : [];
   if (keys.length + hindrances.length === 0) return [];
@@ -82,7 +81,7 @@ function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
   return [{ op, name, ...values, ...(hindrances.length > 0 ? { hindrances } : {}) }];
 }
 
-/** The kernel makes the route to an address's subnet itself, but not again after it was deleted. */
+/** The kernel adds an address's subnet route, but does not restore it after deletion. */
 function addressOps(op: LinkOp & { op: 'add-address' }, present: Present): LinkOp[] {
   const { dev, address } = op;
   if (!present.known.has(`${dev} ${address}`)) return [op];
@@ -94,8 +93,8 @@ function addressOps(op: LinkOp & { op: 'add-address' }, present: Present): LinkO
 }
 
 /**
- * So it is with the link-local address of a device with IPv6. Without one the kernel looks for no neighbour
- * to which it forwards a packet.
+ * The kernel does not restore a deleted link-local address either. Without one, it does no neighbour
+ * discovery for forwarded packets.
  */
 function linkLocalOps(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
   const hasIpv6 = (dev: string) =>

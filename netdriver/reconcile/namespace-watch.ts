@@ -7,7 +7,7 @@ import type { Random } from '../../common/random.ts';
 import type { Netns } from '../kernel/types.ts';
 import { Reconciler, type Repair } from './reconciler.ts';
 
-/** However much changes, everything is compared as often as this. */
+/** The maximum interval between full comparisons, even under constant change. */
 const FULL_MS = 240_000;
 const RETRY_MS = 1_000;
 
@@ -18,30 +18,30 @@ export interface NamespaceWatchComponents {
   readonly onRepair: (repair: Repair) => void;
 }
 
-/** What is ours in some namespaces, and what puts it right. */
+/** A set of namespaces, and the function that repairs our state in them. */
 export interface Reconciled {
   readonly namespaces: readonly Netns[];
-  /** `earlier` are the repairs of this comparison so far. */
+  /** `earlier` has the repairs made so far in this pass. */
   readonly repair: (earlier: readonly Repair[]) => Promise<readonly Repair[]>;
 }
 
 export interface NamespaceWatchInit {
-  /** Those that changed since the call before; see `Kernel.deviceChanges`. */
+  /** The namespaces that changed since the previous call; see `Kernel.deviceChanges`. */
   readonly changes: (namespaces: readonly Netns[]) => readonly Netns[];
   /** In the order of repair. */
   readonly guarded: () => readonly Reconciled[];
 }
 
 /**
- * Keeps namespaces as they were made. Each is compared soon after the kernel told of a change in it or
- * something of it was repaired from another one, and all of them now and then, and at the start.
+ * Reconciles namespaces. Each is checked soon after a kernel notification, or after a repair from another
+ * namespace touched it. All are checked at startup and periodically.
  */
 export class NamespaceWatch implements Startable {
   readonly #components: NamespaceWatchComponents;
   readonly #init: NamespaceWatchInit;
   readonly #reconciler: Reconciler;
   readonly #changed = new Set<Netns>();
-  /** What could not be repaired, by its message: said once. */
+  /** Messages of failed repairs, so that each is logged once. */
   #failures = new Set<string>();
   #fullAt = Number.NEGATIVE_INFINITY;
 
@@ -106,7 +106,7 @@ export class NamespaceWatch implements Startable {
     return () => true;
   }
 
-  /** One that cannot be repaired keeps none from it, and is tried again. */
+  /** A failed repair does not block the others, and is retried. */
   #report(failures: Set<string>): void {
     const { logger, clock } = this.#components;
     for (const error of failures) {

@@ -5,21 +5,21 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 
-/** How often it is asked whether the kernel told of a change. */
+/** The polling interval for kernel notifications. */
 const LOOK_MS = 500;
-/** Changes come in bursts; those of this time are looked at together. */
+/** Changes come in bursts; those within this window are handled together. */
 const GATHER_MS = 200;
-/** While much changes, as when many containers start, at most one part in so many of the time is spent. */
+/** Under heavy change, as when many containers start, at most 1/REST of the time goes to comparing. */
 const REST = 50;
 const REST_MAX_MS = 1_000;
-/** Between comparisons that nobody asked for. Their moments differ from node to node. */
+/** The interval between periodic comparisons, jittered across nodes. */
 const PERIOD_MIN_MS = 120_000;
 const PERIOD_MAX_MS = 240_000;
 const RETRY_MS = 1_000;
 
-/** One thing that was not as it should be, and is again. */
+/** One repaired instance of drift. */
 export interface Repair {
-  /** The label of the metric, one of a few words: `table`, `route`, … */
+  /** The metric label, from a small set: `table`, `route`, … */
   readonly kind: string;
   /** For the log: what was missing or wrong. */
   readonly what: string;
@@ -31,17 +31,17 @@ export interface ReconcilerComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Whether something changed since the call before. It may throw: then only time tells. */
+  /** Whether anything changed since the previous call. If it throws, only the periodic comparison remains. */
   readonly hasNews: () => boolean;
-  /** Compares all that is with what should be, and repairs what differs. Calls never overlap. */
+  /** Compares actual and desired state, and repairs the drift. Calls never overlap. */
   readonly compare: (signal: AbortSignal) => Promise<readonly Repair[]>;
   readonly onRepair: (repair: Repair) => void;
 }
 
 /**
- * Decides when the kernel is compared with the plan: soon after it told of a change or somebody
- * called `trigger`, and now and then without a reason, for what was never notified. Our own changes
- * of devices are notified too, so `compare` must cost little when there is nothing to repair.
+ * Schedules comparisons of the kernel with the plan: soon after a notification or `trigger`, and periodically
+ * for changes that are never notified. Our own device changes are notified too, so `compare` must be cheap
+ * when there is no drift.
  */
 export class Reconciler implements Startable {
   readonly #components: ReconcilerComponents;
@@ -61,7 +61,7 @@ export class Reconciler implements Startable {
     });
   }
 
-  /** Compares at once, and from then on. */
+  /** Compares immediately, then on schedule. */
   start(): Promise<void> {
     this.#look();
     return this.#loop.start();
@@ -105,7 +105,7 @@ export class Reconciler implements Startable {
     this.#loop.fireIn(PERIOD_MIN_MS + random.float() * (PERIOD_MAX_MS - PERIOD_MIN_MS));
   }
 
-  /** It is tried again every second; the same words need not be said again. */
+  /** A failed comparison is retried every second; a repeated error is logged once. */
   #failed(error: string): void {
     if (error === this.#failure) return;
     this.#failure = error;

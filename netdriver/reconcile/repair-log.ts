@@ -3,18 +3,18 @@ import type { Repair } from './reconciler.ts';
 
 const KEPT_MS = 600_000;
 const KEPT_MAX = 200;
-/** What was repaired in this time is counted. */
+/** The window for counting repeated repairs. */
 const COUNTED_MS = 60_000;
 
-/** Something that was not as it was made, and is again. */
+/** Drift that was repaired recently. */
 export interface RepairedDrift extends Pick<Repair, 'netns' | 'what'> {
-  /** Since the last time. */
+  /** Time since the latest repair. */
   readonly agoMs: number;
-  /** In the last minute. */
+  /** The number of repairs in the last minute. */
   readonly times: number;
 }
 
-/** The last repairs, for whoever asks why something did not work a moment ago. */
+/** Recent repairs, which let diagnostics explain a transient failure. */
 export class RepairLog {
   readonly #clock: Clock;
   #entries: { readonly at: number; readonly repair: Repair }[] = [];

@@ -3,7 +3,7 @@ import { describeDrift } from './describe-drift.ts';
 import { differences } from './differences.ts';
 import type { Repair } from './reconciler.ts';
 
-/** What a namespace should have. */
+/** The desired state of a namespace. */
 export interface NamespacePlan {
   /** See `differences`. */
   readonly ops: readonly LinkOp[];
@@ -29,8 +29,9 @@ const KINDS: Readonly<Record<LinkOp['op'], string>> = {
 };
 
 /**
- * Makes the namespace have what the plan says, and touches nothing else in it. A device takes IPv6
- * addresses only while the family is on there, and a new one has the settings of the namespace.
+ * Applies the missing parts of the plan and touches nothing else. Sysctls are set before and after: a device
+ * accepts IPv6 addresses only while IPv6 is enabled on it, and a new device inherits the namespace's
+ * defaults.
  */
 export async function restore(
   kernel: Kernel,
@@ -52,8 +53,8 @@ function familySysctls(op: LinkOp): Record<string, string> {
 }
 
 /**
- * Whether the device of a container is gone, once its other end is known to be. While that is there,
- * the container only moved it or named it otherwise.
+ * Whether a container's interface is gone, given that its veth peer is. While the peer exists, the container
+ * has only moved or renamed the interface.
  */
 export function isDetached(
   kernel: Kernel,
@@ -62,7 +63,7 @@ export function isDetached(
   return kernel.hasNetns(netns) && !kernel.hasLink(netns, ifname);
 }
 
-/** One repair for each kind of thing: whole tables can vanish at once. */
+/** One repair per kind of object, because whole tables can vanish at once. */
 export function repairsOf(netns: Netns, ops: readonly LinkOp[]): Repair[] {
   const byKind = new Map<string, LinkOp[]>();
   for (const op of ops) byKind.set(KINDS[op.op], [...(byKind.get(KINDS[op.op]) ?? []), op]);

@@ -1,28 +1,27 @@
 import type { EndpointEntry } from './endpoint.ts';
 
-/** An address or a name, and whose a row says it is: that endpoint's or that service's. */
+/** An entry's claim that an address or name belongs to an endpoint or service. */
 interface Claim {
   readonly to: string;
   readonly holder: string;
 }
 
 /**
- * The rows without those that a later assignment contradicts. Addresses, virtual addresses and names
- * of services are given anew once they are free, and a node may not have heard of it yet, or not want
- * to: who had them before is not believed any more. The result does not depend on the order.
+ * Drops the entries that a later assignment contradicts. Addresses, VIPs and service names are reused, and a
+ * stale or malicious node may still announce the previous holder. The result is independent of the order.
  */
 export function withoutConflicts(rows: readonly EndpointEntry[]): EndpointEntry[] {
   const holders = latestHolders(rows);
   return rows.filter((row) => claimsOf(row).every(({ to, holder }) => holders.get(to) === holder));
 }
 
-/** Those that still have their address, though their service may have lost its name, say. */
+/** The entries that still hold their address, even if their service has lost its name or VIP. */
 export function holdingTheirAddress(rows: readonly EndpointEntry[]): EndpointEntry[] {
   const holders = latestHolders(rows);
   return rows.filter((row) => holders.get(addressOf(row).to) === addressOf(row).holder);
 }
 
-/** By what is claimed. */
+/** The latest holder of each claimed address or name. */
 function latestHolders(rows: readonly EndpointEntry[]): ReadonlyMap<string, string> {
   const holders = new Map<string, string>();
   const versions = new Map<string, number>();
@@ -43,7 +42,7 @@ function claimsOf(row: EndpointEntry): Claim[] {
   const claims = [addressOf(row)];
   const holder = `service ${serviceId}`;
   if (serviceId) claims.push({ to: `name ${serviceName}`, holder });
-  // What was a service's may be a container's now, and the other way round.
+  // A former VIP may now be a container's address, and vice versa.
   if (serviceId && virtualIp) claims.push({ to: `address ${virtualIp}`, holder });
   return claims;
 }

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { clientSlots } from '../balancer/client-slots.ts';
 import type { Backend, BalancerScheduler, PublishedPort } from '../balancer/types.ts';
 
-/** Chooses among the backends of a port as the kernel does for others. */
+/** Selects a backend for a relayed port, as the kernel does for other ports. */
 export class RoundRobin {
-  /** A backend takes as many of them as its weight; by clients, those whose hash leads there. */
+  /** Each backend has as many slots as its weight. With source hashing, the client's hash selects the slot. */
   readonly #slots: readonly Backend[];
   readonly #scheduler: BalancerScheduler;
   #next = 0;
@@ -19,7 +19,7 @@ export class RoundRobin {
         : live.flatMap((backend) => Array<Backend>(backend.weight).fill(backend));
   }
 
-  /** Undefined while no backend takes connections. */
+  /** Undefined if no backend accepts connections. */
   take(client: string): Backend | undefined {
     const number = this.#scheduler === 'sh' ? hashOf(client) : this.#next++;
     return this.#slots[number % this.#slots.length];

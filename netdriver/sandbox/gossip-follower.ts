@@ -17,10 +17,10 @@ interface Components {
   readonly sandboxes: () => Iterable<Sandbox>;
 }
 
-/** Makes names, balancers and the routes of answers follow what the other nodes tell by gossip. */
+/** Updates DNS names, load balancers and return routes from gossip. */
 export class GossipFollower {
   readonly #components: Components;
-  /** Changes whenever gossip ends: without rows nothing is to follow from them. */
+  /** Incremented when gossip stops, which invalidates pending updates. */
   #stay = 0;
   #unsubscribe: () => void = () => {};
 
@@ -39,14 +39,14 @@ export class GossipFollower {
     this.forget();
   }
 
-  /** To be called when gossip ends: what is being checked then is of no interest any more. */
+  /** Call when gossip stops, to discard the updates still being verified. */
   forget(): void {
     this.#stay += 1;
   }
 
   /**
-   * After `changes` of a network's rows, or after any. Rows that are not checked yet are not there: what they change is
-   * done once they are.
+   * Applies `changes` to a network's entries, or all entries if omitted. Unverified entries take effect once
+   * they are verified.
    */
   follow(networkId: string, changes?: readonly GossipChange[]): void {
     const stay = this.#stay;

@@ -10,15 +10,15 @@ import {
 } from '../kernel/nftables/rule-text.ts';
 import { protocolName } from '../kernel/protocol.ts';
 
-/** Published ports of one task that one rule can lead to their targets. */
+/** Published ports of one task that a single rule can translate. */
 export interface PortRange {
   readonly transport: RuleText;
   readonly published: RuleText;
-  /** As it follows an address: `:80`, or nothing where the number stays. */
+  /** The suffix of the DNAT address: `:80`, or empty if the port is unchanged. */
   readonly target: RuleText;
 }
 
-/** A range is one run, wherever it leads to. */
+/** Consecutive published ports form one range, whatever their targets. */
 export function publishedRanges(ports: readonly GossipPort[]): PortRange[] {
   const sorted = ports
     .filter(({ publishedPort }) => publishedPort > 0)

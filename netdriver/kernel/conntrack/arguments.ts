@@ -1,19 +1,19 @@
 import type { L4Protocol } from '../l4-protocol.ts';
 
-/** Flows of the connection tracker; every given field must match. */
+/** Selects conntrack entries; every given field must match. */
 export interface FlowFilter {
-  /** Default IPv4, unless one of the addresses says more. */
+  /** Defaults to IPv4, unless one of the addresses is IPv6. */
   readonly isIpv6?: boolean;
   readonly protocol?: L4Protocol;
-  /** Of TCP. What was not answered yet (`SYN_SENT`) the client repeats, and begins a new flow. */
+  /** TCP only. If a `SYN_SENT` entry is deleted, the client's retransmission starts a new flow. */
   readonly state?: 'SYN_SENT' | 'ESTABLISHED';
-  /** Where the client is: an address or a subnet. */
+  /** The client's address or subnet. */
   readonly originalSource?: string;
-  /** The address the client asked for. */
+  /** The destination address before DNAT. */
   readonly originalDestination?: string;
-  /** The port the client asked for. */
+  /** The destination port before DNAT. */
   readonly originalPort?: number;
-  /** The address that answers, after translation. */
+  /** The destination address after DNAT. */
   readonly replySource?: string;
 }
 
@@ -23,7 +23,7 @@ export function flowArguments(filter: FlowFilter): string[] {
   const addresses = [originalDestination, originalSource, replySource];
   const isIpv6 = filter.isIpv6 || addresses.some((ip) => ip.includes(':'));
   const pairs: [string, string | number | undefined][] = [
-    // Without it, versions from 1.4.7 on take both: two at once would be in each other's way.
+    // Without it, conntrack 1.4.7 and later handles both families, and concurrent calls would interfere.
     ['-f', isIpv6 ? 'ipv6' : 'ipv4'],
     ['-p', filter.protocol],
     ['--state', filter.state],
@@ -35,24 +35,24 @@ export function flowArguments(filter: FlowFilter): string[] {
   return pairs.flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)]));
 }
 
-/** Without those for a port that none of the listed flows asked for. */
+/** Omits filters for ports that no listed flow uses. */
 export function filtersInUse(filters: readonly FlowFilter[], listing: string): FlowFilter[] {
-  // Each line has the flow as the client sees it first.
+  // Each line has the original direction first.
   const asked = new Set(
     [...listing.matchAll(/^.*? dport=(\d+)/gm)].map(([, port]) => Number(port)),
   );
   return filters.filter(({ originalPort: port }) => port === undefined || asked.has(port));
 }
 
-/** The destinations of those flows that go where the client sent them, from the same listing. */
+/** The destinations of the flows without DNAT in a `conntrack -L` listing. */
 export function strayDestinations(listing: string): Set<string> {
   const flows = listing.matchAll(/ dst=(\S+) .*? src=(\S+)/g);
   return new Set([...flows].flatMap(([, to = '', by]) => (to === by ? [to] : [])));
 }
 
-/** The addresses that answer the flows in what `conntrack -L` prints. */
+/** The reply source addresses in a `conntrack -L` listing. */
 export function replySources(listing: string): Set<string> {
-  // Each line has the flow as the client sees it, and then as it is answered.
+  // Each line has the original direction, then the reply direction.
   const sources = listing.matchAll(/ src=\S+ .*? src=(\S+)/g);
   return new Set([...sources].map(([, source = '']) => source));
 }

@@ -5,7 +5,7 @@ import type { Netns } from '../types.ts';
 import type { FlowFilter } from './arguments.ts';
 import { filtersInUse, flowArguments, replySources, strayDestinations } from './arguments.ts';
 
-/** With more filters than these it is worth while to look which flows there are. */
+/** Above this many filters, it is cheaper to list the existing flows first. */
 const LISTED_FILTERS = 16;
 
 interface Components {
@@ -13,7 +13,7 @@ interface Components {
   readonly programs: ProgramRunner;
 }
 
-/** The flows that the kernel remembers, by conntrack(8). */
+/** Lists and deletes conntrack entries with conntrack(8). */
 export class ConnectionTracker {
   readonly #namespaces: Namespaces;
   readonly #programs: ProgramRunner;
@@ -24,21 +24,21 @@ export class ConnectionTracker {
   }
 
   async delete(netns: Netns, filters: readonly FlowFilter[]): Promise<void> {
-    // Known without a program, which would take longer than all else that a container's end asks for.
+    // Read without running conntrack, which would take longer than the rest of a container's teardown.
     const count = this.#namespaces.inside(netns, () =>
       readSysctl('net.netfilter.nf_conntrack_count'),
     );
     if (count === '0') return;
-    // Each takes a program, and a range of ports has thousands.
+    // Each filter costs a process, and a port range has thousands.
     const isMany = filters.length > LISTED_FILTERS;
     const some = isMany ? filtersInUse(filters, await this.#list(netns)) : filters;
-    // It ends with 1 when there is nothing to delete, which is as good.
+    // conntrack exits with 1 if there is nothing to delete.
     await Promise.all(
       some.map((filter) => this.#run(netns, ['-D', ...flowArguments(filter)], [1])),
     );
   }
 
-  /** Flows of UDP whose destination nothing translated. */
+  /** Deletes the UDP flows without DNAT. */
   async deleteStrays(netns: Netns): Promise<void> {
     const strays = strayDestinations(await this.#list(netns, '-p', 'udp'));
     await this.delete(
@@ -47,12 +47,12 @@ export class ConnectionTracker {
     );
   }
 
-  /** Where flows of UDP lead whose destination was translated. */
+  /** The translated destinations of UDP flows with DNAT. */
   async datagramTargets(netns: Netns): Promise<ReadonlySet<string>> {
     return replySources(await this.#list(netns, '-p', 'udp', '--dst-nat'));
   }
 
-  /** What it prints of the flows of both families: a line each. */
+  /** Lists IPv4 and IPv6 flows, one per line. */
   async #list(netns: Netns, ...filter: string[]): Promise<string> {
     const listings = ['ipv4', 'ipv6'].map((family) =>
       this.#run(netns, ['-L', '-f', family, ...filter]),

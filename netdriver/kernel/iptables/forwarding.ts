@@ -1,19 +1,17 @@
-/** Where Docker leaves room for rules of others, ahead of its own. */
+/** Docker's chain for user rules, evaluated before its own. */
 const USER_CHAIN = 'DOCKER-USER';
 const UNCONDITIONAL = /^-[jg] (\S+)/;
 
-/** What `iptables -S` prints: the rules of each chain, without `-A CHAIN`, and the policies. */
+/** Parsed `iptables -S` output: the rules of each chain, without `-A CHAIN`, and the policies. */
 interface Listing {
   readonly chains: ReadonlyMap<string, readonly string[]>;
   readonly drops: boolean;
 }
 
 /**
- * The arguments of each call of iptables(8) behind `Kernel.acceptForwarding`, from what `iptables -S`
- * prints. In nftables a packet must pass every chain of a hook, so an accept of ours is no help
- * against iptables' FORWARD chain where that drops what nothing accepts: it needs rules of its own.
- * They come after the rules of everybody else, which may forbid something, and before what drops the
- * rest.
+ * Plans the iptables(8) calls for `Kernel.acceptForwarding` from `iptables -S` output. A packet must pass
+ * every chain of a hook, so accepting it in our table does not help if FORWARD drops by default: that chain
+ * needs rules too. They go after all foreign rules, which may deny traffic, and before the final drop.
  */
 export function forwardingCalls(
   text: string,
@@ -39,7 +37,7 @@ export function forwardingCalls(
     ...own
       .filter((rule) => !inPlace.has(rule))
       .map((rule) => ['-I', chain, String(end + 1), ...rule.split(' ')]),
-    // Of two rules that are the same, iptables deletes the first.
+    // Of two identical rules, iptables deletes the first.
     ...misplaced.map(deletion(chain)),
   ];
 }
@@ -59,14 +57,14 @@ function parse(text: string): Listing {
   return { chains, drops: lines.includes('-P FORWARD DROP') };
 }
 
-/** Undefined where nobody drops. */
+/** Undefined if nothing is dropped by default. */
 function chainFor(listing: Listing): string | undefined {
   const forward = listing.chains.get('FORWARD') ?? [];
   if (listing.chains.has(USER_CHAIN) && forward.includes(`-j ${USER_CHAIN}`)) return USER_CHAIN;
   return (dropsRest(listing, forward) ?? listing.drops) ? 'FORWARD' : undefined;
 }
 
-/** The index of the first rule that lets nothing get past it. */
+/** The index of the first rule that no packet gets past. */
 function endOf(listing: Listing, rules: readonly string[]): number {
   const index = rules.findIndex((rule) => {
     const target = UNCONDITIONAL.exec(rule)?.[1] ?? '';
@@ -75,7 +73,7 @@ function endOf(listing: Listing, rules: readonly string[]): number {
   return index < 0 ? rules.length : index;
 }
 
-/** What becomes of packets that no condition matches; undefined when they get past the rules. */
+/** Whether packets that match no condition are dropped; undefined if they fall through the rules. */
 function dropsRest(listing: Listing, rules: readonly string[]): boolean | undefined {
   for (const rule of rules) {
     const target = UNCONDITIONAL.exec(rule)?.[1] ?? '';

@@ -5,7 +5,7 @@ import { HOST, type Netns } from '../types.ts';
 import { forwardingCalls } from './forwarding.ts';
 import { hasLegacyFilter, legacyFilterDigest } from './legacy-tables.ts';
 
-/** Where iptables and ip6tables keep their filter tables when they are made on nftables. */
+/** The filter tables of iptables-nft and ip6tables-nft. */
 const NFT_TABLES = { 'ip filter': 'iptables-nft', 'ip6 filter': 'ip6tables-nft' } as const;
 
 interface Components {
@@ -15,12 +15,15 @@ interface Components {
 }
 
 /**
- * The filter tables of iptables, of which a namespace can have two: the old one of the kernel, and one
- * in nftables. A table that is not there drops nothing, and is not made by looking at it.
+ * The iptables filter tables. A namespace can have two: legacy and nftables-based. An absent table drops
+ * nothing, and reading it must not create it.
  */
 export class Iptables {
   readonly #components: Components;
-  /** Of the host, at the last look; undefined after a change of our own, so that the next look tells of it. */
+  /**
+   * The host's legacy digest at the last check; undefined after our own change, so that the next check
+   * reports one.
+   */
   #legacy: string | undefined = '';
 
   constructor(components: Components) {
@@ -35,7 +38,7 @@ export class Iptables {
     return [legacy, ...tables].join(' ');
   }
 
-  /** Whether the old tables of the host changed since the call before. */
+  /** Whether the host's legacy tables changed since the previous call. */
   hasLegacyChanged(): boolean {
     const before = this.#legacy;
     this.#legacy = this.#components.namespaces.inside(HOST, legacyFilterDigest);
@@ -58,7 +61,7 @@ export class Iptables {
         .map((family) => `${family}tables-legacy`),
     ];
     const changes: string[] = [];
-    // Whoever takes our rules away again may leave the tables as the last look saw them.
+    // If our rules are removed again, the digest may equal that of the last check.
     this.#legacy = undefined;
     for (const variant of variants) {
       const { program, rules } = await this.#list(netns, variant);
@@ -70,10 +73,10 @@ export class Iptables {
     return changes;
   }
 
-  /** Where there is one kind of tables only, the program may have no other name than `iptables`. */
+  /** With only one backend installed, the program may just be named `iptables`. */
   async #list(netns: Netns, variant: string): Promise<{ program: string; rules: string }> {
     for (const program of [variant, variant.replace(/-.*/, '')]) {
-      // It refuses tables with rules that only nft knows.
+      // iptables refuses to list tables that have nft-only rules.
       const rules = await this.#run(netns, [program, '-S']).catch(() => '');
       if (rules) return { program, rules };
     }

@@ -6,7 +6,7 @@ import { legacyTables } from './legacy-tables.ts';
 const RULE = /^-A (\S+) (.*)-c (\d+) \d+ (-j (?:DROP|REJECT)\b.*)$/;
 const POLICY = /^-P (\S+) DROP -c (\d+) \d+$/;
 
-/** Rules and policies of iptables-legacy that drop. None where the program or its tables are missing. */
+/** The dropping rules and policies of iptables-legacy. Empty if the program or its tables are missing. */
 export async function legacyDrops(
   { namespaces, programs }: { readonly namespaces: Namespaces; readonly programs: ProgramRunner },
   netns: Netns,
@@ -17,7 +17,7 @@ export async function legacyDrops(
       .map((table) => ({ program: `${family}tables-legacy`, table })),
   );
   const drops: DropCount[] = [];
-  // One after the other, since they share a lock. Table nat may not drop.
+  // Sequential, because the calls share a lock. The nat table cannot drop.
   for (const { program, table } of tables.filter((one) => one.table !== 'nat')) {
     const command = [program, '-w', '-t', table, '-S', '-v'];
     const text = await programs.run(namespaces.path(netns), command).catch(() => '');
@@ -26,7 +26,7 @@ export async function legacyDrops(
   return drops;
 }
 
-/** From what `iptables -S -v` prints. */
+/** Parses the output of `iptables -S -v`. */
 export function parseDrops(text: string, owner = 'iptables-legacy'): DropCount[] {
   return text.split('\n').flatMap((line): DropCount[] => {
     const [, chain, match = '', packets, target] = RULE.exec(line) ?? [];

@@ -15,18 +15,18 @@ const INFO_BYTES = 84;
 const ENTRIES_OFFSET = 40;
 const COUNTERS_BYTES = 16;
 
-/** Domain and level of the socket that asks, and offsets in struct ipt_entry and ip6t_entry. */
+/** Socket domain and option level, and offsets in struct ipt_entry and ip6t_entry. */
 const LAYOUTS = {
   ip: { domain: 2, level: 0, nextOffset: 90, counters: 96 },
   ip6: { domain: 10, level: 41, nextOffset: 142, counters: 152 },
 } as const;
 
-/** Whether the namespace that the thread is in has a filter table of iptables-legacy or ip6tables-legacy. */
+/** Whether the current namespace has a filter table of iptables-legacy or ip6tables-legacy. */
 export function hasLegacyFilter(family: Family): boolean {
   return legacyTables(family).includes(TABLE);
 }
 
-/** Those of iptables-legacy or ip6tables-legacy, in the namespace that the thread is in. */
+/** The iptables-legacy or ip6tables-legacy tables of the current namespace. */
 export function legacyTables(family: Family): string[] {
   try {
     return readFileSync(`/proc/net/${family}_tables_names`, 'utf8').split('\n').filter(Boolean);
@@ -35,12 +35,12 @@ export function legacyTables(family: Family): string[] {
   }
 }
 
-/** A text that changes with their filter tables, '' without any: no notification tells of such changes. */
+/** A digest of the legacy filter tables, '' without any. The kernel sends no notifications for them. */
 export function legacyFilterDigest(): string {
   return digestOf('ip') + digestOf('ip6');
 }
 
-/** To ask for a table that is not there would make it. */
+/** Querying an absent table would create it. */
 function digestOf(family: Family): string {
   if (!hasLegacyFilter(family)) return '';
   const { domain, level } = LAYOUTS[family];

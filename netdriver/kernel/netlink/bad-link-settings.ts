@@ -9,7 +9,7 @@ interface Usual {
 const NO_ARP = 'arp off';
 const NOT_FORWARDING = 'state not forwarding';
 
-/** What new bridges and their ports have, by what ip(8) and bridge(8) call anything else. */
+/** Defaults of new bridges and ports, keyed by the ip(8) or bridge(8) name of the non-default setting. */
 const OF_BRIDGES: Readonly<Record<string, Usual>> = {
   'stp_state on': { type: BRIDGE.STP_STATE, value: u32(0) },
   'vlan_filtering on': { type: BRIDGE.VLAN_FILTERING, value: u8(0) },
@@ -23,21 +23,21 @@ const OF_PORTS: Readonly<Record<string, Usual>> = {
   'locked on': { type: BRPORT.LOCKED, value: u8(0) },
 };
 
-/** See `Link.hindrances`. `flags` and `type` are those of struct ifinfomsg. */
+/** See `Link.badSettings`. `flags` and `type` are from struct ifinfomsg. */
 export function badSettingsOf(
   { flags, type }: { readonly flags: number; readonly type: number },
   { bridge, port }: { readonly bridge: Attributes; readonly port: Attributes },
 ): string[] {
   return [
-    // Those of WireGuard and other tunnels have no ARP.
+    // WireGuard and other tunnel devices have no ARP.
     ...(type === ARPHRD_ETHER && flags & IFF_NOARP ? [NO_ARP] : []),
     ...unusual(OF_BRIDGES, bridge),
-    // While nobody is at the other end, no port forwards.
+    // A port without carrier never forwards.
     ...unusual(OF_PORTS, port).filter((one) => one !== NOT_FORWARDING || flags & IFF_RUNNING),
   ];
 }
 
-/** What takes hindrances away: flags to clear, and attributes of a device and of a port. */
+/** How to reset bad settings: flags to clear, and device and port attributes. */
 export function withoutBadSettings(hindrances: readonly string[]) {
   const values = (usual: Readonly<Record<string, Usual>>) =>
     hindrances.flatMap((one) => {

@@ -6,19 +6,19 @@ const TCA = { KIND: 1, STATS2: 7 } as const;
 const STATS_QUEUE = 3;
 const DROPS_AT = 8;
 const HEADER_SIZE = 20;
-/** From here on, a parent is a place of the device, and no other qdisc. */
+/** Parent handles from this value on are attachment points of the device, not qdiscs. */
 const OWN_PLACES = 0xfffffff0;
-/** Where clsact and ingress have filters. */
+/** The filter attachment points of the clsact and ingress qdiscs. */
 export const SIDES = { ingress: 0xfffffff2, egress: 0xfffffff3 } as const;
 
-/** A qdisc: what decides when and whether packets pass a device. */
+/** A queueing discipline. */
 export interface Qdisc {
-  /** Of the device. */
+  /** The device's ifindex. */
   readonly index: number;
   /** `netem`, `clsact`, … */
   readonly kind: string;
   readonly handle: number;
-  /** Of the one that it is a part of, and the class there. */
+  /** The handle of the parent qdisc and class. */
   readonly parent: number;
   readonly drops: number;
 }
@@ -46,7 +46,7 @@ export function decodeFilter(body: Buffer): string {
   return `${kind} pref ${body.readUInt16LE(18)}`;
 }
 
-/** Without those that only pass packets on to others, which count what these drop. */
+/** Omits parent qdiscs, whose counters include the drops of their children. */
 export function leafQdiscs(queues: readonly Qdisc[]): Qdisc[] {
   const holds = (one: Qdisc, other: Qdisc) =>
     other !== one &&

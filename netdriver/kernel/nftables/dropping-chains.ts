@@ -22,16 +22,16 @@ import type { NetlinkSocket } from '../netlink/socket.ts';
 import type { Hook, HookedPacket } from '../types.ts';
 import { type WalkedTable, walk } from './packet-walk.ts';
 
-/** Of netfilter, for both families of IP. */
+/** Netfilter hook numbers, the same for IPv4 and IPv6. */
 const HOOKS: Readonly<Record<Hook, number>> = { input: 1, forward: 2 };
 const FAMILIES: readonly Family[] = ['ip', 'ip6', 'inet'];
 const TABLE_DORMANT = 1;
-/** Sets of names are small. Those of addresses may have a hundred thousand. */
+/** Only sets of interface names are read: they are small, while address sets may have 100,000 elements. */
 const NAME_SIZE = 16;
 
 /**
- * For each packet, the base chains that drop it for certain, as `family table chain`. In nftables a
- * packet must pass every chain of a hook, whatever the others say. Each table is read once.
+ * For each packet, the base chains that certainly drop it, as `family table chain`. In nftables a packet must
+ * pass every chain of a hook, whatever the others decide. Each table is read once.
  */
 export function droppingChains(
   socket: NetlinkSocket,

@@ -7,10 +7,10 @@ interface Listing {
   }[];
 }
 
-/** nft names protocols only where the machine has a file /etc/protocols. */
+/** nft prints protocol names only if /etc/protocols exists. */
 const PROTOCOLS: Readonly<Record<string, string>> = { 6: 'tcp', 17: 'udp', 132: 'sctp' };
 
-/** The elements of the one map in what `nft -j list map` prints. */
+/** Parses the elements of the single map in the output of `nft -j list map`. */
 export function parseElements(
   text: string,
 ): { key: readonly string[]; value: readonly string[] }[] {
@@ -33,7 +33,7 @@ function parts(value: unknown): string[] {
   return (concat ?? []).map(part);
 }
 
-/** A range as nft takes it. */
+/** Formats a range in nft syntax. */
 function part(value: unknown): string {
   const { range } = Object(value) as { range?: readonly unknown[] };
   return range ? range.join('-') : String(value);

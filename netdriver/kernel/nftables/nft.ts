@@ -33,8 +33,8 @@ interface Components {
 }
 
 /**
- * nftables of each namespace. nft translates rules; what can be asked of the kernel without it is,
- * since nft reads the tables of others too, and fails on some.
+ * Access to nftables in each namespace. nft compiles rules; queries use netlink where possible, because nft
+ * also reads foreign tables and fails on some.
  */
 export class Nft {
   readonly #components: Components;
@@ -79,7 +79,7 @@ export class Nft {
       for (const { name: map, isAnonymous } of list(listSets(family, table)).map(decodeSet)) {
         if (isAnonymous) continue;
         const elements = list(listElements(family, table, map)).flatMap(decodeElements);
-        // The kernel may list an element twice, in any order, while it makes room for more.
+        // While it resizes a set, the kernel may list an element twice, and in any order.
         const distinct = [...new Set(elements.map((element) => element.toString('latin1')))].sort();
         maps.set(map, distinct.length);
         digest.update(distinct.join());
@@ -130,7 +130,7 @@ export class Nft {
     return parseElements(await this.#program(netns, command));
   }
 
-  /** A rule as nft prints it; '' for the policy of a chain, and where nft cannot read it. */
+  /** A rule as nft prints it; '' for a chain policy, or if nft cannot read it. */
   async ruleText(
     netns: Netns,
     {
@@ -147,7 +147,7 @@ export class Nft {
     return line.replace(/ # handle \d+$/, '').trim();
   }
 
-  /** See `Kernel.nftOrdersMarks`. Asked in a namespace of its own, where there is nothing to read. */
+  /** See `Kernel.nftOrdersMarks`. Probed in a fresh namespace, which has no tables for nft to read. */
   async ordersMarks(): Promise<boolean> {
     const script = [
       'add table ip probe',
@@ -174,7 +174,7 @@ export class Nft {
     }
   }
 
-  /** 0 where there is no such namespace (any more). */
+  /** 0 if the namespace does not exist. */
   #generation(netns: Netns): number {
     if (!this.#components.namespaces.exists(netns)) return 0;
     const answer = this.#read(netns, (socket) =>

@@ -1,9 +1,9 @@
 import type { Netns } from '../types.ts';
 
 /**
- * Tells transactions of nftables that this program makes from those of others. The kernel counts the
- * transactions of each namespace, so the number of an own one is known before: it is the next. When
- * another program was faster, nobody can tell whose was whose, and the namespace counts as changed.
+ * Distinguishes our nftables transactions from external ones. The kernel numbers the transactions of each
+ * namespace, so ours is expected to get the next generation. If another program commits first, the order is
+ * unknown and the namespace counts as changed.
  */
 export class OwnChanges {
   readonly #generation: (netns: Netns) => number;
@@ -30,7 +30,7 @@ export class OwnChanges {
     }
   }
 
-  /** Asked for each transaction once, in their order. */
+  /** Call once per transaction, in order. */
   isOwn(netns: Netns, number: number): boolean {
     const own = this.#own.get(netns);
     if (!own) return false;
@@ -38,7 +38,7 @@ export class OwnChanges {
     return own.delete(number);
   }
 
-  /** The namespaces where others may have changed something meanwhile, once. */
+  /** Returns and clears the namespaces that may have had concurrent external changes. */
   takeMixed(): Netns[] {
     const mixed = [...this.#mixed];
     this.#mixed.clear();

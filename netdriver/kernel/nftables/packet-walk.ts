@@ -13,7 +13,7 @@ import { Registers } from './registers.ts';
 /** The chains of one table, each rule as its expressions. */
 export interface WalkedTable {
   rules(chain: string): readonly (readonly Expression[])[];
-  /** Undefined for a set that is not to be looked into. */
+  /** Undefined for a set whose elements were not read. */
   set(name: string): WalkedSet | undefined;
 }
 
@@ -30,8 +30,8 @@ const MAY_MATCH = ['limit', 'quota', 'connlimit', 'match'];
 const NOT_LOADING = ['counter', 'log', 'last', 'notrack', 'objref'];
 
 /**
- * What a chain of nf_tables does with a packet. Where that depends on something unknown, the packet has
- * the benefit of the doubt: it is dropped only if every packet of the kind is.
+ * Evaluates an nf_tables chain for a packet. Unknown fields count in the packet's favour: the verdict is a
+ * drop only if every such packet is dropped.
  */
 export function walk(table: WalkedTable, chain: string, packet: Packet): Fate {
   for (const rule of table.rules(chain)) {
@@ -123,7 +123,7 @@ function evaluate(
     }
     default:
       if (MAY_MATCH.includes(name)) return 'may match';
-      // It loads something that is not known here, into whichever register.
+      // The expression loads an unknown value into an unknown register.
       if (!NOT_LOADING.includes(name)) registers.clear();
       return 'matches';
   }
@@ -154,7 +154,7 @@ function lookUp(table: WalkedTable, data: Attributes, registers: Registers): Out
   const key = set && registers.read(data.get(2)?.readUInt32BE() ?? 0, set.keySize);
   const destination = data.get(3)?.readUInt32BE();
   if (!key) {
-    // Of the verdicts that it may have, one may accept.
+    // One of the possible verdicts may be accept.
     if (destination === 0) return { code: VERDICT.ACCEPT, chain: '' };
     if (destination !== undefined) registers.load(destination, undefined);
     return 'may match';
@@ -167,7 +167,7 @@ function lookUp(table: WalkedTable, data: Attributes, registers: Registers): Out
   return 'matches';
 }
 
-/** The element itself, or the interval that the key is in: it begins with the greatest key below. */
+/** Finds the exact element, or the interval containing the key, which starts at the greatest lower key. */
 function find(elements: readonly SetElement[], key: Buffer): SetElement | undefined {
   const exact = elements.find((e) => !e.endsInterval && Buffer.compare(e.key, key) === 0);
   if (exact || !elements.some((element) => element.endsInterval)) return exact;

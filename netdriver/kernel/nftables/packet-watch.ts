@@ -19,23 +19,22 @@ import type { Nft } from './nft.ts';
 import { device, joined, port, type RuleText, rule } from './rule-text.ts';
 import { type NftChain, type Ruleset, renderChanges } from './ruleset.ts';
 
-/** Client ports, and ids of pings, of packets that are watched: above those that kernels hand out. */
+/** Source ports and ping ids of traced packets: above the kernel's ephemeral range. */
 export const WATCHED_PORTS = { first: 61_000, last: 61_999 } as const;
 const WATCH_TABLE = 'swarm_trace';
 export const WATCH_TABLES: readonly string[] = ['inet', 'bridge', 'netdev'].map(
   (family) => `${family} ${WATCH_TABLE}`,
 );
 
-/** As nft prints it, also of iptables. */
+/** Matches nft's output, also for iptables rules. */
 const DIVERTING = /\b(dnat|redirect|tproxy)\b/i;
 const PROTOCOL = { ICMP: 1, TCP: 6, UDP: 17, ICMPV6: 58 } as const;
 const ECHO_REPLY = { [PROTOCOL.ICMP]: 0, [PROTOCOL.ICMPV6]: 129 } as const;
-/** Before all chains of others, and behind them. */
+/** Priorities before and after all foreign chains. */
 const [FIRST, LAST] = [rule`-400`, rule`1000`];
 /**
- * Where a packet of VXLAN has the ports of the one inside, or the id of a ping, in bits from its header of
- * UDP: that and the one of VXLAN (8 bytes each), Ethernet (14) and IPv4 (20) or IPv6 (40) come before. The
- * last two bytes of Ethernet tell which it is.
+ * Bit offsets of the inner ports or ping id in a VXLAN packet, from the UDP header. They follow UDP and VXLAN
+ * (8 bytes each), Ethernet (14), and IPv4 (20) or IPv6 (40). The EtherType gives the family.
  */
 const INNER = [
   { type: rule`0x0800`, offsets: [400, 416, 432] },
@@ -55,8 +54,8 @@ interface Components {
 }
 
 /**
- * See `Kernel.watchPackets`. The kernel itself says which rules such a packet meets. Several may watch a
- * namespace at a time: the rules that mark packets go with the last of them.
+ * See `Kernel.watchPackets`. Uses nftrace, so the kernel reports the rules that a packet hits. Watches of one
+ * namespace may overlap: the marking rules are removed when the last one ends.
  */
 export class PacketWatches {
   readonly #components: Components;
@@ -97,7 +96,7 @@ export class PacketWatches {
       const hasBridge = links.some(({ kind }) => kind === 'bridge');
       const rulesets = [...(hasBridge ? [bridgeRuleset()] : []), watchRuleset(vxlanPort)];
       await nft.run(netns, renderChanges([], rulesets));
-      // One of the devices may be gone by now; all else can be followed without them.
+      // A device may have been deleted meanwhile; tracing works without the device hooks.
       const devices = renderChanges([], [deviceRuleset(links, vxlanPort)]);
       await nft.run(netns, devices).catch(() => {});
     }
@@ -114,7 +113,7 @@ export class PacketWatches {
     for (const name of WATCH_TABLES) await nft.removeTable(netns, name);
   }
 
-  /** With the rules that dropped packets; each is read once. */
+  /** Adds the text of the rules that dropped packets; each rule is read once. */
   async #explained(netns: Netns, seen: readonly Seen[]): Promise<TraceEvent[]> {
     const texts = new Map<string, Promise<string>>();
     const explained = await Promise.all(
@@ -127,7 +126,7 @@ export class PacketWatches {
         return { ...sighting, by: { chain, rule: await text } };
       }),
     );
-    // Most rules that accept something leave it as it is.
+    // Most accepting rules do not modify the packet.
     return explained.filter(({ at, by }) => at !== 'diverted' || DIVERTING.test(by?.rule ?? ''));
   }
 }
@@ -148,7 +147,7 @@ const at = (hook: RuleText, priority: RuleText, rules: readonly RuleText[] = [])
   rules,
 });
 
-/** What passes from one port of a bridge to another meets no other chains. */
+/** Frames bridged from port to port traverse no other chains. */
 function bridgeRuleset(): Ruleset {
   const chains: Record<BridgeCheckpoint, NftChain> = {
     entered: at(rule`prerouting`, FIRST, MARKS),
@@ -157,7 +156,7 @@ function bridgeRuleset(): Ruleset {
   return { family: 'bridge', table: WATCH_TABLE, maps: {}, chains };
 }
 
-/** Also of those inside packets of VXLAN. */
+/** Also marks packets encapsulated in VXLAN. */
 const allMarks = (vxlanPort: number): RuleText[] => [
   ...MARKS,
   ...INNER.flatMap(({ offsets, type }) => {
@@ -166,7 +165,7 @@ const allMarks = (vxlanPort: number): RuleText[] => [
   }),
 ];
 
-/** Rules of others at a device see packets before all other chains do. */
+/** Foreign netdev rules see packets before all other chains do. */
 function deviceRuleset(links: readonly Link[], vxlanPort: number): Ruleset {
   const devices = joined(
     links.map(({ name }) => device(name)),
@@ -192,22 +191,25 @@ function watchRuleset(vxlanPort: number): Ruleset {
 const [SOL_SOCKET, SO_RCVBUFFORCE] = [1, 33];
 const ROOM_BYTES = 4 * 1024 * 1024;
 
-/** The socket is read at the end. It gets a message per packet and chain, and usually holds some hundred. */
+/**
+ * The socket is read only at the end. It gets one message per packet and chain, and by default holds a few
+ * hundred.
+ */
 function makeRoom(fd: number): void {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32LE(ROOM_BYTES);
   try {
     syscall('setsockopt', fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes, bytes.length);
   } catch (error) {
-    // Root of a user namespace may not, and sees the first packets.
+    // Root in a user namespace lacks the permission, and sees only the first packets.
     if (!isKernelError(error, 'EPERM')) throw error;
   }
 }
 
-/** Packets may come as fast as they are read. */
+/** Bounds the read loop: packets may arrive as fast as they are read. */
 const READS_MAX = 10_000;
 
-/** What waits at the socket. */
+/** Reads the queued trace messages. */
 function stepsIn(fd: number): TraceStep[] {
   const received = Buffer.alloc(RECEIVE_BYTES);
   const steps: TraceStep[] = [];
@@ -219,7 +221,7 @@ function stepsIn(fd: number): TraceStep[] {
         if (step) steps.push(step);
       }
     } catch (error) {
-      // More came than there was room for: what is there tells enough.
+      // The buffer overflowed: the queued messages are enough.
       if (isKernelError(error, 'ENOBUFS')) continue;
       if (isKernelError(error, 'EAGAIN', 'EWOULDBLOCK')) break;
       throw error;
@@ -228,7 +230,7 @@ function stepsIn(fd: number): TraceStep[] {
   return steps;
 }
 
-/** The steps that count: ends of our own chains, and what dropped a packet. */
+/** Keeps the relevant steps: the ends of our own chains, and drops. */
 function sightingsOf(netns: Netns, steps: readonly TraceStep[]): Seen[] {
   const packets = new Map<number, TracedPacket>();
   return steps.flatMap((step) => {
@@ -244,7 +246,7 @@ function sightingsOf(netns: Netns, steps: readonly TraceStep[]): Seen[] {
   });
 }
 
-/** What `WATCHED_PORTS` has of a packet, and which side has it. */
+/** The packet's port or ping id within `WATCHED_PORTS`, and its direction. */
 function markOf({ protocol, transport }: TracedPacket): Pick<TraceEvent, 'mark' | 'isReply'> {
   const isWatched = (value: number) => value >= WATCHED_PORTS.first && value <= WATCHED_PORTS.last;
   if (transport.length < 8) return { mark: undefined, isReply: false };

@@ -5,22 +5,22 @@ export interface Device {
   readonly index: number;
 }
 
-/** The first packet of a connection, as far as it is known; a rule about anything else may match. */
+/** The known fields of a connection's first packet. A rule on any other field may match. */
 export interface Packet {
   /** Default is IPv4. */
   readonly isIpv6?: boolean;
   readonly protocol: 'tcp' | 'udp' | 'esp';
-  /** ESP has none. */
+  /** Absent for ESP. */
   readonly destinationPort?: number;
   readonly source?: string;
   readonly destination?: string;
   readonly input?: Device;
   readonly output?: Device;
-  /** It was led to another destination than it was sent to. */
+  /** DNAT has been applied. */
   readonly isTranslated: boolean;
 }
 
-/** Offsets in the headers, and the numbers of both families elsewhere. */
+/** Header field offsets, and the protocol numbers of IPv4 and IPv6. */
 const IPV4 = { protocol: 9, source: 12, destination: 16, addressSize: 4 } as const;
 const IPV6 = { protocol: 6, source: 8, destination: 24, addressSize: 16 } as const;
 const PROTOCOLS = { tcp: 6, udp: 17, esp: 50 } as const;
@@ -31,7 +31,7 @@ const STATUS_DNAT = 0x20;
 const ETHERTYPE = { ipv4: 0x0800, ipv6: 0x86dd } as const;
 const NFPROTO = { ipv4: 2, ipv6: 10 } as const;
 
-/** What the expression `meta` loads; the numbers are those of `enum nft_meta_keys`. */
+/** The value that a `meta` expression loads; keys are from `enum nft_meta_keys`. */
 export function metaOf(packet: Packet, key: number): Buffer | undefined {
   const nameOf = (device: Device | undefined) =>
     device && Buffer.concat([text(device.name), Buffer.alloc(NAME_SIZE)], NAME_SIZE);
@@ -56,14 +56,14 @@ export function metaOf(packet: Packet, key: number): Buffer | undefined {
   }
 }
 
-/** What the expression `ct` loads: state, direction or status. */
+/** The value that a `ct` expression loads: state, direction or status. */
 export function trackedOf(packet: Packet, key: number): Buffer | undefined {
   if (key === 0) return u32(STATE_NEW);
   if (key === 1) return u8(0);
   return key === 2 ? u32(packet.isTranslated ? STATUS_DNAT : 0) : undefined;
 }
 
-/** Bytes of the headers, as far as they are known. */
+/** The header bytes that a `payload` expression loads, if known. */
 export function payloadOf(
   packet: Packet,
   base: number,

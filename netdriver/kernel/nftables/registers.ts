@@ -4,14 +4,14 @@ const LONG = 16;
 const LONG_REGISTERS = 4;
 
 /**
- * The registers of nf_tables: four of 16 bytes, or the same room as sixteen of 4 bytes, with numbers
- * from 8. Each byte is known or not.
+ * The nf_tables registers: four of 16 bytes, aliased as sixteen of 4 bytes numbered from 8. Each byte is
+ * known or unknown.
  */
 export class Registers {
   readonly #bytes = Buffer.alloc(SIZE);
   readonly #known = new Uint8Array(SIZE);
 
-  /** Undefined is not known: neither is what was there before. */
+  /** An undefined value marks the register as unknown. */
   load(register: number, value: Uint8Array | undefined): void {
     const at = offsetOf(register);
     if (value) this.#bytes.set(value.subarray(0, SIZE - at), at);

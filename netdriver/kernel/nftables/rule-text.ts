@@ -7,9 +7,9 @@ import { ipBytes } from '../netlink/message.ts';
 declare const checked: unique symbol;
 
 /**
- * What nft reads. It is made of the words of this program, and of data that one of the
- * functions below let through: whatever a container, a network's options or another node say, it is
- * never a second statement. All of them throw a KernelError with EINVAL.
+ * Injection-safe nft input: literals of this program, plus data validated by the functions below. Input from
+ * containers, network options or other nodes can never add a statement. The validators throw a KernelError
+ * with EINVAL.
  */
 export type RuleText = string & { readonly [checked]: true };
 
@@ -42,7 +42,7 @@ export function ipv6Address(text: string): RuleText {
   return checkedText(isIPv6(text) && !text.includes('%'), text, 'an IPv6 address');
 }
 
-/** An IPv6 address to compare bytes of a packet with. */
+/** An IPv6 address as a number, for comparison with raw payload bytes. */
 export function ipv6Number(text: string): RuleText {
   return rule`0x${word(ipBytes(ipv6Address(text)).toString('hex'))}`;
 }
@@ -62,7 +62,7 @@ export function ipv6Subnet(text: string): RuleText {
   return checkedText(isRight, text, 'an IPv6 subnet');
 }
 
-/** Of a network device: `02:42:0a:00:01:05`. */
+/** A MAC address: `02:42:0a:00:01:05`. */
 export function hardwareAddress(text: string): RuleText {
   return checkedText(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text), text, 'a MAC address');
 }
@@ -72,7 +72,7 @@ export function port(value: number): RuleText {
   return checkedText(isPort, String(value), 'a port');
 }
 
-/** One port, or all from the first to the last. */
+/** A single port or an inclusive range. */
 export function portRange(first: number, last = first): RuleText {
   return first === last ? port(first) : rule`${port(first)}-${port(last)}`;
 }
@@ -81,7 +81,7 @@ export function protocol(name: L4Protocol): RuleText {
   return checkedText(PROTOCOLS.includes(name), name, 'a protocol that has ports');
 }
 
-/** The name of a network device, in the quotes that nft wants around it. */
+/** An interface name, quoted for nft. */
 export function device(name: string): RuleText {
   return rule`"${checkedText(isDeviceName(name), name, 'the name of a network device')}"`;
 }
@@ -91,7 +91,7 @@ export function word(text: string): RuleText {
   return checkedText(WORD.test(text), text, 'a name in a ruleset');
 }
 
-/** The key of an element, whose parts were checked and which a record has as plain text. */
+/** An element key: validated parts, stored as a plain string in a record. */
 export function words(text: string): RuleText {
   return checkedText(WORDS.test(text), text, 'an element of a map');
 }
@@ -101,7 +101,7 @@ function checkedText(isRight: boolean, text: string, what: string): RuleText {
   throw new KernelError('EINVAL', `${JSON.stringify(text)} is not ${what}`);
 }
 
-/** By the family of a table, how its rules name addresses, with a port too, subnets and their type. */
+/** Per table family: the rule syntax for addresses, address and port, subnets, and the address type. */
 export const FAMILIES = {
   ip: {
     ip: word('ip'),
@@ -122,7 +122,7 @@ export const FAMILIES = {
 export type Family = keyof typeof FAMILIES;
 
 /**
- * Protocol and port of a connection, as the key of a set with ranges. There nft 1.0.6 has the one byte of
- * `meta l4proto` swapped, which Linux 7.3 refuses (`test/upstream/nft-swaps-a-single-byte.sh`).
+ * Protocol and port as the key of an interval set. `meta l4proto` cannot be used: nft 1.0.6 emits a byte swap
+ * of its single byte, which Linux 7.3 rejects (`test/upstream/nft-swaps-a-single-byte.sh`).
  */
 export const PORT_IN_RANGES = rule`ct protocol . th dport`;

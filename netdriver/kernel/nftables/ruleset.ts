@@ -1,9 +1,9 @@
 import { joined, type RuleText, rule, word, words } from './rule-text.ts';
 
 /**
- * An nftables table as a value: what a planner wants, and what was last written. The text for nft
- * is either the whole table or the difference of two values; both are one atomic transaction.
- * Rendering throws a KernelError with EINVAL for a name or an element that says more than one thing.
+ * An nftables table as a value: the desired state, or the state last written. It renders as the whole table
+ * or as a diff, each one atomic transaction. Rendering throws a KernelError with EINVAL for an unsafe name or
+ * element.
  */
 export interface Ruleset {
   readonly family: 'ip' | 'ip6' | 'inet' | 'bridge' | 'netdev';
@@ -26,8 +26,8 @@ export interface NftChain {
 }
 
 /**
- * What leads from the `old` tables to the `next` in one transaction; '' when nothing does. Those that
- * are not in `next` stay.
+ * Renders one transaction from the `old` tables to `next`; '' if nothing differs. Tables absent from `next`
+ * are kept.
  */
 export function renderChanges(
   old: readonly Ruleset[],
@@ -45,8 +45,8 @@ export function renderChanges(
 }
 
 /**
- * Replaces whatever stands there under this name. In a `fresh` namespace nothing does, and leaving
- * the removal out makes the transaction ten times faster: removals wait for an RCU period.
+ * Replaces any table of this name. A `fresh` namespace has none, and skipping the deletion is ten times
+ * faster: deletions wait for an RCU grace period.
  */
 function tableLines(ruleset: Ruleset, init: { fresh?: boolean }): RuleText[] {
   const lines = [
@@ -57,7 +57,7 @@ function tableLines(ruleset: Ruleset, init: { fresh?: boolean }): RuleText[] {
   for (const [name, chain] of Object.entries(ruleset.chains)) {
     lines.push(addChain(ruleset, name, chain));
   }
-  // Elements may point to chains and rules to maps, so both come last.
+  // Elements may refer to chains, and rules to maps, so both come last.
   for (const [name, map] of Object.entries(ruleset.maps)) {
     lines.push(...elementLines(ruleset, 'add', name, Object.entries(map.elements)));
   }
@@ -67,7 +67,7 @@ function tableLines(ruleset: Ruleset, init: { fresh?: boolean }): RuleText[] {
   return lines;
 }
 
-/** None when they are equal. */
+/** Empty if the rulesets are equal. */
 function changeLines(old: Ruleset, next: Ruleset): RuleText[] {
   if (hasOtherTypes(old, next)) return tableLines(next, {});
   const lines: RuleText[] = [];
@@ -98,7 +98,7 @@ function changeLines(old: Ruleset, next: Ruleset): RuleText[] {
   return lines.length === 0 ? [] : [...declarations(next), ...lines];
 }
 
-/** A hook or a type cannot be changed in place; and every planner has always the same maps. */
+/** Hooks and map types cannot be changed in place. Each planner always uses the same maps. */
 function hasOtherTypes(old: Ruleset, next: Ruleset): boolean {
   const names = new Set([...Object.keys(old.maps), ...Object.keys(next.maps)]);
   const retyped = [...names].some((name) => old.maps[name]?.type !== next.maps[name]?.type);
@@ -112,7 +112,7 @@ function sameRules(old: NftChain | undefined, next: NftChain): boolean {
   return (old?.rules ?? []).join('\n') === next.rules.join('\n');
 }
 
-/** Removing what may not be there: create it first. */
+/** Adds the table first, so that the deletion succeeds if it does not exist. */
 function removeLines(ruleset: Ruleset): RuleText[] {
   return [rule`add table ${nameOf(ruleset)}`, rule`delete table ${nameOf(ruleset)}`];
 }
@@ -149,13 +149,13 @@ export function nameOf(ruleset: Ruleset): RuleText {
   return rule`${word(ruleset.family)} ${word(ruleset.table)}`;
 }
 
-/** Reading this set is all that the last command does. */
+/** An empty set, listed by the last command of each script; see `toScript`. */
 export const NOTHING = rule`nothing`;
 
 /**
- * Before nft does anything, it reads the sets of all tables, and versions of it crash on what newer
- * ones wrote. When the last command lists one set, nft reads that one alone (seen with 1.0.6 and
- * 1.1.3). Other sets that the script uses must then be declared in it, whether they are there or not.
+ * nft first reads the sets of all tables, and some versions crash on sets written by newer ones. If the last
+ * command lists one set, nft reads only that set (seen with 1.0.6 and 1.1.3). The script must then declare
+ * every other set that it uses, even existing ones.
  */
 function toScript(ruleset: Ruleset, lines: readonly RuleText[]): RuleText {
   return rule`${joined([...lines, rule`list set ${nameOf(ruleset)} ${NOTHING}`], '\n')}\n`;

@@ -1,16 +1,16 @@
 import { NOTHING, type Ruleset } from './ruleset.ts';
 
-/** What the kernel has of an nftables table: enough to tell whether it is as it was written. */
+/** A summary of an nftables table in the kernel, enough to detect drift. */
 export interface TableState {
-  /** By name, with the number of rules. */
+  /** Rule count by chain name. */
   readonly chains: ReadonlyMap<string, number>;
-  /** Maps and sets by name, with the number of elements. */
+  /** Element count by map or set name. */
   readonly maps: ReadonlyMap<string, number>;
-  /** Differs after any change of the contents, also one that changes no number. */
+  /** Changes with the contents, even if no count does. */
   readonly digest: string;
 }
 
-/** What the table lacks or has too much of, in words; undefined when nothing. */
+/** Describes missing or extra chains, rules and elements; undefined if there is no drift. */
 export function driftOf(wanted: Ruleset, state: TableState | undefined): string | undefined {
   const name = `table ${wanted.family} ${wanted.table}`;
   if (!state) return `${name} is missing`;

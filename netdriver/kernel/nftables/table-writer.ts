@@ -7,18 +7,18 @@ import { driftOf } from './table-state.ts';
 type TableKernel = Pick<Kernel, 'nft' | 'nftTable' | 'removeNftTable'>;
 
 /**
- * Keeps our nftables tables of a namespace, of one family or both, equal to the last rulesets that it
- * was given. While one transaction runs, later rulesets wait, and all that wait become one transaction.
+ * Keeps our nftables tables of a namespace equal to the latest rulesets. Rulesets set during a transaction
+ * are coalesced into the next one.
  */
 export class TableWriter {
   readonly #kernel: TableKernel;
   readonly #netns: Netns;
   readonly #writing = new Coalescer(() => this.#write());
-  /** Nobody has written here yet, nor an earlier life of this program. */
+  /** No table was written here yet, not even by a previous run. */
   #fresh: boolean;
   #written: readonly Ruleset[] = [];
   #wanted: readonly Ruleset[] = [];
-  /** Of each table as it was written, once somebody looked. */
+  /** Digest of each table as written, recorded at the first check. */
   readonly #digests = new Map<string, string | undefined>();
   #isSuspect = false;
   #damage: string | undefined;
@@ -29,16 +29,13 @@ export class TableWriter {
     this.#fresh = init.fresh ?? false;
   }
 
-  /** Resolves when the tables are as given here, or as given later still. Others of ours are removed. */
+  /** Resolves when these rulesets, or later ones, are applied. Our other tables are removed. */
   set(...rulesets: readonly (Ruleset | undefined)[]): Promise<void> {
     this.#wanted = rulesets.flatMap((ruleset) => ruleset ?? []);
     return this.#writing.run();
   }
 
-  /**
-   * Reads the tables, and writes anew what others changed. Resolves with what was wrong, or with
-   * undefined.
-   */
+  /** Rewrites tables that were changed externally. Resolves with a description of the drift, if any. */
   async repair(): Promise<string | undefined> {
     this.#isSuspect = true;
     await this.#writing.run();
@@ -62,14 +59,14 @@ export class TableWriter {
 
   async #run(script: RuleText, next: readonly Ruleset[]): Promise<void> {
     const isChange = this.#written.length > 0;
-    // After a failure nothing is known about the tables, so the next ones are written whole.
+    // After a failure the tables' state is unknown, so the next write replaces them whole.
     this.#fresh = false;
     this.#written = [];
     this.#digests.clear();
     try {
       await this.#kernel.nft(this.#netns, script);
     } catch (error) {
-      // Perhaps what was to be changed is not there any more.
+      // The objects that the diff refers to may have been deleted.
       if (!isChange) throw error;
       await this.#kernel.nft(this.#netns, renderChanges([], next));
     }

@@ -8,16 +8,13 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** Children that were started here and have not been seen to end, by process id. */
+/** Child processes started here and not yet reaped, by pid. */
 const running = new Map<number, Waiting>();
 let listens = false;
-/** A listener for signals alone does not keep a process alive while it waits for an answer. */
+/** A signal listener alone does not keep the event loop alive. */
 let keepAlive: NodeJS.Timeout | undefined;
 
-/**
- * Resolves when the child ends: with its exit status, or with 128 and the signal that ended it. To be
- * called once for each child.
- */
+/** Resolves with the child's exit status, or 128 plus the signal that killed it. Call once per child. */
 export function exitOf(pid: number): Promise<number> {
   return new Promise((resolve, reject) => {
     if (!listens) process.on('SIGCHLD', reap);
@@ -28,7 +25,7 @@ export function exitOf(pid: number): Promise<number> {
   });
 }
 
-/** Signals of several children may come as one, so all are asked; other code's are left to it. */
+/** SIGCHLD signals can coalesce, so all our children are polled. Children of other code are left alone. */
 function reap(): void {
   for (const [pid, { resolve, reject }] of running) {
     try {

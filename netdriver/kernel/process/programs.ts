@@ -3,11 +3,11 @@ import { Semaphore } from '../../../common/async/semaphore.ts';
 import { KernelError } from '../types.ts';
 import { runProgram } from './spawn.ts';
 
-/** Programs that run at once; more only compete for the processors and for the kernel's locks. */
+/** Concurrency limit; more programs only contend for CPUs and kernel locks. */
 const RUNNING_MAX = 6;
 const ERROR_LENGTH_MAX = 3000;
 
-/** A program that was ended by a signal, mostly for a fault of its own. */
+/** A program was killed by a signal, usually because it crashed. */
 export class ProgramCrash extends KernelError {
   constructor(message: string) {
     super('EIO', message);
@@ -19,8 +19,8 @@ export class ProgramRunner {
   readonly #limit = new Semaphore(RUNNING_MAX);
 
   /**
-   * Resolves with what the program prints, when it ends with 0 or one of `acceptedExits`; rejects
-   * with a KernelError that has what it says is wrong.
+   * Resolves with stdout if the program exits with 0 or one of `acceptedExits`; otherwise rejects with a
+   * KernelError that quotes its error output.
    */
   async run(
     netnsPath: string,
@@ -38,7 +38,7 @@ export class ProgramRunner {
   }
 }
 
-/** As shells and `exitOf` tell it: 128 and the signal's number. */
+/** Shells and `exitOf` report a signal as 128 plus its number. */
 function signalOf(status: number): string | undefined {
   return Object.entries(constants.signals).find(([, number]) => status === 128 + number)?.[0];
 }

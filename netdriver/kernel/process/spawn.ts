@@ -8,7 +8,7 @@ const MFD_CLOEXEC = 1;
 const POSIX_SPAWN_SETSIGDEF = 4;
 const POSIX_SPAWN_SETSIGMASK = 8;
 const SIGNAL_SET_BYTES = 128;
-/** Room for the C library's own structures; the largest has 336 bytes. */
+/** Buffer size for opaque libc structures; the largest has 336 bytes. */
 const STRUCT_BYTES = 512;
 
 const libc = koffi.load(null);
@@ -26,10 +26,9 @@ export interface Exit {
 }
 
 /**
- * Runs a program with exactly these arguments; no shell is involved. Node's own `spawn` copies the
- * page tables of the daemon and waits for the copy to execute: milliseconds in which nothing else
- * happens, and the more the larger the daemon is. posix_spawn copies nothing, and waits on a thread
- * of the pool. Input and output are files in memory, so that nobody has to pump them.
+ * Runs a program with exactly these arguments, without a shell. Node's `spawn` forks, which copies the
+ * daemon's page tables and blocks the event loop for milliseconds, more as the daemon grows. posix_spawn
+ * copies nothing and waits on a pool thread. Input and output are memfds, so no pipes need pumping.
  */
 export async function runProgram(argv: readonly string[], input: string): Promise<Exit> {
   if (argv.some((word) => word.includes('\0'))) {
@@ -38,7 +37,7 @@ export async function runProgram(argv: readonly string[], input: string): Promis
   const files = [0, 1, 2].map(() => syscall('memfd_create', argv[0], MFD_CLOEXEC));
   const [stdin = -1, stdout = -1, stderr = -1] = files;
   try {
-    // At a position, since the program goes on reading where this descriptor stands.
+    // A positional write, because the child reads from this descriptor's offset.
     if (input) writeSync(stdin, input, 0);
     const status = await exitOf(await start(argv, files));
     return { status, output: textOf(stdout), errors: textOf(stderr) };
@@ -67,7 +66,7 @@ function start(argv: readonly string[], files: readonly number[]): Promise<numbe
   });
 }
 
-/** Node ignores some signals and its threads block others; neither is for programs to inherit. */
+/** Node ignores some signals and its threads block others; children must inherit neither. */
 const attributes = signalsAsUsual();
 
 function signalsAsUsual(): Buffer {

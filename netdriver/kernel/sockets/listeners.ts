@@ -3,13 +3,13 @@ import { ipBytes, ipText } from '../netlink/message.ts';
 import type { Listener } from '../types.ts';
 
 const TABLES = ['tcp', 'tcp6', 'udp', 'udp6'] as const;
-/** States as /proc/net has them: of TCP, one that listens; of UDP, one that has no single peer. */
+/** Socket states in /proc/net: listening for TCP, unconnected for UDP. */
 const WAITING = { tcp: '0A', udp: '07' } as const;
 
-/** Before an IPv4 address in one of IPv6, in words of 4 bytes. */
+/** The prefix of an IPv4-mapped IPv6 address, in 4-byte words. */
 const MAPPED = 'FFFF0000';
 
-/** Of the namespace that the thread is in. */
+/** The listening sockets of the current namespace. */
 export function listeners(): Listener[] {
   return TABLES.flatMap((table) => {
     try {
@@ -21,7 +21,7 @@ export function listeners(): Listener[] {
   });
 }
 
-/** How many connections there are to an address, of the namespace that the thread is in. */
+/** Counts the connections to an address in the current namespace. */
 export function connectionsTo(address: string, port: number): number {
   return ['tcp', 'tcp6'].reduce((sum, table) => {
     try {
@@ -33,7 +33,7 @@ export function connectionsTo(address: string, port: number): number {
   }, 0);
 }
 
-/** How many connections of TCP were accepted so far, of the namespace that the thread is in. */
+/** The number of TCP connections accepted so far in the current namespace. */
 export function acceptedConnections(): number {
   // A line with the names, and one with the values.
   const [names = [], values = []] = readFileSync('/proc/thread-self/net/snmp', 'utf8')
@@ -43,7 +43,7 @@ export function acceptedConnections(): number {
   return Number(values[names.indexOf('PassiveOpens')] ?? 0);
 }
 
-/** A socket of IPv6 can have an IPv4 peer, whose address is the end of one of IPv6 then. */
+/** An IPv6 socket can have an IPv4 peer, shown as an IPv4-mapped address. */
 export function countConnections(text: string, address: string, port: number): number {
   const bytes = ipBytes(address).swap32().toString('hex').toUpperCase();
   const peer = `${bytes}:${port.toString(16).toUpperCase().padStart(4, '0')}`;

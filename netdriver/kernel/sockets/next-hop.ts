@@ -15,7 +15,7 @@ import type { Flow, NextHop } from '../types.ts';
 const HEADER_SIZE = 12;
 const UDP = 17;
 
-/** What the kernel's own search for a route finds, in the namespace that the thread is in. */
+/** A kernel route lookup in the current namespace. */
 export function nextHop(address: string, flow?: Flow): NextHop {
   const header = Buffer.alloc(HEADER_SIZE);
   const bytes = ipBytes(address);

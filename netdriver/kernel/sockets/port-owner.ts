@@ -4,8 +4,8 @@ import type { L4Protocol } from '../types.ts';
 const LISTEN = '0A';
 
 /**
- * Finds who holds a port in the namespace that the thread is in: the socket's inode from /proc/net,
- * then the process that has it open. Slow, meant for error messages.
+ * Finds the process that holds a port in the current namespace, by the socket's inode in /proc/net. Slow:
+ * meant for error messages.
  */
 export function portOwner(protocol: L4Protocol, port: number): string | undefined {
   if (protocol === 'sctp') return undefined;
@@ -33,7 +33,7 @@ export function inodeOf(rows: string[], protocol: 'tcp' | 'udp', port: number): 
   return undefined;
 }
 
-/** A file may be closed meanwhile, as the folder itself is when this process looks at its own. */
+/** A descriptor may be closed meanwhile, as that of the directory is when this process inspects itself. */
 function hasOpen(pid: string, target: string): boolean {
   const folder = `/proc/${pid}/fd`;
   return namesIn(folder).some((fd) => {
@@ -45,7 +45,7 @@ function hasOpen(pid: string, target: string): boolean {
   });
 }
 
-/** None of a process that ended meanwhile, or is not ours to look into. */
+/** Empty if the process has exited or access is denied. */
 function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder);

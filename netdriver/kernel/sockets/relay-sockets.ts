@@ -7,7 +7,7 @@ import { openConnector, openListener } from './sockets.ts';
 
 export type { Flow };
 
-/** What a relay needs of the kernel: sockets in another namespace, and what the host knows of its clients. */
+/** The relay's kernel access: sockets in another namespace, and the host's conntrack entries. */
 export class RelaySockets {
   readonly #namespaces: Namespaces;
   readonly #tracker: NetlinkSocket;
@@ -17,12 +17,12 @@ export class RelaySockets {
     this.#tracker = namespaces.inside(HOST, () => new NetlinkSocket(NETLINK.NETFILTER));
   }
 
-  /** Another number when the namespace was made anew; undefined when there is none. */
+  /** Changes when the namespace is recreated; undefined if it does not exist. */
   identity(netns: Netns): number | undefined {
     return this.#namespaces.exists(netns) ? statSync(this.#namespaces.path(netns)).ino : undefined;
   }
 
-  /** Listens on all addresses, of both families. */
+  /** Listens on all IPv4 and IPv6 addresses. */
   listener(netns: Netns, port: number): number {
     return this.#namespaces.inside(netns, () => openListener(port));
   }
@@ -32,15 +32,15 @@ export class RelaySockets {
   }
 
   /**
-   * A connection as its client sees it, from `flow`, as whoever accepted it does: the host has changed its
-   * destination on the way, and the source too when it came from the host itself.
+   * Recovers the client's original flow from the accepted one. The host has applied DNAT, and also SNAT if
+   * the client is the host itself.
    */
   beforeHost({ source, destination }: Flow): Flow {
     const answers = flowRequest({ source: destination, destination: source });
     try {
       return decodeFlow(this.#tracker.ask(answers, 'querying conntrack').body);
     } catch (error) {
-      // Forgotten, as by `conntrack -F`.
+      // The conntrack entry is gone, as after `conntrack -F`.
       if (isKernelError(error, 'ENOENT')) return { source, destination };
       throw error;
     }

@@ -24,16 +24,16 @@ const IPPROTO = { tcp: 0, udp: 0, sctp: 132, icmp: 1 } as const;
 const IPPROTO_ICMPV6 = 58;
 
 /**
- * A socket of the namespace that the thread is in, bound to an address of either family. That of ICMP can
- * ping; its port is the identifier of its requests.
+ * Opens a socket in the current namespace, bound to an IPv4 or IPv6 address. An ICMP socket can ping; its
+ * port is the echo identifier.
  */
 export function openSocket(init: {
   protocol: L4Protocol | 'icmp';
   address: string;
   port: number;
-  /** Of SOL_SOCKET, to be switched on. */
+  /** SOL_SOCKET options to enable. */
   options?: readonly number[];
-  /** `::` is not for IPv4 too. */
+  /** Sets IPV6_V6ONLY: `::` does not accept IPv4. */
   isIpv6Only?: boolean;
 }): {
   fd: number;
@@ -48,7 +48,7 @@ export function openSocket(init: {
   try {
     if (kind === SOCK_STREAM) switchOn(fd, SO_REUSEADDR);
     for (const option of init.options ?? []) switchOn(fd, option);
-    // Said either way: hosts have a default of their own.
+    // Always set explicitly: the default differs between hosts.
     const only = Buffer.from([init.isIpv6Only ? 1 : 0, 0, 0, 0]);
     if (family === AF_INET6) syscall('setsockopt', fd, IPPROTO_IPV6, IPV6_V6ONLY, only, 4);
     const address = socketAddress(init.address, init.port);
@@ -61,15 +61,18 @@ export function openSocket(init: {
 }
 
 /**
- * For connections from anywhere. Two may listen on one port, so that a program can take over from another.
- * Accepted ones notice a client that vanished.
+ * Listens on all addresses. The port can be shared, so that a new process can take over from the old one.
+ * Accepted connections use keepalive.
  */
 export function openListener(port: number): number {
   const { fd } = openAnywhere({ protocol: 'tcp', port, options: [SO_KEEPALIVE, SO_REUSEPORT] });
   return fd;
 }
 
-/** To connect from by IPv4. Without an address, it shares its port with connections to others. */
+/**
+ * An IPv4 socket for an outgoing connection. Unbound, it can share its port with connections to other
+ * destinations.
+ */
 export function openConnector(): number {
   const fd = syscall('socket', AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   switchOn(fd, SO_KEEPALIVE);
@@ -79,10 +82,9 @@ export function openConnector(): number {
 let lastDescriptor: number | undefined;
 
 /**
- * Listens without ever hearing anything. The rules of the namespace lead packets for the port elsewhere
- * before they could reach the socket; while rules are missing, a client that got no answer will ask
- * again, and one that was accepted here would wait for ever. '' is every address of both families,
- * `::` and 0.0.0.0 every one of theirs.
+ * Holds a port with a socket that drops all packets. Normally DNAT rules divert them first; while the rules
+ * are missing, an unanswered client retries, whereas an accepted one would hang. '' is all addresses of both
+ * families; `::` and 0.0.0.0 are all of one.
  */
 export function reservePort(protocol: L4Protocol, address: string, port: number): PortReservation {
   try {
@@ -111,7 +113,7 @@ export function reservePort(protocol: L4Protocol, address: string, port: number)
   }
 }
 
-/** A kernel may have no IPv6. */
+/** Falls back to IPv4 on a kernel without IPv6. */
 function openAnywhere(init: Omit<Parameters<typeof openSocket>[0], 'address'>) {
   try {
     return openSocket({ ...init, address: '::' });
@@ -125,7 +127,7 @@ function switchOn(fd: number, option: number): void {
   syscall('setsockopt', fd, SOL_SOCKET, option, Buffer.from([1, 0, 0, 0]), 4);
 }
 
-/** A filter of one instruction, as in linux/filter.h: keep 0 bytes of whatever comes. */
+/** Attaches a one-instruction BPF filter (linux/filter.h) that drops every packet. */
 function dropAll(fd: number): void {
   const filter = Buffer.from([BPF_RET, 0, 0, 0, 0, 0, 0, 0]);
   syscall('setfilter', fd, SOL_SOCKET, SO_ATTACH_FILTER, { len: 1, filter }, FPROG_BYTES);

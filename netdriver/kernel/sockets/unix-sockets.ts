@@ -6,14 +6,14 @@ const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
 const MSG_NOSIGNAL = 0x4000;
 const FIOCLEX = 0x5451;
-/** The longest struct sockaddr. */
+/** The size of the largest struct sockaddr. */
 const ADDRESS_BYTES = 128;
-/** Where the path of a struct sockaddr_un begins, behind its family. */
+/** The offset of the path in struct sockaddr_un. */
 const PATH_AT = 2;
 
 /**
- * Sends `text` to the Unix socket at `path`, or with `@` for its first letter to one that has a name and
- * no file. Node has no such sockets. Throws a KernelError when nobody is there.
+ * Sends a datagram to the Unix socket at `path`; a leading `@` means the abstract namespace. Node has no Unix
+ * datagram sockets. Throws a KernelError if there is no receiver.
  */
 export function sendDatagram(path: string, text: string): void {
   const address = Buffer.from(`\0\0${path}`);
@@ -35,7 +35,7 @@ export function isUnixSocket(fd: number): boolean {
   return address.readUInt16LE() === AF_UNIX;
 }
 
-/** Programs that this process starts from now on do not have `fd`. */
+/** Sets close-on-exec, so that child processes do not inherit `fd`. */
 export function keepFromChildren(fd: number): void {
   syscall('ioctl', fd, FIOCLEX, null);
 }
