@@ -196,7 +196,7 @@ export class NetDriver implements NetDriverApi {
     const endpoint = await this.#parts.wiring.connect(sandbox, this.#asHere(ipv4Only(config)));
     this.#parts.names.invalidate(config.network.id);
     this.#parts.announcer.announce(sandbox, endpoint);
-    this.#parts.announcer.announceWay(sandbox);
+    this.#parts.announcer.announceEgress(sandbox);
     return sandbox.endpointInfo(endpoint);
   }
 
@@ -210,7 +210,7 @@ export class NetDriver implements NetDriverApi {
       );
     }
     await this.#parts.wiring.disconnect(sandbox, endpoint);
-    this.#parts.announcer.announceWay(sandbox);
+    this.#parts.announcer.announceEgress(sandbox);
   }
 
   renewGrant(taskId: string, networkId: string, grant: string): void {
@@ -294,7 +294,7 @@ export class NetDriver implements NetDriverApi {
     if (local) return localView(local, this.#sandboxes.values());
     const overlay = this.#parts.overlays.get(networkId);
     if (!overlay) return undefined;
-    const peers = this.#components.gossip.attendance(networkId);
+    const peers = this.#components.gossip.networkPeers(networkId);
     const hosts = this.#parts.records.peers(networkId).map((row) => [row.owner, row.vtep] as const);
     return overlayView(overlay, this.#sandboxes.values(), {
       peers: peers.map(({ nodeId, ip }) => ({ name: nodeId.slice(0, 12), ip })),
@@ -317,7 +317,7 @@ export class NetDriver implements NetDriverApi {
     return isHostConntrackFull(this.#components.kernel);
   }
 
-  checkWays(networkId?: string): Promise<NetworkPaths | undefined> {
+  checkPaths(networkId?: string): Promise<NetworkPaths | undefined> {
     return checkPaths({ ...this.#components, ...this.#parts }, networkId);
   }
 

@@ -327,7 +327,7 @@ export interface NetDriverApi {
    * Probes the paths to other nodes. Undefined if the network (by default the ingress network) is not on this
    * node.
    */
-  checkWays(networkId?: string): Promise<NetworkPaths | undefined>;
+  checkPaths(networkId?: string): Promise<NetworkPaths | undefined>;
   /** The packet tracer behind `network trace`. */
   readonly tracer: TracerApi;
   /** Nodes as gossip sees them. */

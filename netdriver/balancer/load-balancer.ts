@@ -137,7 +137,7 @@ export class LoadBalancer {
   /** Puts back what others changed of its rules; resolves with what that was. */
   async repairRules(): Promise<string | undefined> {
     const damage = await this.#engine?.repair();
-    if (damage) await this.#kernel.forgetStrays(this.netns);
+    if (damage) await this.#kernel.deleteUntranslatedFlows(this.netns);
     return damage;
   }
 

@@ -68,7 +68,7 @@ export function balancerRuleset(
         type: rule`${type} . mark : ${type}`,
         elements: Object.fromEntries(
           drawn.flatMap(({ vip, backends }) =>
-            turnsOf(backends).map((ip, turn) => [`${address(vip)} . ${turn}`, address(ip)]),
+            weightedSlots(backends).map((ip, slot) => [`${address(vip)} . ${slot}`, address(ip)]),
           ),
         ),
       },
@@ -215,7 +215,7 @@ function serviceChain(
   scheduler: BalancerScheduler,
   family: Family,
 ): NftChain {
-  const { length } = turnsOf(backends);
+  const { length } = weightedSlots(backends);
   if (length === 0 || scheduler === 'sh') return backendChain(backends, scheduler, family);
   return { rules: [rule`meta mark set numgen inc mod ${length} goto backends`] };
 }
@@ -230,17 +230,17 @@ function backendChain(
   if (live.length === 0) return { rules: [] };
   const { address } = FAMILIES[family];
   const addresses = new Map(live.map(({ ip }) => [ip, address(ip)]));
-  const turns = scheduler === 'sh' ? clientSlots(live) : turnsOf(live);
-  const elements = turns.map((ip, turn) => rule`${turn} : ${addresses.get(ip) ?? address(ip)}`);
+  const slots = scheduler === 'sh' ? clientSlots(live) : weightedSlots(live);
+  const elements = slots.map((ip, slot) => rule`${slot} : ${addresses.get(ip) ?? address(ip)}`);
   const number =
     scheduler === 'sh'
-      ? rule`jhash ${word(family)} saddr mod ${turns.length} seed ${CLIENT_SEED}`
-      : rule`numgen inc mod ${turns.length}`;
+      ? rule`jhash ${word(family)} saddr mod ${slots.length} seed ${CLIENT_SEED}`
+      : rule`numgen inc mod ${slots.length}`;
   return { rules: [rule`dnat to ${number} map { ${joined(elements, ', ')} }`] };
 }
 
 /** Each backend has as many consecutive turns as its weight. */
-function turnsOf(backends: readonly Backend[]): string[] {
+function weightedSlots(backends: readonly Backend[]): string[] {
   const live = backends.filter(takesConnections);
   return live.flatMap(({ ip, weight }) => Array<string>(weight).fill(ip));
 }

@@ -42,21 +42,21 @@ export function planBalancer(rows: readonly EndpointEntry[], init: BalancerPlanI
 export function ipv6PlanOf(
   plan: BalancerPlan,
   rows: readonly EndpointEntry[],
-  twinOf: (ipv4: string) => string | undefined,
+  ipv6Of: (ipv4: string) => string | undefined,
 ): BalancerPlan['ipv6'] {
-  const address = twinOf(plan.address);
+  const address = ipv6Of(plan.address);
   if (!address) return undefined;
-  const twinsOf = (backends: readonly Backend[]) =>
-    backends.map((one) => ({ ...one, ip: twinOf(one.ip) ?? '' }));
+  const ipv6Backends = (backends: readonly Backend[]) =>
+    backends.map((one) => ({ ...one, ip: ipv6Of(one.ip) ?? '' }));
   const services = plan.services.flatMap(({ backends, vip }): VirtualService[] => {
-    const twin = twinOf(vip);
-    return twin ? [{ vip: twin, backends: twinsOf(backends) }] : [];
+    const ipv6Vip = ipv6Of(vip);
+    return ipv6Vip ? [{ vip: ipv6Vip, backends: ipv6Backends(backends) }] : [];
   });
   const able = new Set(rows.filter((row) => row.record.ipv6).map((row) => row.record.endpointIp));
   const ports = plan.ports.map(({ on, ...port }) => ({
     ...port,
     ...(on ? { on: { ...on, address: hostSideIpv6Of(on.address) } } : {}),
-    backends: awakened(twinsOf(port.backends.filter(({ ip }) => able.has(ip)))),
+    backends: awakened(ipv6Backends(port.backends.filter(({ ip }) => able.has(ip)))),
   }));
   return { ...plan, address, services, ports };
 }

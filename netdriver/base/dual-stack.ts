@@ -16,8 +16,8 @@ type Subnets = Pick<NetworkConfig, 'subnets'>;
 export function ipv6CidrFor({ subnets }: Subnets, ipv4: string): string | undefined {
   for (const { ipv6, subnet } of subnets) {
     if (!ipv6 || !contains(subnet, ipv4)) continue;
-    const twin = pairedIpv6Of(ipv4, { ipv4: subnet, ipv6: ipv6.subnet });
-    return `${twin}/${ipv6.subnet.split('/')[1]}`;
+    const paired = pairedIpv6Of(ipv4, { ipv4: subnet, ipv6: ipv6.subnet });
+    return `${paired}/${ipv6.subnet.split('/')[1]}`;
   }
   return undefined;
 }

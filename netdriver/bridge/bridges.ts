@@ -276,7 +276,7 @@ export class Bridges {
       ...(ipv6 ? { ipv6: ipv6.subnet } : {}),
       internal: network.internal,
       masquerade: !isSwitchedOff(network.options, MASQUERADE_OPTION),
-      leavesAs: {
+      snatAddress: {
         ip: sourceAddressOf(network.options, 4),
         ip6: sourceAddressOf(network.options, 6),
       },

@@ -105,7 +105,7 @@ export class HostFirewall {
     const damage = await this.#tables.repair();
     // Others may have changed their minds about bridges.
     await this.#write();
-    if (damage) await this.#forgetStrays();
+    if (damage) await this.#deleteUntranslatedFlows();
     const rules = await this.#acceptForwarding();
     return [
       ...(damage ? [{ kind: 'nftables', what: damage, netns: HOST }] : []),
@@ -169,7 +169,7 @@ export class HostFirewall {
    * What began while rules were missing would go on without them. Connections that were made before
    * know their way and keep it.
    */
-  async #forgetStrays(): Promise<void> {
+  async #deleteUntranslatedFlows(): Promise<void> {
     await this.#kernel.deleteFlows(HOST, [
       { protocol: 'tcp', state: 'SYN_SENT' },
       ...(this.#hasIpv6 ? [{ protocol: 'tcp', state: 'SYN_SENT', isIpv6: true } as const] : []),

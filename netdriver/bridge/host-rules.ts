@@ -22,7 +22,7 @@ export interface HostBridge {
   readonly internal: boolean;
   readonly masquerade: boolean;
   /** What is masked has this address, in place of that of the device by which it leaves. */
-  readonly leavesAs?: Readonly<Record<Family, string | undefined>>;
+  readonly snatAddress?: Readonly<Record<Family, string | undefined>>;
 }
 
 /** All that this node's own namespace needs of nftables. */
@@ -125,7 +125,7 @@ function postroutingChain(bridges: readonly HostBridge[], family: Family): NftCh
   const rules = bridges.flatMap((bridge) => {
     if (bridge.internal || !bridge.subnet) return [];
     const [name, inside] = [device(bridge.device), subnet(bridge.subnet)];
-    const source = bridge.leavesAs?.[family];
+    const source = bridge.snatAddress?.[family];
     const mask = source ? rule`snat to ${address(source)}` : rule`masquerade`;
     return [
       ...(bridge.masquerade ? [rule`${ip} saddr ${inside} oifname != ${name} ${mask}`] : []),

@@ -36,10 +36,10 @@ function subnetsOf(configs: readonly IPAMConfig[]): SubnetConfig[] {
   const ipv6 = configs.filter(({ subnet }) => subnet.includes(':'));
   if (ipv4.length === 0) return ipv6.map((config) => numberedSubnet(settingsOf(config)));
   return ipv4.map((config, index) => {
-    const twin = ipv6[index];
+    const paired = ipv6[index];
     return {
       ...settingsOf(config),
-      ...(twin && { ipv6: { subnet: twin.subnet, gateway: canonicalIpv6(twin.gateway) } }),
+      ...(paired && { ipv6: { subnet: paired.subnet, gateway: canonicalIpv6(paired.gateway) } }),
     };
   });
 }

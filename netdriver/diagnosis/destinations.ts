@@ -34,18 +34,18 @@ export function destinationOf(
 ): Destination {
   const { kernel, overlays } = components;
   const { address } = target;
-  let way: Pick<Destination, 'nextHop' | 'failure'>;
+  let egress: Pick<Destination, 'nextHop' | 'failure'>;
   try {
-    way = { nextHop: kernel.nextHop(sandbox?.netns ?? HOST, address) };
+    egress = { nextHop: kernel.nextHop(sandbox?.netns ?? HOST, address) };
   } catch (error) {
     if (!isKernelError(error)) throw error;
-    way = { failure: error.code };
+    egress = { failure: error.code };
   }
   const networks = [...(sandbox?.endpoints.values() ?? [])].map(({ config }) => config.network);
   for (const { id } of networks) {
     const overlay = overlays.get(id);
     const found = overlay && onOverlay(components, overlay, target);
-    if (found) return { ...way, ...found };
+    if (found) return { ...egress, ...found };
   }
   const local = [...components.sandboxes()].flatMap((one) =>
     [...one.endpoints.values()]
@@ -54,10 +54,10 @@ export function destinationOf(
   );
   // Networks of one node may have the same subnet as others of another, never as their own.
   const [neighbour] = local;
-  if (!neighbour) return { ...way, candidates: [] };
+  if (!neighbour) return { ...egress, candidates: [] };
   const { endpoint, one } = neighbour;
   const candidates = [localCandidate(components, one, target)];
-  return { ...way, network: tracedNetwork(endpoint.config.network, overlays), candidates };
+  return { ...egress, network: tracedNetwork(endpoint.config.network, overlays), candidates };
 }
 
 /** See `TracerApi.entry`. */
@@ -91,9 +91,11 @@ export function entryOf(
   }
   const elsewhere: string[] = [];
   for (const sandbox of components.sandboxes()) {
-    const { ports, way } = sandbox;
-    if (!way) continue;
-    const inside = address.includes(':') ? ipv6For(way, ipOf(way.address)) : ipOf(way.address);
+    const { ports, egress } = sandbox;
+    if (!egress) continue;
+    const inside = address.includes(':')
+      ? ipv6For(egress, ipOf(egress.address))
+      : ipOf(egress.address);
     for (const { containerPort, hostIp } of ports.filter(
       (p) => p.hostPort === port && p.protocol === protocol,
     )) {

@@ -1,12 +1,12 @@
 import { HOST, type Kernel, type Netns } from '../kernel/types.ts';
 
 const COUNT = 'net.netfilter.nf_conntrack_count';
-const MOST = 'net.netfilter.nf_conntrack_max';
+const MAX = 'net.netfilter.nf_conntrack_max';
 const PORTS = 'net.ipv4.ip_local_port_range';
 /** The kernel evicts entries while it can, so the count stays just below the limit. */
 const FULL = 0.98;
 
-const MORE_ROOM = `Find the source of the connections (conntrack -L), or raise ${MOST}.`;
+const ADVICE = `Find the source of the connections (conntrack -L), or raise ${MAX}.`;
 
 /** A full conntrack table. */
 export interface Exhaustion {
@@ -21,7 +21,7 @@ export function exhaustionsIn(
   namespaces: readonly Netns[],
 ): Exhaustion[] {
   return namespaces.flatMap((netns) => {
-    const [count, most] = [COUNT, MOST].map((key) => Number(kernel.sysctl(netns, key) ?? 0));
+    const [count, most] = [COUNT, MAX].map((key) => Number(kernel.sysctl(netns, key) ?? 0));
     if (!count || !most || count < most * FULL) return [];
     return [{ netns, used: `${count} of ${most}` }];
   });
@@ -38,7 +38,7 @@ export function isHostConntrackFull(kernel: Pick<Kernel, 'sysctl'>): boolean {
 
 export function exhaustionWarning({ netns, used }: Exhaustion): string {
   const where = netns === HOST ? '' : ` in namespace ${netns}`;
-  return `The conntrack table is full${where} (${used}): new connections are dropped. ${MORE_ROOM}`;
+  return `The conntrack table is full${where} (${used}): new connections are dropped. ${ADVICE}`;
 }
 
 /** Whether a namespace has run out of ephemeral ports for a destination. */

@@ -44,45 +44,45 @@ export interface Misroute extends Egress {
 type Reader = Pick<Kernel, 'nextHop' | 'peerEntries' | 'state' | 'sysctl'>;
 
 /** Finds foreign routes and per-device settings. Reconciliation leaves them alone, but they can shadow ours. */
-export function misroutesIn(kernel: Reader, ways: readonly Egress[]): Misroute[] {
-  return ways.flatMap((way): Misroute[] => {
-    const { addresses, ipv6, links } = kernel.state(way.netns);
-    const [own, bits] = isIPv4(way.address) ? [addresses, 32] : [ipv6.addresses, 128];
-    if (own.some(({ address }) => ipOf(address) === way.address)) return [];
-    const hop = hopOf(kernel, way);
+export function misroutesIn(kernel: Reader, paths: readonly Egress[]): Misroute[] {
+  return paths.flatMap((egress): Misroute[] => {
+    const { addresses, ipv6, links } = kernel.state(egress.netns);
+    const [own, bits] = isIPv4(egress.address) ? [addresses, 32] : [ipv6.addresses, 128];
+    if (own.some(({ address }) => ipOf(address) === egress.address)) return [];
+    const hop = hopOf(kernel, egress);
     if (typeof hop === 'string') {
-      const off = isIPv4(way.address) ? [] : withoutIpv6(kernel, way.netns, links);
-      if (off.length > 0) return off.map((setting) => ({ ...way, setting }));
+      const off = isIPv4(egress.address) ? [] : withoutIpv6(kernel, egress.netns, links);
+      if (off.length > 0) return off.map((setting) => ({ ...egress, setting }));
       const lacksSource =
-        way.flow && !own.some(({ address }) => ipOf(address) === way.flow?.source);
-      return [{ ...way, failure: hop, ...(lacksSource ? { lacksSource } : {}) }];
+        egress.flow && !own.some(({ address }) => ipOf(address) === egress.flow?.source);
+      return [{ ...egress, failure: hop, ...(lacksSource ? { lacksSource } : {}) }];
     }
-    const settings = way.forwards ? wrongSettings(kernel, way, hop.dev) : [];
-    if (settings.length > 0) return settings.map((setting) => ({ ...way, setting }));
-    const near = own.filter(({ address }) => overlaps(address, `${way.address}/${bits}`));
+    const settings = egress.forwards ? wrongSettings(kernel, egress, hop.dev) : [];
+    if (settings.length > 0) return settings.map((setting) => ({ ...egress, setting }));
+    const near = own.filter(({ address }) => overlaps(address, `${egress.address}/${bits}`));
     const [network] = near;
     if (network && (hop.via || !near.some(({ dev }) => dev === hop.dev))) {
       const leads = hop.via ? `the router ${hop.via}` : hop.dev;
-      return [{ ...way, leads, network: network.dev }];
+      return [{ ...egress, leads, network: network.dev }];
     }
-    return [...unfitDevice(way, links, hop), ...fixedNeighbour(kernel, way, hop)];
+    return [...unfitDevice(egress, links, hop), ...fixedNeighbour(kernel, egress, hop)];
   });
 }
 
-function unfitDevice(way: Egress, links: readonly Link[], { dev }: NextHop): Misroute[] {
+function unfitDevice(egress: Egress, links: readonly Link[], { dev }: NextHop): Misroute[] {
   const link = links.find(({ name }) => name === dev);
   if (!link) return [];
-  const narrow = link.mtu < (way.bytes ?? 0) ? [`mtu ${link.mtu}`] : [];
-  return [...narrow, ...link.hindrances].map((is) => ({ ...way, device: { name: dev, is } }));
+  const narrow = link.mtu < (egress.bytes ?? 0) ? [`mtu ${link.mtu}`] : [];
+  return [...narrow, ...link.badSettings].map((is) => ({ ...egress, device: { name: dev, is } }));
 }
 
 /** swarmd's own entries derive from the address. Others cannot be verified, so they are reported. */
-function fixedNeighbour(kernel: Reader, way: Egress, { dev, via }: NextHop): Misroute[] {
-  const next = via ?? way.address;
+function fixedNeighbour(kernel: Reader, egress: Egress, { dev, via }: NextHop): Misroute[] {
+  const next = via ?? egress.address;
   return kernel
-    .peerEntries(way.netns, dev)
+    .peerEntries(egress.netns, dev)
     .neighbours.filter(({ ip, mac }) => ip === next && (!isIPv4(ip) || mac !== macOf(ip)))
-    .map(({ ip, mac }) => ({ ...way, neighbour: `${ip} dev ${dev} lladdr ${mac}` }));
+    .map(({ ip, mac }) => ({ ...egress, neighbour: `${ip} dev ${dev} lladdr ${mac}` }));
 }
 
 /** The external devices, or `all`, that have IPv6 disabled. */

@@ -92,7 +92,7 @@ export async function tryEncryption(components: LinesComponents): Promise<Encryp
   const trying = [...lines.values()].map(({ encryption, ...line }) =>
     limit.run(async () => {
       const tookMs =
-        (await pingPatiently(components, line, SMALL_PACKET_BYTES)) ??
+        (await pingWithRetries(components, line, SMALL_PACKET_BYTES)) ??
         (await refusalMs(components, line));
       const passes = tookMs !== undefined;
       return { encryption, nodeId: line.nodeId, passes };
@@ -136,16 +136,16 @@ async function measure(
   line: Line,
   mtu: number,
 ): Promise<Pick<PathCheck, 'replyMs' | 'largest' | 'lost' | 'losesTcp'>> {
-  let replyMs = await pingPatiently(components, line, SMALL_PACKET_BYTES);
+  let replyMs = await pingWithRetries(components, line, SMALL_PACKET_BYTES);
   if (replyMs === undefined) {
     replyMs = await refusalMs(components, line);
     if (replyMs === undefined) return {};
     // On a lossy path, the first pings may just have been lost.
-    if ((await pingPatiently(components, line, SMALL_PACKET_BYTES)) === undefined)
+    if ((await pingWithRetries(components, line, SMALL_PACKET_BYTES)) === undefined)
       return { replyMs };
   }
   const passes = async (bytes: number) =>
-    (await pingPatiently(components, line, bytes)) !== undefined;
+    (await pingWithRetries(components, line, bytes)) !== undefined;
   const largest = await largestPacket(passes, mtu);
   const lost = await lossOf(async () => {
     const { address, netns, source } = line;
@@ -179,7 +179,7 @@ async function refusalMs(components: PingComponents, line: Line): Promise<number
   return kind === 'refused' ? components.clock.monotonic() - start : undefined;
 }
 
-async function pingPatiently(
+async function pingWithRetries(
   components: PingComponents,
   { address, netns, source }: Line,
   bytes: number,

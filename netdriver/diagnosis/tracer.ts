@@ -173,12 +173,12 @@ export class Tracer implements TracerApi {
     return exhaustionsIn(this.#components.kernel, this.#present(namespaces));
   }
 
-  detours(ways: readonly Egress[]): readonly Misroute[] {
+  detours(paths: readonly Egress[]): readonly Misroute[] {
     const { kernel } = this.#components;
-    const present = this.#present(ways.map(({ netns }) => netns));
+    const present = this.#present(paths.map(({ netns }) => netns));
     return misroutesIn(
       kernel,
-      ways.filter(({ netns }) => present.includes(netns)),
+      paths.filter(({ netns }) => present.includes(netns)),
     );
   }
 

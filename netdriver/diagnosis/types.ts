@@ -139,7 +139,7 @@ export interface TracerApi {
   /** The namespaces whose conntrack table is full. */
   shortages(namespaces: readonly Netns[]): readonly Exhaustion[];
   /** The misroutes among the given paths that exist on this node. */
-  detours(ways: readonly Egress[]): readonly Misroute[];
+  detours(paths: readonly Egress[]): readonly Misroute[];
   /** The repairs of the last minutes. */
   pastDamage(): readonly RepairedDrift[];
 }

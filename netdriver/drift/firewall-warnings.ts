@@ -46,11 +46,11 @@ export function requiredTraffic({
   };
   const { device: outside } = named(routes.find(({ to }) => to === '0.0.0.0/0')?.dev);
   const common = { protocol: 'tcp', isTranslated: false } as const;
-  const { device: outsideByIpv6 } = named(ipv6WayOf(ipv6.routes, bridges));
+  const { device: outsideByIpv6 } = named(ipv6UplinkOf(ipv6.routes, bridges));
   const crossingsOf = (
     bridge: HostBridge,
     subnet: string,
-    way: Device | undefined,
+    uplink: Device | undefined,
   ): RequiredTraffic[] => {
     const { device } = named(bridge.device);
     if (!device || bridge.internal) return [];
@@ -61,8 +61,8 @@ export function requiredTraffic({
     const sent = { ...crossing, source: container, input: device };
     const received = { ...crossing, destination: container, output: device, isTranslated: true };
     return [
-      { ...need, key: 'iifname', packet: { ...sent, ...(way ? { output: way } : {}) } },
-      { ...need, key: 'oifname', packet: { ...received, ...(way ? { input: way } : {}) } },
+      { ...need, key: 'iifname', packet: { ...sent, ...(uplink ? { output: uplink } : {}) } },
+      { ...need, key: 'oifname', packet: { ...received, ...(uplink ? { input: uplink } : {}) } },
     ];
   };
   const crossings = bridges.flatMap((bridge) => [
@@ -72,8 +72,12 @@ export function requiredTraffic({
   ]);
   if (!swarm) return crossings;
   const { isIpv6 = false } = swarm;
-  const way = isIpv6 ? named(ipv6.routes.find(({ to }) => to === '::/0')?.dev).device : outside;
-  const arriving = { ...common, ...(isIpv6 ? { isIpv6 } : {}), ...(way ? { input: way } : {}) };
+  const uplink = isIpv6 ? named(ipv6.routes.find(({ to }) => to === '::/0')?.dev).device : outside;
+  const arriving = {
+    ...common,
+    ...(isIpv6 ? { isIpv6 } : {}),
+    ...(uplink ? { input: uplink } : {}),
+  };
   const arrival = (protocol: 'tcp' | 'udp', destinationPort: number): RequiredTraffic => ({
     what: 'nodes',
     hook: 'input',
@@ -94,7 +98,10 @@ export function requiredTraffic({
 }
 
 /** The device of the IPv6 default route, or else of any route that is not ours. */
-function ipv6WayOf(routes: readonly Route[], bridges: readonly HostBridge[]): string | undefined {
+function ipv6UplinkOf(
+  routes: readonly Route[],
+  bridges: readonly HostBridge[],
+): string | undefined {
   const ours = ['lo', ...bridges.map(({ device }) => device)];
   const others = routes.filter(({ dev }) => !ours.includes(dev));
   return (others.find(({ to }) => to === '::/0') ?? others[0])?.dev;
@@ -111,11 +118,11 @@ function firstContainerIn(subnet: string): string {
  */
 export function firewallWarnings(
   needs: readonly RequiredTraffic[],
-  blockades: readonly (readonly string[])[],
+  droppingChains: readonly (readonly string[])[],
 ): string[] {
   const dropped = new Map<string, RequiredTraffic[]>();
   for (const [index, need] of needs.entries()) {
-    for (const chain of blockades[index] ?? [])
+    for (const chain of droppingChains[index] ?? [])
       dropped.set(chain, [...(dropped.get(chain) ?? []), need]);
   }
   return [...dropped].map(([chain, missing]) => {

@@ -66,7 +66,7 @@ export class FirewallWatch extends NamespaceWatch {
         if (!rules || config.configuresNetwork) return [];
         const repair = async () => {
           const damage = await rules.repair();
-          if (damage) await this.#components.kernel.forgetStrays(netns);
+          if (damage) await this.#components.kernel.deleteUntranslatedFlows(netns);
           return damage;
         };
         return [table(netns, repair)];
@@ -92,7 +92,7 @@ export class FirewallWatch extends NamespaceWatch {
       bridges: firewall.bridges,
       ...(ports && gossip.members().length > 1 ? { swarm: ports } : {}),
     });
-    const warnings = firewallWarnings(needs, kernel.blockades(HOST, needs));
+    const warnings = firewallWarnings(needs, kernel.droppingChains(HOST, needs));
     for (const warning of warnings) if (!this.#warnings.includes(warning)) logger.warn(warning);
     this.#warnings = warnings;
   }

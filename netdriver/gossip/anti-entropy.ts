@@ -21,7 +21,7 @@ const EXCHANGE_COST = 3;
 export interface AntiEntropyComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly attendance: NetworkMembership;
+  readonly membership: NetworkMembership;
   readonly tables: Tables;
   readonly intake: Intake;
   readonly firstSyncs: FirstSyncs;
@@ -31,17 +31,17 @@ export interface AntiEntropyComponents {
 /** Exchanges between two nodes after which both have the rows of both: a digest, then what lacks. */
 export class AntiEntropy {
   readonly #parts: AntiEntropyComponents;
-  readonly #allowance: TokenBuckets;
+  readonly #rateLimit: TokenBuckets;
   /** Exchanges under way; true when another one is to follow. */
   readonly #running = new Map<string, boolean>();
 
   constructor(components: AntiEntropyComponents) {
     this.#parts = components;
-    this.#allowance = new TokenBuckets(components.clock, REQUESTS);
+    this.#rateLimit = new TokenBuckets(components.clock, REQUESTS);
   }
 
   keep(nodeIds: ReadonlySet<string>): void {
-    this.#allowance.keep(nodeIds);
+    this.#rateLimit.keep(nodeIds);
   }
 
   /** Their digest, the rows we lack, the rows they lack. One exchange with a node at a time. */
@@ -88,14 +88,14 @@ export class AntiEntropy {
 
   /** Throws when the node asks too often. */
   async answer(from: string, request: SyncRequest): Promise<Uint8Array> {
-    const { attendance, intake, tables } = this.#parts;
+    const { membership, intake, tables } = this.#parts;
     const cost = request.ownOnly ? 1 : EXCHANGE_COST;
-    if (!this.#allowance.spend(from, cost)) throw new Error('sync rate limit exceeded');
+    if (!this.#rateLimit.spend(from, cost)) throw new Error('sync rate limit exceeded');
     await intake.statements(from, request.members);
     await intake.rows(from, request.rows);
     const told = new Set(request.members.map((sealed) => sealed.length >= 4 && hashOf(sealed)));
-    const isQuestion = request.rows.length === 0 && !request.leaving;
-    const news = attendance.all.filter(({ sealed }) => isQuestion && !told.has(hashOf(sealed)));
+    const isPull = request.rows.length === 0 && !request.leaving;
+    const news = membership.all.filter(({ sealed }) => isPull && !told.has(hashOf(sealed)));
     const { more, rows } = tables.missingIn(request.networks, request);
     const asked = request.ownOnly ? [] : request.networks.map((network) => network.networkId);
     return SyncResponse.encode({
@@ -126,12 +126,12 @@ export class AntiEntropy {
   }
 
   async #exchange(nodeId: string): Promise<void> {
-    const { attendance, firstSyncs, intake, tables } = this.#parts;
+    const { membership, firstSyncs, intake, tables } = this.#parts;
     const networks = tables.joined();
     let answer: SyncResponse;
     let news: number;
     do {
-      const members = attendance.all.map(({ sealed }) => sealed);
+      const members = membership.all.map(({ sealed }) => sealed);
       answer = await this.#ask(nodeId, { members, networks: tables.digest() });
       await intake.statements(nodeId, answer.members);
       news = await intake.rows(nodeId, answer.rows);

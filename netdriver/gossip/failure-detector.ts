@@ -86,7 +86,7 @@ export class FailureDetector {
   #lastTick: number | undefined;
   /** Time in which this node could have heard the others, milliseconds; slower while all of them are. */
   #now = 0;
-  #patience = 1;
+  #timeoutMultiplier = 1;
   #nextTurnAt = 0;
   #nextSeq = 1;
 
@@ -116,8 +116,8 @@ export class FailureDetector {
   }
 
   /** How many times longer than usual an answer may take: most of the others are that slow. */
-  get patience(): number {
-    return this.#patience;
+  get timeoutMultiplier(): number {
+    return this.#timeoutMultiplier;
   }
 
   isAlive(nodeId: string): boolean {
@@ -166,7 +166,7 @@ export class FailureDetector {
     member.slowestMs = Math.max(tookMs, rememberedMs);
     const slowest = [...this.#members.values()].map((each) => each.slowestMs).sort((a, b) => a - b);
     const usual = slowest[Math.floor((slowest.length - 1) / 2)] ?? 0;
-    this.#patience = Math.min(TIMEOUT_MULTIPLIER_MAX, Math.max(1, usual / FAST_ACK_MS));
+    this.#timeoutMultiplier = Math.min(TIMEOUT_MULTIPLIER_MAX, Math.max(1, usual / FAST_ACK_MS));
     return this.#judge(member, true);
   }
 
@@ -187,13 +187,13 @@ export class FailureDetector {
       if (silence || check?.indirectSent) return 0;
       if (check) until = Math.min(until, check.sentAt + PROBE_TIMEOUT_MS);
     }
-    return Math.max(0, until - this.#now) * this.#patience;
+    return Math.max(0, until - this.#now) * this.#timeoutMultiplier;
   }
 
   /** `restedMs` is how long it was meant to be since the last one: what is more was lost to this node. */
   tick(now: number, restedMs = COALESCE_MS): Effect[] {
     const heardMs = Math.min(now - (this.#lastTick ?? now), restedMs + COALESCE_MS);
-    this.#now += heardMs / this.#patience;
+    this.#now += heardMs / this.#timeoutMultiplier;
     this.#lastTick = now;
     const effects = [...this.#members.values()].flatMap((member) => this.#advance(member));
     effects.push(...this.#takeTurn());

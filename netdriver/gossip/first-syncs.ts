@@ -1,5 +1,5 @@
 /** How long peers that are known have to answer before missing rows are taken for missing. */
-const PATIENCE_MS = 5_000;
+const FIRST_SYNC_TIMEOUT_MS = 5_000;
 
 interface Waiting {
   readonly joinedAt: number;
@@ -46,7 +46,8 @@ export class FirstSyncs {
   tick(now: number): void {
     if (this.#peersKnownAt === undefined) return;
     for (const [networkId, { joinedAt }] of this.#waiting) {
-      if (now - Math.max(joinedAt, this.#peersKnownAt) > PATIENCE_MS) this.synced([networkId]);
+      if (now - Math.max(joinedAt, this.#peersKnownAt) > FIRST_SYNC_TIMEOUT_MS)
+        this.synced([networkId]);
     }
   }
 

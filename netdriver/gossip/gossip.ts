@@ -85,8 +85,8 @@ export class Gossip implements GossipApi {
     return () => this.#rowListeners.delete(listener);
   }
 
-  attendance(networkId: string): readonly { nodeId: string; ip: string }[] {
-    return this.#session?.attending(networkId) ?? [];
+  networkPeers(networkId: string): readonly { nodeId: string; ip: string }[] {
+    return this.#session?.networkPeers(networkId) ?? [];
   }
 
   members(): readonly GossipMember[] {

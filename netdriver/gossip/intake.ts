@@ -19,8 +19,8 @@ const WRITES = { burst: 20_000, perSecond: 200 };
 export interface IntakeComponents extends Pacing {
   readonly keyring: Keyring;
   readonly tables: Tables;
-  readonly attendance: NetworkMembership;
-  readonly complaints: RateLimitedLog;
+  readonly membership: NetworkMembership;
+  readonly rejections: RateLimitedLog;
 }
 
 export interface IntakeEvents {
@@ -96,7 +96,7 @@ export class Intake {
 
   /** Those of the rows that others will accept from this node, as they travel. */
   async provable(rows: readonly Entry[]): Promise<Buffer[]> {
-    const { complaints, keyring, tables } = this.#parts;
+    const { rejections, keyring, tables } = this.#parts;
     const slices = new TimeSlices(this.#parts, 'gossip: signatures');
     const good: Buffer[] = [];
     for (const row of rows) {
@@ -104,7 +104,7 @@ export class Intake {
         this.#unproven.delete(row);
         good.push(row.sealed);
       } else {
-        complaints.add(row.owner, 'invalid signature on its own entry');
+        rejections.add(row.owner, 'invalid signature on its own entry');
         this.#events.changed(tables.expel(row));
       }
       if (slices.isUsedUp) await slices.next();
@@ -116,18 +116,18 @@ export class Intake {
     try {
       take();
     } catch (error) {
-      this.#parts.complaints.add(from, errorMessage(error));
+      this.#parts.rejections.add(from, errorMessage(error));
     }
   }
 
   #takeStatement(from: string, statement: Announcement): void {
-    const { attendance, tables } = this.#parts;
+    const { membership, tables } = this.#parts;
     const { nodeId } = statement;
-    if (!this.#parts.keyring.knows(nodeId) || !attendance.isNews(statement)) return;
+    if (!this.#parts.keyring.knows(nodeId) || !membership.isNews(statement)) return;
     if (!this.#isGenuine('member', from, nodeId, statement.sealed)) return;
     if (nodeId === this.#selfId) this.#events.misquoted(statement);
     else {
-      attendance.set(statement);
+      membership.set(statement);
       this.#events.changed(tables.dropVoid(nodeId));
     }
   }
@@ -137,7 +137,7 @@ export class Intake {
     const { keyring, tables } = this.#parts;
     // No complaint about nodes that are no members: not all hear of changes at once.
     if (!keyring.knows(row.owner) || !tables.isNews(row)) return false;
-    if (!tables.hasRoomFor(row)) throw new Error(`node ${row.owner} has too many entries`);
+    if (!tables.isWithinQuota(row)) throw new Error(`node ${row.owner} has too many entries`);
     if (from === row.owner) {
       if (!this.#writes.spend(from)) throw new Error('write rate limit exceeded');
       this.#unproven.add(row);

@@ -79,14 +79,14 @@ export class Prober {
   /** Without a proof when the target does not answer. */
   async #tryFor(target: string, challenge: Buffer): Promise<ProbeAck> {
     const { clock, detector } = this.#parts;
-    const patienceMs = PROBE_TIMEOUT_MS * detector.patience;
+    const timeoutMs = PROBE_TIMEOUT_MS * detector.timeoutMultiplier;
     let wasLate = true;
     for (let tries = 0; wasLate && tries < 2; tries++) {
       const sentAt = clock.monotonic();
-      const answer = await this.#probe(target, { challenge }, patienceMs).catch(() => undefined);
+      const answer = await this.#probe(target, { challenge }, timeoutMs).catch(() => undefined);
       if (answer) return answer;
       // Who got no processor time meanwhile has missed the answer himself.
-      wasLate = clock.monotonic() - sentAt > patienceMs + TICK_MAX_MS;
+      wasLate = clock.monotonic() - sentAt > timeoutMs + TICK_MAX_MS;
     }
     return { proof: Buffer.alloc(0) };
   }

@@ -154,7 +154,7 @@ function connectionWith(peerId: string, newStream: () => Promise<unknown>): Conn
  * connection that takes the place of the one that waits, is lost.
  */
 export function paced(handle: HandleRpc, clock: Clock, signal: AbortSignal): HandleRpc {
-  const allowance = new TokenBuckets(clock, PASSED_ON);
+  const rateLimit = new TokenBuckets(clock, PASSED_ON);
   const waiting = new Set<string>();
   return async (from, rpc) => {
     const peerId = from.toString();
@@ -162,7 +162,7 @@ export function paced(handle: HandleRpc, clock: Clock, signal: AbortSignal): Han
     const cost = Math.min(PASSED_ON.burst, 1 + (rpc.messages?.length ?? 0));
     waiting.add(peerId);
     try {
-      while (!allowance.spend(peerId, cost)) {
+      while (!rateLimit.spend(peerId, cost)) {
         await sleep(clock, (1_000 * cost) / PASSED_ON.perSecond, signal);
       }
     } finally {
@@ -174,10 +174,10 @@ export function paced(handle: HandleRpc, clock: Clock, signal: AbortSignal): Han
 
 /** To be asked about each message of a topic before it is delivered and passed on. */
 export function publishLimit(clock: Clock, { isMember }: Pick<PubsubInit, 'isMember'>) {
-  const allowance = new TokenBuckets(clock, PUBLISHED);
+  const rateLimit = new TokenBuckets(clock, PUBLISHED);
   return (_source: PeerId, message: Message): TopicValidatorResult => {
     const from = message.type === 'signed' ? message.from.toString() : '';
-    return isMember(from) && allowance.spend(from)
+    return isMember(from) && rateLimit.spend(from)
       ? TopicValidatorResult.Accept
       : TopicValidatorResult.Ignore;
   };

@@ -7,7 +7,7 @@ const ADDRESSES_MAX = 1_000;
 /** A new node dials its peers before they learn of it. */
 const JOINING_MS = 60_000;
 
-interface Sighting {
+interface Rejection {
   readonly at: number;
   isWritten: boolean;
 }
@@ -15,7 +15,7 @@ interface Sighting {
 /** Logs one line per address for connection attempts by non-members. */
 export class RejectedPeerLog {
   readonly #components: { readonly clock: Clock; readonly logger: Logger };
-  readonly #sightings = new Map<string, Sighting>();
+  readonly #rejections = new Map<string, Rejection>();
 
   constructor(components: { readonly clock: Clock; readonly logger: Logger }) {
     this.#components = components;
@@ -24,13 +24,13 @@ export class RejectedPeerLog {
   /** A peer id means that the handshake succeeded: the peer may be about to join. */
   report(address: string, peerId: string | undefined): void {
     const now = this.#components.clock.monotonic();
-    const [first] = this.#sightings.values();
-    if (first && now - first.at > FORGET_MS) this.#sightings.clear();
-    const sighting = this.#sightings.get(address) ?? { at: now, isWritten: false };
-    if (this.#sightings.size < ADDRESSES_MAX) this.#sightings.set(address, sighting);
-    if (!this.#sightings.has(address)) return;
-    if (sighting.isWritten || (peerId && now - sighting.at < JOINING_MS)) return;
-    sighting.isWritten = true;
+    const [first] = this.#rejections.values();
+    if (first && now - first.at > FORGET_MS) this.#rejections.clear();
+    const rejection = this.#rejections.get(address) ?? { at: now, isWritten: false };
+    if (this.#rejections.size < ADDRESSES_MAX) this.#rejections.set(address, rejection);
+    if (!this.#rejections.has(address)) return;
+    if (rejection.isWritten || (peerId && now - rejection.at < JOINING_MS)) return;
+    rejection.isWritten = true;
     const why = peerId ? 'its key does not belong to a swarm member' : 'protocol handshake failed';
     this.#components.logger.warn({ address }, `rejected a connection on the gossip port: ${why}`);
   }

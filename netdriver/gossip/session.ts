@@ -65,11 +65,11 @@ export class GossipSession {
   readonly #events: SessionEvents;
   readonly #transport: GossipTransport;
   readonly #keyring: Keyring;
-  readonly #attendance = new NetworkMembership();
-  readonly #horizons: TombstoneGc;
-  readonly #beat: Ticker;
-  readonly #outbox = new Outbox({ added: () => this.#beat.soon() });
-  readonly #complaints: RateLimitedLog;
+  readonly #membership = new NetworkMembership();
+  readonly #tombstoneGc: TombstoneGc;
+  readonly #ticker: Ticker;
+  readonly #outbox = new Outbox({ added: () => this.#ticker.soon() });
+  readonly #rejections: RateLimitedLog;
   readonly #requests: Requests;
   readonly #intake: Intake;
   readonly #antiEntropy: AntiEntropy;
@@ -94,16 +94,16 @@ export class GossipSession {
     this.identity = identity;
     this.#transport = components.transport(identity);
     const keyring = new Keyring(identity);
-    const attendance = this.#attendance;
+    const membership = this.#membership;
     const tables = new Tables(
-      { attendance, seal: (row) => sealEntry(keyring, row) },
+      { membership, seal: (row) => sealEntry(keyring, row) },
       { selfId, startTime: clock.now() },
     );
     const detector = new FailureDetector({ random }, { selfId });
     const requests = new Requests({ clock, transport: this.#transport });
-    const complaints = new RateLimitedLog(components, 'nodeId');
+    const rejections = new RateLimitedLog(components, 'nodeId');
     const { firstSyncs } = this;
-    const shared = { ...components, attendance, complaints, firstSyncs, keyring, requests, tables };
+    const shared = { ...components, membership, rejections, firstSyncs, keyring, requests, tables };
     const intake = new Intake(shared, {
       selfId,
       events: {
@@ -111,18 +111,18 @@ export class GossipSession {
         corrected: (row) => this.#outbox.addRows([row]),
         misquoted: ({ version }) => {
           tables.witnessOwn(version);
-          this.#tellAttendance();
+          this.#announceMembership();
         },
       },
     });
     this.#antiEntropy = new AntiEntropy({ ...shared, intake });
     this.#prober = new Prober({ ...shared, detector }, (effects) => this.#perform(effects));
-    this.#beat = new Ticker(components, {
+    this.#ticker = new Ticker(components, {
       act: (restedMs) => this.#tick(restedMs),
       restMs: () => (this.#outbox.isEmpty ? detector.restMs : 0),
     });
-    this.#complaints = complaints;
-    this.#horizons = new TombstoneGc(now);
+    this.#rejections = rejections;
+    this.#tombstoneGc = new TombstoneGc(now);
     this.#intake = intake;
     this.#keyring = keyring;
     this.#requests = requests;
@@ -143,11 +143,11 @@ export class GossipSession {
       disconnected: (nodeId) => this.#suspect(nodeId),
     });
     this.#transport.subscribe(CLUSTER_TOPIC);
-    this.#beat.start();
+    this.#ticker.start();
   }
 
   async stop(options: { leave: boolean }): Promise<void> {
-    this.#beat.stop();
+    this.#ticker.stop();
     if (options.leave) {
       this.#leaving = true;
       for (const networkId of this.tables.joined()) this.#forget(networkId);
@@ -162,18 +162,18 @@ export class GossipSession {
 
   setPeers(peers: readonly GossipPeer[], { isRemembered = false } = {}): void {
     const { nodeId: selfId } = this.identity;
-    const usable = usablePeers(peers, (nodeId, reason) => this.#complaints.add(nodeId, reason));
+    const usable = usablePeers(peers, (nodeId, reason) => this.#rejections.add(nodeId, reason));
     const others = usable.filter((peer) => peer.nodeId !== selfId);
     const ids = new Set([selfId, ...others.map((peer) => peer.nodeId)]);
     this.#peers = usable;
     const { clock } = this.#components;
     if (!isRemembered) this.firstSyncs.peersKnown(others.length, clock.monotonic());
     this.detector.setMembers([...ids]);
-    for (const part of [this.#antiEntropy, this.#complaints, this.#intake, this.#prober]) {
+    for (const part of [this.#antiEntropy, this.#rejections, this.#intake, this.#prober]) {
       part.keep(ids);
     }
     for (const nodeId of this.#keyring.setPeers(others)) {
-      this.#attendance.forget(nodeId);
+      this.#membership.forget(nodeId);
       this.#announce(this.tables.forget(nodeId));
     }
     this.#transport.setPeers(others);
@@ -182,23 +182,23 @@ export class GossipSession {
   join(networkId: string): void {
     if (!this.tables.join(networkId)) return;
     const now = this.#components.clock.monotonic();
-    this.#horizons.join(networkId, this.tables.nextVersion(), now);
+    this.#tombstoneGc.join(networkId, this.tables.nextVersion(), now);
     this.firstSyncs.joined(networkId, now);
     this.#transport.subscribe(networkTopic(networkId));
-    this.#tellAttendance();
+    this.#announceMembership();
     void this.#fetch(networkId);
   }
 
   /** Gets the rows of a network that was joined. */
   async #fetch(networkId: string): Promise<void> {
     const connected = new Set(this.#connected());
-    const attending = this.#attendance
+    const peers = this.#membership
       .of(networkId)
       .filter((id) => connected.has(id) && this.detector.isAlive(id));
-    await this.#antiEntropy.fetch(networkId, attending);
+    await this.#antiEntropy.fetch(networkId, peers);
     const others = this.#peers.map((peer) => peer.nodeId);
     const candidates =
-      attending.length > 0 ? attending : others.filter((id) => id !== this.identity.nodeId);
+      peers.length > 0 ? peers : others.filter((id) => id !== this.identity.nodeId);
     for (const nodeId of shuffled(this.#components.random, candidates).slice(0, SYNC_ON_JOIN)) {
       this.#antiEntropy.syncWith(nodeId);
     }
@@ -207,7 +207,7 @@ export class GossipSession {
   leave(networkId: string): void {
     if (!this.tables.has(networkId)) return;
     this.#forget(networkId);
-    this.#tellAttendance();
+    this.#announceMembership();
     this.#flush();
     this.#transport.unsubscribe(networkTopic(networkId));
   }
@@ -220,7 +220,7 @@ export class GossipSession {
   remove(networkId: string, table: GossipTable, key: string): void {
     const row = this.tables.remove(networkId, table, key);
     if (!row) return;
-    this.#horizons.noteDeletion(networkId, this.#components.clock.monotonic());
+    this.#tombstoneGc.noteDeletion(networkId, this.#components.clock.monotonic());
     this.#outbox.addRows([row]);
     this.#events.rows(networkId, [{ table, key, owner: row.owner, value: undefined }]);
   }
@@ -233,12 +233,12 @@ export class GossipSession {
   }
 
   /** The living nodes that have the network. */
-  attending(networkId: string): { nodeId: string; ip: string }[] {
+  networkPeers(networkId: string): { nodeId: string; ip: string }[] {
     const self = this.tables.has(networkId)
       ? [{ nodeId: this.identity.nodeId, ip: this.identity.advertiseAddr }]
       : [];
     const addresses = new Map(this.#peers.map((peer) => [peer.nodeId, parseIpPort(peer.addr)?.ip]));
-    const others = this.#attendance
+    const others = this.#membership
       .of(networkId)
       .filter((nodeId) => nodeId !== this.identity.nodeId && this.detector.isAlive(nodeId))
       .map((nodeId) => ({ nodeId, ip: addresses.get(nodeId) ?? '' }));
@@ -247,7 +247,7 @@ export class GossipSession {
 
   #forget(networkId: string): void {
     this.tables.leave(networkId);
-    this.#horizons.leave(networkId);
+    this.#tombstoneGc.leave(networkId);
   }
 
   #connected(): string[] {
@@ -277,13 +277,13 @@ export class GossipSession {
 
   /** Has everybody forget this node's deletions when their time has come. */
   #reap(now: number): void {
-    for (const networkId of this.#horizons.due(now)) {
+    for (const networkId of this.#tombstoneGc.due(now)) {
       const since = this.tables.nextVersion();
       this.#outbox.addRows(this.tables.renew(networkId));
-      this.#horizons.renewed(networkId, since, now);
+      this.#tombstoneGc.renewed(networkId, since, now);
     }
-    if (!this.#horizons.advance(now)) return;
-    this.#tellAttendance();
+    if (!this.#tombstoneGc.advance(now)) return;
+    this.#announceMembership();
     this.tables.dropVoid(this.identity.nodeId);
   }
 
@@ -324,13 +324,13 @@ export class GossipSession {
 
   #suspect(nodeId: string): void {
     this.detector.hint(nodeId);
-    this.#beat.soon();
+    this.#ticker.soon();
   }
 
   #onMessage(topic: string, from: string, data: Uint8Array): void {
     this.#heard(from);
     this.#read(topic, from, data).catch((error: unknown) => {
-      this.#complaints.add(from, errorMessage(error));
+      this.#rejections.add(from, errorMessage(error));
     });
   }
 
@@ -342,7 +342,7 @@ export class GossipSession {
     }
     const { members, unreachable } = ClusterGossip.decode(data);
     this.#prober.accused(unreachable, from);
-    if (unreachable.length > 0) this.#beat.soon();
+    if (unreachable.length > 0) this.#ticker.soon();
     await this.#intake.statements(from, members);
   }
 
@@ -356,21 +356,21 @@ export class GossipSession {
       if (request.leaving) this.#perform(this.detector.left(from));
       return answer;
     } catch (error) {
-      this.#complaints.add(from, errorMessage(error));
+      this.#rejections.add(from, errorMessage(error));
       throw error;
     }
   }
 
-  #tellAttendance(): void {
+  #announceMembership(): void {
     const statement = this.#state();
-    this.#attendance.set(statement);
+    this.#membership.set(statement);
     this.#outbox.setStatement(statement.sealed);
   }
 
   #state(): Announcement {
     const { nodeId } = this.identity;
     const version = this.tables.nextVersion();
-    return sealAnnouncement(this.#keyring, { nodeId, version, networks: this.#horizons.since });
+    return sealAnnouncement(this.#keyring, { nodeId, version, networks: this.#tombstoneGc.since });
   }
 
   #announce(changes: Changes): void {

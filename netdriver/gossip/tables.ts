@@ -7,7 +7,7 @@ import type { GossipChange, GossipTable, GossipTableEntry } from './types.ts';
 export type Changes = ReadonlyMap<string, readonly GossipChange[]>;
 
 export interface TablesComponents {
-  readonly attendance: {
+  readonly membership: {
     /** Lower versions of the owner's rows on this network are void. */
     validFrom(owner: string, networkId: string): number;
   };
@@ -107,7 +107,7 @@ export class Tables {
   /** Whether a genuine row would change something here. */
   isNews(row: Entry): boolean {
     const rows = this.#networks.get(row.networkId);
-    if (!rows || row.version < this.#components.attendance.validFrom(row.owner, row.networkId)) {
+    if (!rows || row.version < this.#components.membership.validFrom(row.owner, row.networkId)) {
       return false;
     }
     const stored = rows.get(row.owner)?.get(rowId(row));
@@ -115,7 +115,7 @@ export class Tables {
   }
 
   /** Whether the owner may keep one more row like this. */
-  hasRoomFor(row: Entry): boolean {
+  isWithinQuota(row: Entry): boolean {
     const stored = this.#networks.get(row.networkId)?.get(row.owner)?.get(rowId(row));
     const cost = (this.#costs.get(row.owner) ?? 0) - (stored ? costOf(stored) : 0) + costOf(row);
     return cost <= OWNER_BYTES_MAX;
@@ -160,8 +160,8 @@ export class Tables {
 
   /** Drops what has become void of an owner's rows. */
   dropVoid(owner: string): Changes {
-    const { attendance } = this.#components;
-    return this.#dropAll(owner, (row) => row.version < attendance.validFrom(owner, row.networkId));
+    const { membership } = this.#components;
+    return this.#dropAll(owner, (row) => row.version < membership.validFrom(owner, row.networkId));
   }
 
   /** Drops a single row. */

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../common/async/clock.ts';
 import { COALESCE_MS } from './constants.ts';
 
 /** The tick interval after a longer idle time, aligned with the daemon's other wake-ups. */
-const REST_BEAT_MS = 500;
+const IDLE_TICK_MS = 500;
 /** The longest idle time, because some checks are polled. */
 const REST_MAX_MS = 1_000;
 /** Timers may fire a little early. */
@@ -47,9 +47,9 @@ export class Ticker {
 
   #wait(restMs: number): void {
     const now = this.#clock.monotonic();
-    const beatMs = restMs >= REST_BEAT_MS ? REST_BEAT_MS : COALESCE_MS;
+    const tickMs = restMs >= IDLE_TICK_MS ? IDLE_TICK_MS : COALESCE_MS;
     const leastMs = Math.min(REST_MAX_MS, Math.max(restMs, COALESCE_MS / 2)) - EARLY_MS;
-    this.#dueAt = beatMs * Math.ceil((now + leastMs) / beatMs);
+    this.#dueAt = tickMs * Math.ceil((now + leastMs) / tickMs);
     this.#timer = this.#clock.setTimer(this.#dueAt - now, () => this.#fire());
   }
 

@@ -74,14 +74,14 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     this.#components = components;
     this.#identity = init.identity;
     this.#frames = new TokenBuckets(components.clock, FRAMES);
-    const strangers = new RejectedPeerLog(components);
+    const rejectedPeers = new RejectedPeerLog(components);
     this.#sockets = new MemberSockets({
       gossipKey,
       listen,
       admits: (peerId, purpose) => this.#admits(peerId, purpose),
       accept: (peerId, purpose, socket) => this.#accept(peerId, purpose, socket),
       onRefused: (address, peerId) => {
-        if (!this.#nodeIds.has(peerId ?? '')) strangers.report(address, peerId);
+        if (!this.#nodeIds.has(peerId ?? '')) rejectedPeers.report(address, peerId);
       },
     });
     this.#pubsub = new Pubsub(components, {
@@ -231,8 +231,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   #admits(peerId: string, purpose: Purpose): boolean {
     const peer = this.#peers.get(this.#nodeIds.get(peerId) ?? '');
     if (!peer || !isLinkProtocol(purpose)) return peer !== undefined;
-    const hasRoom = peer.record.isManager || peer.others.size < LINKS_MAX;
-    return hasRoom && this.#components.links.takes(purpose);
+    const isBelowLimit = peer.record.isManager || peer.others.size < LINKS_MAX;
+    return isBelowLimit && this.#components.links.takes(purpose);
   }
 
   #accept(peerId: string, purpose: Purpose, socket: TLSSocket): void {

@@ -1,6 +1,6 @@
 import { TOMBSTONE_GC_DELAY_MS, TOMBSTONE_MS, TOMBSTONES_MAX } from './constants.ts';
 
-interface Horizon {
+interface GcState {
   /** This node's entries with a lower version are void. */
   since: number;
   next?: { readonly since: number; readonly at: number };
@@ -16,7 +16,7 @@ interface Horizon {
  */
 export class TombstoneGc {
   readonly #startedAt: number;
-  readonly #networks = new Map<string, Horizon>();
+  readonly #networks = new Map<string, GcState>();
 
   constructor(now: number) {
     this.#startedAt = now;
@@ -26,11 +26,11 @@ export class TombstoneGc {
   join(networkId: string, version: number, now: number): void {
     // After a daemon restart, peers keep using the old entries until they are rewritten.
     const settled = this.#startedAt + TOMBSTONE_GC_DELAY_MS;
-    const horizon = { deletions: 0, firstDeletionAt: 0 };
-    if (now >= settled) this.#networks.set(networkId, { ...horizon, since: version });
+    const state = { deletions: 0, firstDeletionAt: 0 };
+    if (now >= settled) this.#networks.set(networkId, { ...state, since: version });
     else {
       const next = { since: version, at: settled };
-      this.#networks.set(networkId, { ...horizon, since: 0, next });
+      this.#networks.set(networkId, { ...state, since: 0, next });
     }
   }
 
@@ -39,36 +39,36 @@ export class TombstoneGc {
   }
 
   noteDeletion(networkId: string, now: number): void {
-    const horizon = this.#networks.get(networkId);
-    if (!horizon) return;
-    if (horizon.deletions === 0) horizon.firstDeletionAt = now;
-    horizon.deletions += 1;
+    const state = this.#networks.get(networkId);
+    if (!state) return;
+    if (state.deletions === 0) state.firstDeletionAt = now;
+    state.deletions += 1;
   }
 
   /** The networks whose entries are due to be rewritten. */
   due(now: number): string[] {
-    const isDue = (horizon: Horizon) =>
-      horizon.next === undefined &&
-      (horizon.deletions >= TOMBSTONES_MAX ||
-        (horizon.deletions > 0 && now - horizon.firstDeletionAt >= TOMBSTONE_MS));
-    return [...this.#networks].filter(([, horizon]) => isDue(horizon)).map(([id]) => id);
+    const isDue = (state: GcState) =>
+      state.next === undefined &&
+      (state.deletions >= TOMBSTONES_MAX ||
+        (state.deletions > 0 && now - state.firstDeletionAt >= TOMBSTONE_MS));
+    return [...this.#networks].filter(([, state]) => isDue(state)).map(([id]) => id);
   }
 
   /** Records that all live entries were rewritten with `version` or higher. */
   renewed(networkId: string, version: number, now: number): void {
-    const horizon = this.#networks.get(networkId);
-    if (!horizon) return;
-    horizon.next = { since: version, at: now + TOMBSTONE_GC_DELAY_MS };
-    horizon.deletions = 0;
+    const state = this.#networks.get(networkId);
+    if (!state) return;
+    state.next = { since: version, at: now + TOMBSTONE_GC_DELAY_MS };
+    state.deletions = 0;
   }
 
   /** Returns true if entries became void, which must be announced. */
   advance(now: number): boolean {
     let advanced = false;
-    for (const horizon of this.#networks.values()) {
-      if (!horizon.next || horizon.next.at > now) continue;
-      horizon.since = horizon.next.since;
-      delete horizon.next;
+    for (const state of this.#networks.values()) {
+      if (!state.next || state.next.at > now) continue;
+      state.since = state.next.since;
+      delete state.next;
       advanced = true;
     }
     return advanced;

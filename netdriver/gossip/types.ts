@@ -66,7 +66,7 @@ export interface GossipApi {
   subscribe(listener: (networkId: string, changes: readonly GossipChange[]) => void): () => void;
 
   /** The living nodes that have this network now, this one included when it joined. */
-  attendance(networkId: string): readonly { nodeId: string; ip: string }[];
+  networkPeers(networkId: string): readonly { nodeId: string; ip: string }[];
 
   members(): readonly GossipMember[];
   /** Called when the opinion of a node's life changed. Returns the way out. */

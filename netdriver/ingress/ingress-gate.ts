@@ -160,8 +160,8 @@ export class IngressGate {
   async #publishedBefore(): Promise<HostPort[]> {
     const own = this.#ownAddresses;
     const ports = await this.#portsIn(`ip ${TABLE}`);
-    const twins = own.length > 1 ? await this.#portsIn(`ip6 ${TABLE}`) : [];
-    return [...ports, ...twins].flatMap((port) => {
+    const ipv6Ports = own.length > 1 ? await this.#portsIn(`ip6 ${TABLE}`) : [];
+    return [...ports, ...ipv6Ports].flatMap((port) => {
       if (port.targetIp === own[0]) return own.map((targetIp) => ({ ...port, targetIp }));
       return isHostSide(port.targetIp) ? [port] : [];
     });

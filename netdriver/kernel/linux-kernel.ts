@@ -232,8 +232,8 @@ export class LinuxKernel implements Kernel {
     return namespaces.filter((netns) => changed.has(netns));
   }
 
-  blockades(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[] {
-    return this.#nft.blockades(netns, arrivals);
+  droppingChains(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[] {
+    return this.#nft.droppingChains(netns, arrivals);
   }
 
   nftTables(netns: Netns): readonly string[] {
@@ -276,8 +276,8 @@ export class LinuxKernel implements Kernel {
     return this.#flows.delete(netns, filters);
   }
 
-  forgetStrays(netns: Netns): Promise<void> {
-    return this.#flows.deleteStrays(netns);
+  deleteUntranslatedFlows(netns: Netns): Promise<void> {
+    return this.#flows.deleteUntranslated(netns);
   }
 
   datagramTargets(netns: Netns): Promise<ReadonlySet<string>> {

@@ -58,7 +58,7 @@ export type LinkOp =
       mtu?: number;
       mac?: string;
       /** Settings to reset; see `Link.badSettings`. */
-      hindrances?: readonly string[];
+      badSettings?: readonly string[];
     }
   | { op: 'add-address'; dev: string; address: string }
   | { op: 'del-address'; dev: string; address: string }
@@ -111,7 +111,7 @@ export interface Link {
   /** The link is an isolated bridge port. */
   readonly isolated: boolean;
   /** Non-default settings that block traffic: `arp off`, `learning off`. */
-  readonly hindrances: readonly string[];
+  readonly badSettings: readonly string[];
   /** For a veth: the peer's ifindex in the peer's namespace. */
   readonly peer?: number | undefined;
   readonly vni: number | undefined;
@@ -325,7 +325,7 @@ export interface Kernel {
    */
   firewallChanges(namespaces: readonly Netns[]): readonly Netns[];
   /** For each packet, the nftables chains that certainly drop it, as `family table chain`. */
-  blockades(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[];
+  droppingChains(netns: Netns, arrivals: readonly HookedPacket[]): readonly (readonly string[])[];
   /** The names of the nft tables of a namespace, as `family name`. */
   nftTables(netns: Netns): readonly string[];
   /** The state of a table, named as in `nftTables`; undefined if it does not exist. */
@@ -354,7 +354,7 @@ export interface Kernel {
   /** Deletes the conntrack entries that match any of the filters. */
   deleteFlows(netns: Netns, filters: readonly FlowFilter[]): Promise<void>;
   /** Deletes the conntrack entries of UDP flows without DNAT. */
-  forgetStrays(netns: Netns): Promise<void>;
+  deleteUntranslatedFlows(netns: Netns): Promise<void>;
   /** The translated destinations of UDP flows with DNAT. */
   datagramTargets(netns: Netns): Promise<ReadonlySet<string>>;
 

@@ -107,9 +107,11 @@ export function idOf(state: EspState): string {
 
 /** States whose node has another nonce by now. The kernel would choose between them and the new ones. */
 export function supersededBy(plan: EspPlan, present: readonly EspState[]): EspState[] {
-  const way = ({ reqid, destination }: EspState) => `${reqid} ${destination}`;
-  const successors = new Map(plan.leaving.map((state) => [way(state), nameOf(state)]));
-  return present.filter((state) => (successors.get(way(state)) ?? nameOf(state)) !== nameOf(state));
+  const pathOf = ({ reqid, destination }: EspState) => `${reqid} ${destination}`;
+  const successors = new Map(plan.leaving.map((state) => [pathOf(state), nameOf(state)]));
+  return present.filter(
+    (state) => (successors.get(pathOf(state)) ?? nameOf(state)) !== nameOf(state),
+  );
 }
 
 /**

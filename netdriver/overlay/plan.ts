@@ -143,7 +143,7 @@ export function configureOps(
 ): LinkOp[] {
   if (isBare) return [{ op: 'set-link', name: ifname, mac, up: true }];
   const own = subnetIndexOf(network, ipOf(address));
-  const ways = waysThrough(network.subnets[own]);
+  const routesTo = routesThrough(network.subnets[own]);
   return [
     ...addressesOf(network, address).map(
       (one): LinkOp => ({ op: 'add-address', dev: ifname, address: one }),
@@ -151,13 +151,13 @@ export function configureOps(
     { op: 'set-link', name: ifname, mac, up: true },
     ...network.subnets
       .filter((_, index) => index !== own)
-      .flatMap(ways)
+      .flatMap(routesTo)
       .map(({ to, via }): LinkOp => ({ op: 'set-route', to, via, dev: ifname })),
   ];
 }
 
 /** The routes to another subnet, of the families that both have. */
-function waysThrough(own: SubnetConfig | undefined) {
+function routesThrough(own: SubnetConfig | undefined) {
   return ({ subnet, ipv6 }: SubnetConfig): { to: string; via: string }[] => [
     ...(isOrdinal(subnet) ? [] : [{ to: subnet, via: ipOf(own?.gateway ?? '') }]),
     ...(ipv6 && own?.ipv6 ? [{ to: ipv6.subnet, via: own.ipv6.gateway }] : []),

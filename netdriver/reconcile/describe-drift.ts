@@ -35,13 +35,13 @@ export function describeDrift(op: LinkOp): string {
 }
 
 function wrongOf(op: LinkOp & { op: 'set-link' }): string[] {
-  const { hindrances = [], isolated, mac, master, mtu, up } = op;
+  const { badSettings = [], isolated, mac, master, mtu, up } = op;
   return [
     ...(up === undefined ? [] : [up ? 'down' : 'up']),
     ...(master ? [`not on bridge ${master}`] : []),
     ...(mtu ? [`without MTU ${mtu}`] : []),
     ...(mac ? [`without MAC address ${mac}`] : []),
     ...(isolated === undefined ? [] : [isolated ? 'not isolated' : 'isolated']),
-    ...hindrances.map((one) => `with ${one}`),
+    ...badSettings.map((one) => `with ${one}`),
   ];
 }

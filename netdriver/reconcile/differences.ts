@@ -45,19 +45,19 @@ interface Present extends NamespaceState {
   /** As `device address/length`. */
   readonly known: ReadonlySet<string>;
   /** Routes by destination. */
-  readonly ways: ReadonlyMap<string, readonly Route[]>;
+  readonly routesTo: ReadonlyMap<string, readonly Route[]>;
 }
 
 function indexed(state: NamespaceState): Present {
   const { addresses, ipv6, routes } = state;
   const known = [...addresses, ...ipv6.addresses].map(({ dev, address }) => `${dev} ${address}`);
-  const ways = new Map<string, Route[]>();
+  const routesTo = new Map<string, Route[]>();
   for (const route of [...routes, ...ipv6.routes]) {
-    const others = ways.get(route.to);
+    const others = routesTo.get(route.to);
     if (others) others.push(route);
-    else ways.set(route.to, [route]);
+    else routesTo.set(route.to, [route]);
   }
-  return { ...state, known: new Set(known), ways };
+  return { ...state, known: new Set(known), routesTo };
 }
 
 /** Sets only the properties that differ: resetting the others could disrupt traffic. */
@@ -74,11 +74,11 @@ function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
     keys.push('isolated');
   // A link that is being brought up is checked again later: a port forwards only once its bridge is up.
   const isUp = wanted.up && link.up && (!bridge || bridge.up);
-  const hindrances = isUp ? link.hindrances : [];
-  if (keys.length + hindrances.length === 0) return [];
+  const badSettings = isUp ? link.badSettings : [];
+  if (keys.length + badSettings.length === 0) return [];
   const { op, name } = wanted;
   const values = Object.fromEntries(keys.map((key) => [key, wanted[key]]));
-  return [{ op, name, ...values, ...(hindrances.length > 0 ? { hindrances } : {}) }];
+  return [{ op, name, ...values, ...(badSettings.length > 0 ? { badSettings } : {}) }];
 }
 
 /** The kernel adds an address's subnet route, but does not restore it after deletion. */
@@ -106,9 +106,9 @@ function linkLocalOps(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] 
 
 function hasRoute(
   wanted: Omit<LinkOp & { op: 'set-route' }, 'op'>,
-  { ways }: Pick<Present, 'ways'>,
+  { routesTo }: Pick<Present, 'routesTo'>,
 ): boolean {
-  return (ways.get(wanted.to) ?? []).some((route) => isRoute(route, wanted));
+  return (routesTo.get(wanted.to) ?? []).some((route) => isRoute(route, wanted));
 }
 
 function isRoute(route: Route, wanted: Omit<LinkOp & { op: 'set-route' }, 'op'>): boolean {

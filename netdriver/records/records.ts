@@ -41,7 +41,7 @@ export class Records {
   readonly #components: Components;
   readonly #known = new WeakMap<Uint8Array, Known>();
   readonly #lastSeen = new Map<string, ReadonlyMap<string, GossipTableEntry>>();
-  readonly #complaints: RateLimitedLog;
+  readonly #rejections: RateLimitedLog;
   #refused = new WeakSet<Uint8Array>();
   #grants = new GrantVerifier([]);
   #dataPaths: ReadonlyMap<string, string> = new Map();
@@ -50,7 +50,7 @@ export class Records {
 
   constructor(components: Components) {
     this.#components = components;
-    this.#complaints = new RateLimitedLog(components, 'nodeId');
+    this.#rejections = new RateLimitedLog(components, 'nodeId');
   }
 
   /**
@@ -62,7 +62,7 @@ export class Records {
     const dataPaths = new Map(known.map(({ nodeId, dataPathAddr }) => [nodeId, dataPathAddr]));
     const grants = new GrantVerifier(grantKeys);
     if (isDeepStrictEqual(dataPaths, this.#dataPaths) && grants.equals(this.#grants)) return false;
-    this.#complaints.keep(new Set(peers.map(({ nodeId }) => nodeId)));
+    this.#rejections.keep(new Set(peers.map(({ nodeId }) => nodeId)));
     this.#dataPaths = dataPaths;
     this.#grants = grants;
     this.#refused = new WeakSet();
@@ -170,7 +170,7 @@ export class Records {
       this.#remember(value, record, grant);
     } catch (error) {
       this.#refused.add(value);
-      this.#complaints.add(owner, `endpoint record: ${errorMessage(error)}`);
+      this.#rejections.add(owner, `endpoint record: ${errorMessage(error)}`);
     }
   }
 
@@ -179,7 +179,7 @@ export class Records {
       const record = recordOf(table, value);
       this.#remember(value, record, readGrant(record.grant));
     } catch (error) {
-      this.#complaints.add(this.selfId, `endpoint record: ${errorMessage(error)}`);
+      this.#rejections.add(this.selfId, `endpoint record: ${errorMessage(error)}`);
     }
   }
 

@@ -15,7 +15,7 @@ import { Coalescer } from '../base/coalescer.ts';
 import type { RelayCommand, RelayReply } from './run.ts';
 
 /** A busy machine may take longer to start one. */
-const PATIENCE_MS = 2_000;
+const SYNC_TIMEOUT_MS = 2_000;
 const POLL_MS = 20;
 const RETRY_MS = 1_000;
 
@@ -38,7 +38,7 @@ interface Init {
  */
 export class RelayProcess implements PortRelay {
   readonly #components: Components;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #program: string;
   /** Has another name when the program is another one. */
   readonly #own: string;
@@ -50,16 +50,16 @@ export class RelayProcess implements PortRelay {
 
   constructor(components: Components, init: Init) {
     this.#components = components;
-    this.#folder = join(init.runDir, 'relay');
+    this.#directory = join(init.runDir, 'relay');
     this.#program = init.program ?? process.argv[1] ?? '';
     const { ino, mtimeMs } = statSync(this.#program);
-    this.#own = join(this.#folder, `${ino}-${Math.floor(mtimeMs)}.sock`);
+    this.#own = join(this.#directory, `${ino}-${Math.floor(mtimeMs)}.sock`);
   }
 
   /** Other ports must not wait long for these. What goes wrong is logged, and tried again. */
   async apply(plan: RelayPlan): Promise<void> {
     this.#plan = plan;
-    await endsWithin(this.#components.clock, PATIENCE_MS, this.#try());
+    await endsWithin(this.#components.clock, SYNC_TIMEOUT_MS, this.#try());
   }
 
   async #try(): Promise<void> {
@@ -90,9 +90,9 @@ export class RelayProcess implements PortRelay {
 
   async #find(): Promise<Map<string, RelayLink>> {
     const relays = new Map<string, RelayLink>();
-    const names = await readdir(this.#folder).catch(() => []);
+    const names = await readdir(this.#directory).catch(() => []);
     for (const name of names.filter((one) => one.endsWith('.sock'))) {
-      const path = join(this.#folder, name);
+      const path = join(this.#directory, name);
       const socket = await connected(path);
       if (socket) this.#add(relays, path, socket);
       else await rm(path, { force: true });
@@ -110,12 +110,12 @@ export class RelayProcess implements PortRelay {
   }
 
   async #start(relays: Map<string, RelayLink>): Promise<void> {
-    await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     // One that an earlier daemon started may have become ready meanwhile.
     const present = await connected(this.#own);
     if (present) return this.#add(relays, this.#own, present);
     await rm(this.#own, { force: true });
-    const logFile = join(this.#folder, 'relay.log');
+    const logFile = join(this.#directory, 'relay.log');
     const child = this.#spawn(logFile);
     const { clock } = this.#components;
     for (;;) {

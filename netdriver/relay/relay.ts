@@ -27,7 +27,7 @@ interface Components {
 interface Listener {
   readonly server: Server;
   /** By the address in the namespace that it is published on; '' for all others. */
-  turns: ReadonlyMap<string, RoundRobin>;
+  selectors: ReadonlyMap<string, RoundRobin>;
   /** Runs when the port is not relayed any more. */
   farewell?: Timer | undefined;
 }
@@ -63,11 +63,13 @@ export class Relay implements PortRelay {
     const namespace = this.#components.sockets.identity(netns);
     if (namespace !== this.#namespace || ports.length === 0) this.close();
     this.#namespace = namespace;
-    const wanted = accepts ? turnsOf(ports, scheduler) : new Map<number, Map<string, RoundRobin>>();
+    const wanted = accepts
+      ? selectorsOf(ports, scheduler)
+      : new Map<number, Map<string, RoundRobin>>();
     for (const [number, listener] of this.#listeners) {
       if (!wanted.has(number)) this.#dismiss(number, listener);
     }
-    for (const [number, turns] of wanted) await this.#serve(netns, number, turns);
+    for (const [number, selectors] of wanted) await this.#serve(netns, number, selectors);
     this.#forget(new Set(ports.flatMap(({ backends }) => backends.map(({ ip }) => ip))));
   }
 
@@ -80,17 +82,17 @@ export class Relay implements PortRelay {
   async #serve(
     netns: Netns,
     number: number,
-    turns: ReadonlyMap<string, RoundRobin>,
+    selectors: ReadonlyMap<string, RoundRobin>,
   ): Promise<void> {
     const present = this.#listeners.get(number);
     if (present) {
-      present.turns = turns;
+      present.selectors = selectors;
       present.farewell?.cancel();
       present.farewell = undefined;
       return;
     }
     const server = createServer({ allowHalfOpen: true, noDelay: true });
-    const listener: Listener = { server, turns };
+    const listener: Listener = { server, selectors };
     server.on('connection', (client) => {
       try {
         this.#pass(netns, client, listener);
@@ -123,7 +125,7 @@ export class Relay implements PortRelay {
     if (this.isIdle) this.#components.onIdle?.();
   }
 
-  #pass(netns: Netns, client: Socket, { turns }: Listener): void {
+  #pass(netns: Netns, client: Socket, { selectors }: Listener): void {
     const accepted = flowOf(client);
     if (!accepted) {
       client.destroy();
@@ -131,7 +133,7 @@ export class Relay implements PortRelay {
     }
     const { address, port } = accepted.destination;
     const flow = this.#components.sockets.beforeHost(accepted);
-    const chosen = (turns.get(address) ?? turns.get(''))?.take(flow.source.address);
+    const chosen = (selectors.get(address) ?? selectors.get(''))?.take(flow.source.address);
     if (!chosen) {
       reset(client);
       return;
@@ -169,15 +171,15 @@ export class Relay implements PortRelay {
 }
 
 /** Ports that nobody serves are left out, so that clients are refused. */
-function turnsOf(ports: readonly PublishedPort[], scheduler: RelayPlan['scheduler']) {
+function selectorsOf(ports: readonly PublishedPort[], scheduler: RelayPlan['scheduler']) {
   const all = new Map<number, Map<string, RoundRobin>>();
   for (const published of ports.filter(needsRelay)) {
-    const turns = new RoundRobin(published, scheduler);
+    const selectors = new RoundRobin(published, scheduler);
     const { last = published.port, on } = published;
     const addresses = on ? [on.address, hostSideIpv6Of(on.address)] : [''];
     for (let number = published.port; number <= last; number++) {
       const byAddress = all.get(number) ?? new Map<string, RoundRobin>();
-      for (const address of addresses) byAddress.set(address, turns);
+      for (const address of addresses) byAddress.set(address, selectors);
       all.set(number, byAddress);
     }
   }

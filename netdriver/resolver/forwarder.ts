@@ -43,7 +43,7 @@ export class Forwarder {
   readonly #kernel: Kernel;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #complaints: RateLimitedLog;
+  readonly #rejections: RateLimitedLog;
   /** Questions on their way, by who asked. */
   readonly #running = new Map<string, number>();
   #total = 0;
@@ -52,7 +52,7 @@ export class Forwarder {
     this.#kernel = components.kernel;
     this.#clock = components.clock;
     this.#random = components.random;
-    this.#complaints = new RateLimitedLog(components, 'server');
+    this.#rejections = new RateLimitedLog(components, 'server');
   }
 
   async forward(
@@ -121,7 +121,7 @@ export class Forwarder {
         // Another one may pretend to be the server: the true answer is waited for.
         if (!isSameHost(from.address, upstream.address) || from.port !== port) return;
         if (isAnswerTo(data, request)) finish(data);
-        else this.#complaints.add(upstream.address, NO_ANSWER);
+        else this.#rejections.add(upstream.address, NO_ANSWER);
       });
       socket.bind({ fd }, () =>
         socket.send(request, port, upstream.address, (error) => {
@@ -153,7 +153,7 @@ export class Forwarder {
         const message = firstMessage(received);
         if (!message) return;
         const isAnswer = isAnswerTo(message, request);
-        if (!isAnswer) this.#complaints.add(upstream.address, NO_ANSWER);
+        if (!isAnswer) this.#rejections.add(upstream.address, NO_ANSWER);
         finish(isAnswer ? message : undefined);
       });
       socket.connect(upstream.port ?? DNS_PORT, upstream.address, () =>

@@ -49,12 +49,12 @@ export interface NameTable {
 
 /** How the addresses of a network's other family follow from its IPv4 addresses. */
 export type AddressPairing = Pick<NameTable, 'ipv6Of' | 'ipv4Of'>;
-const NO_TWINS: AddressPairing = { ipv6Of: () => undefined, ipv4Of: () => undefined };
+const NO_PAIRING: AddressPairing = { ipv6Of: () => undefined, ipv4Of: () => undefined };
 
 export function buildNameTable(
   network: string,
   endpoints: readonly NamedEndpoint[],
-  twins = NO_TWINS,
+  pairing = NO_PAIRING,
 ): NameTable {
   const table = new TableBuilder(network);
   for (const endpoint of endpoints) {
@@ -68,7 +68,7 @@ export function buildNameTable(
       table.point(ip, names[0] ?? '');
     }
   }
-  return { ...table.finish(), ...twins };
+  return { ...table.finish(), ...pairing };
 }
 
 /** What one container calls others on the network; without those that are not there. */

@@ -32,7 +32,7 @@ const TCP_IDLE_MS = 10_000;
 /** Per container: they are files and memory of the daemon. */
 const TCP_CONNECTIONS_MAX = 64;
 /** Questions of one connection that are being answered, before more are read. */
-const TCP_QUESTIONS_MAX = 32;
+const TCP_QUERIES_MAX = 32;
 
 export interface ResolverView {
   tables(): readonly NameTable[];
@@ -52,7 +52,7 @@ interface Components {
 /** The name server of one container, on sockets inside its namespace. */
 export class Resolver {
   readonly #components: Components;
-  readonly #complaints: RateLimitedLog;
+  readonly #rejections: RateLimitedLog;
   readonly #containerId: string;
   readonly #netns: Netns;
   readonly #view: ResolverView;
@@ -66,7 +66,7 @@ export class Resolver {
     init: { containerId: string; netns: Netns; view: ResolverView; idleMs?: number },
   ) {
     this.#components = components;
-    this.#complaints = new RateLimitedLog(components, 'containerId');
+    this.#rejections = new RateLimitedLog(components, 'containerId');
     this.#containerId = init.containerId;
     this.#netns = init.netns;
     this.#view = init.view;
@@ -81,7 +81,7 @@ export class Resolver {
     this.#udp = socket;
     socket.on('message', (data, from) => {
       // Who may write raw packets can send from port 0, where nobody gets an answer.
-      if (from.port === 0) return this.#complain('query from source port 0');
+      if (from.port === 0) return this.#logDropped('query from source port 0');
       void this.#answer(data, 'udp').then((reply) => {
         if (reply && this.#udp) socket.send(reply, from.port, from.address, () => {});
       });
@@ -119,7 +119,7 @@ export class Resolver {
     this.#connections.add(connection);
     let received: Buffer = Buffer.alloc(0);
     let open = 0;
-    const isFull = () => open >= TCP_QUESTIONS_MAX || connection.writableNeedDrain;
+    const isFull = () => open >= TCP_QUERIES_MAX || connection.writableNeedDrain;
     const serve = () => {
       for (let query = firstMessage(received); query; query = firstMessage(received)) {
         if (isFull()) return connection.pause();
@@ -133,7 +133,7 @@ export class Resolver {
         });
       }
       if (announcedSize(received) > QUERY_SIZE_MAX) {
-        this.#complain('query too long');
+        this.#logDropped('query too long');
         return connection.destroy();
       }
       return connection.resume();
@@ -152,21 +152,21 @@ export class Resolver {
     });
   }
 
-  #complain(reason: string): void {
-    this.#complaints.add(this.#containerId, reason);
+  #logDropped(reason: string): void {
+    this.#rejections.add(this.#containerId, reason);
   }
 
   /** Undefined for what is not a question. Never throws, whatever a container sends. */
   async #answer(data: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(data);
     if (!query) {
-      this.#complain('malformed query');
+      this.#logDropped('malformed query');
       return undefined;
     }
     try {
       return await this.#answerTo(query, data, transport);
     } catch (error) {
-      this.#complain(errorMessage(error));
+      this.#logDropped(errorMessage(error));
       return encodeError(query, RCODE.SERVFAIL);
     }
   }

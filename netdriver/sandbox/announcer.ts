@@ -37,7 +37,7 @@ export class Announcer {
   }
 
   /** By which families a task answers clients of the mesh depends on its other networks. */
-  announceWay(sandbox: Sandbox): void {
+  announceEgress(sandbox: Sandbox): void {
     if (sandbox.ingress) this.announce(sandbox, sandbox.ingress);
   }
 
@@ -60,12 +60,12 @@ export class Announcer {
       this.announce(sandbox, endpoint);
       const { id } = endpoint.config.network;
       ownBalancers.push(overlays.refresh(id));
-      nodes = Math.max(nodes, gossip.attendance(id).length);
+      nodes = Math.max(nodes, gossip.networkPeers(id).length);
     }
     if (nodes === 0) return;
     await drained(this.#components, {
       netns: sandbox.netns,
-      spreadMs: convergenceTime(nodes),
+      convergenceMs: convergenceTime(nodes),
       followed: Promise.all(ownBalancers),
     });
   }

@@ -6,7 +6,7 @@ import type { SandboxEndpoint } from './sandbox.ts';
 /** Before the main table, after the local one. */
 const RULE_PRIORITY = 1000;
 
-interface Way extends Pick<SandboxEndpoint, 'ifname' | 'config'> {
+interface IngressDevice extends Pick<SandboxEndpoint, 'ifname' | 'config'> {
   /** In which byte order the mark is made (see `Kernel.nftOrdersMarks`). */
   readonly ordered: boolean;
 }
@@ -19,19 +19,19 @@ interface Way extends Pick<SandboxEndpoint, 'ifname' | 'config'> {
 export function clientRouteOps(
   old: ReadonlySet<string>,
   next: ReadonlySet<string>,
-  way: Way,
+  ingress: IngressDevice,
 ): { removals: LinkOp[]; additions: LinkOp[] } {
   const gone = [...old].filter((ip) => !next.has(ip));
   const fresh = [...next].filter((ip) => !old.has(ip));
   return {
     removals: gone.flatMap((ip) =>
-      familiesOf(ip, way).flatMap(({ rule, route }): LinkOp[] => [
+      familiesOf(ip, ingress).flatMap(({ rule, route }): LinkOp[] => [
         { op: 'del-rule', ...rule },
         { op: 'del-route', ...route },
       ]),
     ),
     additions: fresh.flatMap((ip) =>
-      familiesOf(ip, way).flatMap(({ rule, route }): LinkOp[] => [
+      familiesOf(ip, ingress).flatMap(({ rule, route }): LinkOp[] => [
         { op: 'set-route', ...route },
         { op: 'add-rule', ...rule },
       ]),
@@ -46,14 +46,14 @@ export function clientRoutesIn(rules: readonly PolicyRule[]): Set<string> {
   );
 }
 
-function familiesOf(ip: string, { config, ifname: dev, ordered }: Way) {
+function familiesOf(ip: string, { config, ifname: dev, ordered }: IngressDevice) {
   const table = parseIp(ip);
   const rule = { mark: ordered ? table : swapBytes(table), table, priority: RULE_PRIORITY };
-  const twin = ipv6For(config.network, ip);
+  const ipv6 = ipv6For(config.network, ip);
   return [
     { rule, route: { to: '0.0.0.0/0', via: ip, dev, table } },
-    ...(twin
-      ? [{ rule: { ...rule, isIpv6: true }, route: { to: '::/0', via: twin, dev, table } }]
+    ...(ipv6
+      ? [{ rule: { ...rule, isIpv6: true }, route: { to: '::/0', via: ipv6, dev, table } }]
       : []),
   ];
 }

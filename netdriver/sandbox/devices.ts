@@ -45,7 +45,7 @@ export function setUpDevice(
     }
   }
   // Where there is IPv6 it would be switched on again at once.
-  const keepsIpv6 = hasIpv6(config?.network ?? sandbox.way ?? { subnets: [] });
+  const keepsIpv6 = hasIpv6(config?.network ?? sandbox.egress ?? { subnets: [] });
   const named = Object.entries(sandbox.config.sysctls).filter(([key]) => {
     const [, , , device, name] = key.split(/[./]/);
     return device === ifname && !(keepsIpv6 && name === 'disable_ipv6');

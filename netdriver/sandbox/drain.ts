@@ -5,7 +5,7 @@ import type { Kernel, Netns } from '../kernel/types.ts';
 /** Without a new connection for so long, nobody leads any here. */
 const QUIET_MS = 200;
 /** Connections may also be the container's own, or come from where no balancer decides. */
-const PATIENCE_MS = 3_000;
+const DRAIN_TIMEOUT_MS = 3_000;
 
 export interface DrainComponents {
   readonly kernel: Pick<Kernel, 'acceptedConnections'>;
@@ -13,21 +13,25 @@ export interface DrainComponents {
 }
 
 /**
- * Resolves when the balancers, told before, send no more connections to a container: after `spreadMs` at
+ * Resolves when the balancers, told before, send no more connections to a container: after `convergenceMs` at
  * the earliest, and later while some still come, since a node with too much to do follows late. `followed` is
  * when this node's own have done so; a kernel that is stuck keeps no task from its end.
  */
 export async function drained(
   { clock, kernel }: DrainComponents,
-  init: { readonly netns: Netns; readonly spreadMs: number; readonly followed: Promise<unknown> },
+  init: {
+    readonly netns: Netns;
+    readonly convergenceMs: number;
+    readonly followed: Promise<unknown>;
+  },
 ): Promise<void> {
-  const { followed, netns, spreadMs } = init;
+  const { followed, netns, convergenceMs } = init;
   await Promise.all([
-    sleep(clock, Math.max(0, spreadMs - QUIET_MS)),
-    endsWithin(clock, PATIENCE_MS, followed),
+    sleep(clock, Math.max(0, convergenceMs - QUIET_MS)),
+    endsWithin(clock, DRAIN_TIMEOUT_MS, followed),
   ]);
   let before = kernel.acceptedConnections(netns);
-  for (let waited = 0; waited < PATIENCE_MS; waited += QUIET_MS) {
+  for (let waited = 0; waited < DRAIN_TIMEOUT_MS; waited += QUIET_MS) {
     await sleep(clock, QUIET_MS);
     const now = kernel.acceptedConnections(netns);
     if (now === before) return;

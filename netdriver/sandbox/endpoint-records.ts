@@ -16,7 +16,7 @@ export function endpointRecordOf(sandbox: Sandbox, endpoint: SandboxEndpoint): E
     containerId: sandbox.id,
     hostname: sandbox.config.hostname,
     // Answers are made for the way outside before they take the one back.
-    ipv6: network.ingress && [network, sandbox.way].every((one) => one && hasIpv6(one)),
+    ipv6: network.ingress && [network, sandbox.egress].every((one) => one && hasIpv6(one)),
   });
 }
 

@@ -16,7 +16,7 @@ export function sandboxPlan(
   sandbox: Sandbox,
   init: { ordered: boolean; isThere: (ifname: string) => boolean },
 ): NamespacePlan {
-  const { way, ingress, clientRoutes } = sandbox;
+  const { egress, ingress, clientRoutes } = sandbox;
   const { ordered, isThere } = init;
   const wired = [...sandbox.endpoints.values()].filter(({ ifname }) => ifname && isThere(ifname));
   return {
@@ -29,11 +29,13 @@ export function sandboxPlan(
         const size = { op: 'set-link', name: endpoint.ifname, mtu: sizeOf(network) } as const;
         return [size, ...opsOf(network, endpoint)];
       }),
-      ...(way && isThere(way.ifname)
+      ...(egress && isThere(egress.ifname)
         ? [
-            ...(way.mtu ? [{ op: 'set-link', name: way.ifname, mtu: way.mtu } as const] : []),
-            ...(way.networkId ? [] : bridgeOps(way, way)),
-            ...defaultRoutes(sandbox, way).filter(
+            ...(egress.mtu
+              ? [{ op: 'set-link', name: egress.ifname, mtu: egress.mtu } as const]
+              : []),
+            ...(egress.networkId ? [] : bridgeOps(egress, egress)),
+            ...defaultRoutes(sandbox, egress).filter(
               (op) => !('dev' in op && op.dev) || isThere(op.dev),
             ),
           ]
@@ -71,11 +73,11 @@ export function wantedEgress(sandbox: Sandbox): DefaultGateway | 'gateway' | und
   if (!bridge) return undefined;
   const { config, ifname, address, mac, gateway } = bridge;
   const { id: networkId, subnets } = config.network;
-  const way = { networkId, ifname, address, mac, gateway, subnets };
-  const beside = hasIpv6(way) ? undefined : bridges.find((one) => hasIpv6(one.config.network));
-  if (!beside) return way;
+  const egress = { networkId, ifname, address, mac, gateway, subnets };
+  const beside = hasIpv6(egress) ? undefined : bridges.find((one) => hasIpv6(one.config.network));
+  if (!beside) return egress;
   const { config: other, ...ipv6 } = beside;
-  return { ...way, ipv6: { ...ipv6, subnets: other.network.subnets } };
+  return { ...egress, ipv6: { ...ipv6, subnets: other.network.subnets } };
 }
 
 function priorityOf({ config }: SandboxEndpoint): number {
@@ -86,12 +88,12 @@ function priorityOf({ config }: SandboxEndpoint): number {
  * An answer to a client of the mesh is made for the default route, and leaves through the ingress
  * network: it must fit that one.
  */
-export function defaultRoutes(sandbox: Sandbox, way: DefaultGateway): LinkOp[] {
+export function defaultRoutes(sandbox: Sandbox, egress: DefaultGateway): LinkOp[] {
   const network = sandbox.ingress?.config.network;
   const mtu = network && overlayMtu(network);
-  const { ipv6 } = way;
+  const { ipv6 } = egress;
   return [
-    ...defaultRouteOps(way, way.ifname, mtu),
+    ...defaultRouteOps(egress, egress.ifname, mtu),
     ...(ipv6 ? defaultRouteOps({ ...ipv6, gateway: '' }, ipv6.ifname, mtu) : []),
   ];
 }

@@ -38,22 +38,22 @@ interface IngressRulesInput {
 export function sandboxRulesets({
   resolver,
   ingress,
-  way,
-}: Pick<Sandbox, 'resolver' | 'ingress' | 'way'>): Ruleset[] {
+  egress,
+}: Pick<Sandbox, 'resolver' | 'ingress' | 'egress'>): Ruleset[] {
   if (!ingress) return resolver ? [sandboxRuleset({ resolver })] : [];
   const { network, service } = ingress.config;
   const common = { ifname: ingress.ifname, ports: service?.ingressPorts ?? [] };
-  const [ip, outside] = [ipOf(ingress.address), ipOf(way?.address ?? '')];
+  const [ip, outside] = [ipOf(ingress.address), ipOf(egress?.address ?? '')];
   const { subnet = '', ipv6 } = network.subnets.find((one) => contains(one.subnet, ip)) ?? {};
   const own = { ...common, ip, subnet, outside };
   const table = sandboxRuleset({ ...(resolver ? { resolver } : {}), ingress: own });
   if (!ipv6) return [table];
-  const twins = {
+  const ipv6Addresses = {
     ip: ipv6For(network, ip) ?? '',
     subnet: ipv6.subnet,
-    outside: (way && ipv6For(way, outside)) ?? '',
+    outside: (egress && ipv6For(egress, outside)) ?? '',
   };
-  return [table, sandboxRuleset({ ingress: { ...common, ...twins } }, 'ip6')];
+  return [table, sandboxRuleset({ ingress: { ...common, ...ipv6Addresses } }, 'ip6')];
 }
 
 /** The table of one family inside a container's namespace. */

@@ -52,7 +52,7 @@ export class Sandbox {
   config: SandboxConfig;
   readonly endpoints = new Map<string, SandboxEndpoint>();
   ports: readonly PortBinding[] = [];
-  way: DefaultGateway | undefined;
+  egress: DefaultGateway | undefined;
   serviceEnabled = false;
   serviceStarting = false;
   /** Its services' rows exist, whether they send it traffic or let it drain. */
@@ -128,7 +128,7 @@ export class Sandbox {
         domainname: this.config.domainname ?? '',
         addresses: endpoints.flatMap(namedAddressesOf).map(ipOf),
         extraHosts: this.config.extraHosts,
-        gateway: this.way?.gateway || (this.way?.subnets[0]?.ipv6?.gateway ?? ''),
+        gateway: this.egress?.gateway || (this.egress?.subnets[0]?.ipv6?.gateway ?? ''),
       }),
       endpoints: endpoints.map((endpoint) => this.endpointInfo(endpoint)),
     };

@@ -97,12 +97,12 @@ export class Wiring {
     return this.#wiring.run(sandbox.id, () =>
       undoing(async (undo) => {
         const endpoint = await this.#attach(sandbox, config, undo);
-        if (endpoint.ifname) undo.push(() => this.#updateWay(sandbox));
+        if (endpoint.ifname) undo.push(() => this.#updateEgress(sandbox));
         undo.push(() => sandbox.endpoints.delete(network.id));
         sandbox.endpoints.set(network.id, endpoint);
         if (!endpoint.ifname) return endpoint;
         setUpDevice(this.#components.kernel, sandbox, endpoint);
-        await this.#updateWay(sandbox);
+        await this.#updateEgress(sandbox);
         if (network.ingress) await this.#prepareIngress(sandbox, endpoint);
         await this.#components.resolvers.start(sandbox);
         await this.#writeRules(sandbox);
@@ -126,7 +126,7 @@ export class Wiring {
       if (sandbox.endpoints.size === 0 || netns === HOST) return [];
       if (config.configuresNetwork && !isNew) return [];
       const isThere = (ifname: string) => kernel.hasLink(netns, ifname);
-      const devices = isNew ? [...sandbox.endpoints.values(), sandbox.way ?? []].flat() : [];
+      const devices = isNew ? [...sandbox.endpoints.values(), sandbox.egress ?? []].flat() : [];
       for (const one of devices) if (isThere(one.ifname)) setUpDevice(kernel, sandbox, one);
       return restore(kernel, netns, sandboxPlan(sandbox, { ordered: this.#ordersMarks, isThere }));
     };
@@ -155,7 +155,7 @@ export class Wiring {
     // In this order: a device that is missing while the network has the endpoint would be made again.
     await this.#release(endpoint);
     await kernel.deleteLinks(sandbox.netns, [endpoint.ifname]);
-    await this.#updateWay(sandbox);
+    await this.#updateEgress(sandbox);
     if (sandbox.ingress) await this.#writeRules(sandbox);
     if (sandbox.resolver && !sandbox.wantsResolver) {
       resolvers.stop(sandbox);
@@ -175,12 +175,14 @@ export class Wiring {
   async #remove(sandbox: Sandbox): Promise<void> {
     await nextTurn();
     const { gateway, names, ports, resolvers } = this.#components;
-    const { way } = sandbox;
+    const { egress } = sandbox;
     const endpoints = [...sandbox.endpoints.values()];
     resolvers.stop(sandbox);
     sandbox.endpoints.clear();
-    sandbox.way = undefined;
-    const devices = [...endpoints.map(({ ifname }) => ifname), way?.ifname ?? ''].filter(Boolean);
+    sandbox.egress = undefined;
+    const devices = [...endpoints.map(({ ifname }) => ifname), egress?.ifname ?? ''].filter(
+      Boolean,
+    );
     await allOf([
       () => ports.release(sandbox.id),
       () => this.#removeNetns(sandbox, devices),
@@ -188,7 +190,7 @@ export class Wiring {
         names.invalidate(endpoint.config.network.id);
         if (endpoint.ifname) await this.#release(endpoint);
       }),
-      ...(way && !way.networkId ? [() => gateway.detach(sandbox.id)] : []),
+      ...(egress && !egress.networkId ? [() => gateway.detach(sandbox.id)] : []),
     ]);
   }
 
@@ -212,10 +214,10 @@ export class Wiring {
     }
     if (sandbox.netns === HOST) return;
     const found = await gateway.adopt(sandbox.id, sandbox.config.containerName, { netns });
-    if (found) sandbox.way = { networkId: undefined, ...found };
+    if (found) sandbox.egress = { networkId: undefined, ...found };
     const { configuresNetwork: keepRoute = false } = sandbox.config;
     await this.#followFamilies(sandbox, { keep: keepRoute });
-    await this.#updateWay(sandbox, { keepRoute });
+    await this.#updateEgress(sandbox, { keepRoute });
     if (sandbox.ingress) {
       sandbox.clientRoutes = clientRoutesIn(kernel.state(sandbox.netns).rules);
     }
@@ -227,10 +229,10 @@ export class Wiring {
   /** What an earlier version wired may have IPv4 addresses alone. */
   async #followFamilies(sandbox: Sandbox, { keep }: { keep: boolean }): Promise<void> {
     const { kernel } = this.#components;
-    const { netns, way } = sandbox;
+    const { netns, egress } = sandbox;
     if (keep) {
-      const isAlone = kernel.state(netns).ipv6.addresses.every(({ dev }) => dev !== way?.ifname);
-      if (way && isAlone) sandbox.way = { ...way, subnets: ipv4SubnetsOf(way) };
+      const isAlone = kernel.state(netns).ipv6.addresses.every(({ dev }) => dev !== egress?.ifname);
+      if (egress && isAlone) sandbox.egress = { ...egress, subnets: ipv4SubnetsOf(egress) };
       return;
     }
     const isThere = (ifname: string) => kernel.hasLink(netns, ifname);
@@ -240,38 +242,38 @@ export class Wiring {
   }
 
   /** Makes the default route and the published ports follow the endpoints that are left. */
-  async #updateWay(sandbox: Sandbox, { keepRoute } = { keepRoute: false }): Promise<void> {
+  async #updateEgress(sandbox: Sandbox, { keepRoute } = { keepRoute: false }): Promise<void> {
     const { kernel, gateway } = this.#components;
     const next = wantedEgress(sandbox);
-    const old = sandbox.way;
+    const old = sandbox.egress;
     if (next === 'gateway' && old && !old.networkId) {
       if (!keepRoute) await kernel.apply(sandbox.netns, defaultRoutes(sandbox, old));
       await this.#publish(sandbox);
       return;
     }
     if (next !== 'gateway') {
-      sandbox.way = next;
+      sandbox.egress = next;
     } else {
       const ifname = freeIfname(kernel, sandbox);
       const { netns } = sandbox;
       const name = sandbox.config.containerName;
       const endpoint = await gateway.attach(sandbox.id, name, { netns, ifname });
-      sandbox.way = { networkId: undefined, ifname, ...endpoint };
+      sandbox.egress = { networkId: undefined, ifname, ...endpoint };
       setUpDevice(kernel, sandbox, { ifname });
     }
-    if (sandbox.way && !keepRoute) {
-      await kernel.apply(sandbox.netns, defaultRoutes(sandbox, sandbox.way));
+    if (sandbox.egress && !keepRoute) {
+      await kernel.apply(sandbox.netns, defaultRoutes(sandbox, sandbox.egress));
     }
     await this.#publish(sandbox);
     if (old && !old.networkId) await gateway.detach(sandbox.id);
   }
 
   /** Connections to its published ports come to where its way outside begins. */
-  async #publish({ id, way }: Sandbox): Promise<void> {
-    const twin = ({ address, subnets }: Pick<DefaultGateway, 'address' | 'subnets'>) =>
+  async #publish({ id, egress }: Sandbox): Promise<void> {
+    const ipv6Of = ({ address, subnets }: Pick<DefaultGateway, 'address' | 'subnets'>) =>
       ipv6For({ subnets }, ipOf(address));
-    const ip = isOrdinal(way?.address ?? '') ? '' : ipOf(way?.address ?? '');
-    const ipv6 = way && (twin(way) ?? (way.ipv6 && twin(way.ipv6)));
+    const ip = isOrdinal(egress?.address ?? '') ? '' : ipOf(egress?.address ?? '');
+    const ipv6 = egress && (ipv6Of(egress) ?? (egress.ipv6 && ipv6Of(egress.ipv6)));
     await this.#components.ports.publish(id, ip, ipv6 ?? '');
   }
 
@@ -283,8 +285,8 @@ export class Wiring {
   ): Promise<void> {
     const { kernel } = this.#components;
     return this.#routing.run(sandbox.id, async () => {
-      const way = { ...ingress, ordered: this.#ordersMarks };
-      const ops = clientRouteOps(sandbox.clientRoutes, addresses, way);
+      const device = { ...ingress, ordered: this.#ordersMarks };
+      const ops = clientRouteOps(sandbox.clientRoutes, addresses, device);
       await kernel.tryApply(sandbox.netns, ops.removals);
       await kernel.apply(sandbox.netns, ops.additions);
       sandbox.clientRoutes = addresses;
@@ -355,7 +357,7 @@ export class Wiring {
     const { ingress } = sandbox;
     await sandbox.rules?.set(...sandboxRulesets(sandbox));
     if (!ingress) return;
-    const [old, outside] = [sandbox.outside, ipOf(sandbox.way?.address ?? '')];
+    const [old, outside] = [sandbox.outside, ipOf(sandbox.egress?.address ?? '')];
     sandbox.outside = outside;
     if (!old || old === outside) return;
     const ip = ipOf(ingress.address);

@@ -116,14 +116,14 @@ export class PathWatch implements Startable {
     const second = narrow.length > 0 ? await check(network.networkId, new Set(narrow)) : undefined;
     for (const [id, address] of due) {
       const find = (all: readonly PathCheck[] = []) => all.find(({ nodeId }) => nodeId === id);
-      const [way, again] = [find(ways), find(second?.ways)];
-      const limit = limitOf(way, again ?? way, mtu);
+      const [check, again] = [find(ways), find(second?.ways)];
+      const limit = limitOf(check, again ?? check, mtu);
       const mtuNow = limit === undefined ? before.get(id) : limit && limit + overhead;
       if (mtuNow) await this.#restrict(address, Math.floor(mtuNow / 4) * 4, before.get(id));
       if (limit === undefined) continue;
       const at = this.#components.clock.monotonic();
       const { outerMtu } = network;
-      this.#measured.set(id, { address, outerMtu, at, losesTcp: way?.losesTcp ?? false });
+      this.#measured.set(id, { address, outerMtu, at, losesTcp: check?.losesTcp ?? false });
     }
   }
 
@@ -144,12 +144,12 @@ export class PathWatch implements Startable {
 
 /** Bytes; 0 without a limit, undefined while nobody can tell. */
 function limitOf(
-  way: PathCheck | undefined,
+  check: PathCheck | undefined,
   again: PathCheck | undefined,
   mtu: number,
 ): number | undefined {
-  if (way?.largest === undefined || again?.largest === undefined) return undefined;
-  if (way.largest >= mtu) return 0;
-  const isSame = Math.abs(way.largest - again.largest) <= AGREEMENT;
-  return isSame && way.largest >= LEAST ? Math.min(way.largest, again.largest) : undefined;
+  if (check?.largest === undefined || again?.largest === undefined) return undefined;
+  if (check.largest >= mtu) return 0;
+  const isSame = Math.abs(check.largest - again.largest) <= AGREEMENT;
+  return isSame && check.largest >= LEAST ? Math.min(check.largest, again.largest) : undefined;
 }

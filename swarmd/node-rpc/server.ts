@@ -30,7 +30,7 @@ const HANDLERS: Readonly<Record<string, Handler>> = {
   [FACTS_PATH]: nodeFacts,
   [USAGE_PATH]: ({ engine }) => engine.usage(),
   [NETWORK_PATH]: async ({ netdriver }, query) => ({
-    ways: await netdriver.checkWays(query.get('network') ?? undefined),
+    ways: await netdriver.checkPaths(query.get('network') ?? undefined),
     warnings: netdriver.warnings(),
     repairs: netdriver.tracer.pastDamage(),
     addresses: netdriver.tracer.station('')?.addresses ?? [],

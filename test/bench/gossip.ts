@@ -35,7 +35,7 @@ for (const [i, newcomer] of members.entries()) {
   for (const { gossip } of joined) gossip.setPeers(peers.slice(0, i + 1));
   newcomer.gossip.joinNetwork(NETWORK);
   await until('all see the newcomer', () =>
-    joined.every(({ gossip }) => gossip.attendance(NETWORK).length === joined.length),
+    joined.every(({ gossip }) => gossip.networkPeers(NETWORK).length === joined.length),
   );
 }
 await sleep(SETTLE_MS);

@@ -104,7 +104,7 @@ for (const { addressOf, name, subnet } of FAMILIES) {
     });
 
     test('the doctor reaches the other host', async () => {
-      const { mtu = 0, ways = [] } = (await here.driver.checkWays(network.id)) ?? {};
+      const { mtu = 0, ways = [] } = (await here.driver.checkPaths(network.id)) ?? {};
       assert.deepEqual(
         ways.map(({ largest, nodeId }) => [nodeId, largest]),
         [[lab.hosts[1]?.identity.nodeId, mtu]],
@@ -116,7 +116,7 @@ for (const { addressOf, name, subnet } of FAMILIES) {
       lab.hosts[1]?.kernel.setSysctls(balancer, { [key]: '1' });
       t.after(() => lab.hosts[1]?.kernel.setSysctls(balancer, { [key]: '0' }));
       await eventually(async () => {
-        const [way] = (await here.driver.checkWays(network.id))?.ways ?? [];
+        const [way] = (await here.driver.checkPaths(network.id))?.ways ?? [];
         assert.deepEqual([typeof way?.replyMs, way?.largest], ['number', undefined]);
       });
     });

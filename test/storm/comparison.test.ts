@@ -56,7 +56,7 @@ const link = (index: number, name: string, kind = 'veth', master = 0): Link => {
     master,
     vni,
     isolated: false,
-    hindrances: [],
+    badSettings: [],
   };
 };
 const mac = (address: string) => `mac of ${address}`;

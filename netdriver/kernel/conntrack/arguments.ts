@@ -45,7 +45,7 @@ export function filtersInUse(filters: readonly FlowFilter[], listing: string): F
 }
 
 /** The destinations of the flows without DNAT in a `conntrack -L` listing. */
-export function strayDestinations(listing: string): Set<string> {
+export function untranslatedDestinations(listing: string): Set<string> {
   const flows = listing.matchAll(/ dst=(\S+) .*? src=(\S+)/g);
   return new Set([...flows].flatMap(([, to = '', by]) => (to === by ? [to] : [])));
 }

@@ -3,7 +3,12 @@ import type { ProgramRunner } from '../process/programs.ts';
 import { readSysctl } from '../sysctls.ts';
 import type { Netns } from '../types.ts';
 import type { FlowFilter } from './arguments.ts';
-import { filtersInUse, flowArguments, replySources, strayDestinations } from './arguments.ts';
+import {
+  filtersInUse,
+  flowArguments,
+  replySources,
+  untranslatedDestinations,
+} from './arguments.ts';
 
 /** Above this many filters, it is cheaper to list the existing flows first. */
 const LISTED_FILTERS = 16;
@@ -39,11 +44,15 @@ export class ConnectionTracker {
   }
 
   /** Deletes the UDP flows without DNAT. */
-  async deleteStrays(netns: Netns): Promise<void> {
-    const strays = strayDestinations(await this.#list(netns, '-p', 'udp'));
+  async deleteUntranslated(netns: Netns): Promise<void> {
+    const untranslated = untranslatedDestinations(await this.#list(netns, '-p', 'udp'));
     await this.delete(
       netns,
-      [...strays].map((ip) => ({ protocol: 'udp', originalDestination: ip, replySource: ip })),
+      [...untranslated].map((ip) => ({
+        protocol: 'udp',
+        originalDestination: ip,
+        replySource: ip,
+      })),
     );
   }
 

@@ -38,16 +38,16 @@ export function badSettingsOf(
 }
 
 /** How to reset bad settings: flags to clear, and device and port attributes. */
-export function withoutBadSettings(hindrances: readonly string[]) {
+export function withoutBadSettings(badSettings: readonly string[]) {
   const values = (usual: Readonly<Record<string, Usual>>) =>
-    hindrances.flatMap((one) => {
+    badSettings.flatMap((one) => {
       const found = usual[one];
       return found ? [attribute(found.type, found.value)] : [];
     });
   const bridge = values(OF_BRIDGES);
   const kind = attribute(INFO.KIND, text('bridge'));
   return {
-    flags: hindrances.includes(NO_ARP) ? IFF_NOARP : 0,
+    flags: badSettings.includes(NO_ARP) ? IFF_NOARP : 0,
     link: bridge.length > 0 ? [nested(IFLA.LINKINFO, kind, nested(INFO.DATA, ...bridge))] : [],
     port: values(OF_PORTS),
   };

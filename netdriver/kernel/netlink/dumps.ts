@@ -63,7 +63,7 @@ export function decodeLink(body: Buffer): Link {
     master: attributes.get(IFLA.MASTER)?.readUInt32LE() ?? 0,
     peer: kind === 'veth' ? attributes.get(IFLA.LINK)?.readUInt32LE() : undefined,
     isolated: port.get(BRPORT.ISOLATED)?.readUInt8() === 1,
-    hindrances: badSettingsOf({ flags, type: body.readUInt16LE(2) }, { bridge, port }),
+    badSettings: badSettingsOf({ flags, type: body.readUInt16LE(2) }, { bridge, port }),
     vni: kind === 'vxlan' ? data.get(VXLAN.ID)?.readUInt32LE() : undefined,
   };
 }

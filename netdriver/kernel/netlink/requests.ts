@@ -127,7 +127,7 @@ export function deleteLinkRequest(index: number): NetlinkRequest {
 
 function* setLink(op: LinkOp & { op: 'set-link' }, lookup: Lookup): Generator<NetlinkRequest> {
   const index = lookup.index(op.name);
-  const without = withoutBadSettings(op.hindrances ?? []);
+  const without = withoutBadSettings(op.badSettings ?? []);
   const attributes = [
     ...(op.mac ? [attribute(IFLA.ADDRESS, macBytes(op.mac))] : []),
     ...(op.mtu ? [attribute(IFLA.MTU, u32(op.mtu))] : []),

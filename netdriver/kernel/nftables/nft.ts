@@ -103,8 +103,8 @@ export class Nft {
     return counts;
   }
 
-  /** See `Kernel.blockades`. */
-  blockades(netns: Netns, arrivals: readonly HookedPacket[]): string[][] {
+  /** See `Kernel.droppingChains`. */
+  droppingChains(netns: Netns, arrivals: readonly HookedPacket[]): string[][] {
     return this.#read(netns, (socket) => droppingChains(socket, arrivals));
   }
 

@@ -71,7 +71,7 @@ export class PacketWatches {
     const group = { protocol: NETLINK.NETFILTER, groups: TRACE_GROUP };
     const fd = listenToGroups(namespaces, netns, group);
     try {
-      makeRoom(fd);
+      growReceiveBuffer(fd);
       await this.#lock.run(netns, () => this.#mark(netns, init));
       return { end: () => this.#end(netns, fd) };
     } catch (error) {
@@ -82,7 +82,7 @@ export class PacketWatches {
 
   async #end(netns: Netns, fd: number): Promise<TraceEvent[]> {
     try {
-      return await this.#explained(netns, sightingsOf(netns, stepsIn(fd)));
+      return await this.#explained(netns, traceEventsOf(netns, stepsIn(fd)));
     } finally {
       closeSync(fd);
       await this.#lock.run(netns, () => this.#unmark(netns));
@@ -189,15 +189,15 @@ function watchRuleset(vxlanPort: number): Ruleset {
 }
 
 const [SOL_SOCKET, SO_RCVBUFFORCE] = [1, 33];
-const ROOM_BYTES = 4 * 1024 * 1024;
+const BUFFER_BYTES = 4 * 1024 * 1024;
 
 /**
  * The socket is read only at the end. It gets one message per packet and chain, and by default holds a few
  * hundred.
  */
-function makeRoom(fd: number): void {
+function growReceiveBuffer(fd: number): void {
   const bytes = Buffer.alloc(4);
-  bytes.writeUInt32LE(ROOM_BYTES);
+  bytes.writeUInt32LE(BUFFER_BYTES);
   try {
     syscall('setsockopt', fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes, bytes.length);
   } catch (error) {
@@ -231,7 +231,7 @@ function stepsIn(fd: number): TraceStep[] {
 }
 
 /** Keeps the relevant steps: the ends of our own chains, and drops. */
-function sightingsOf(netns: Netns, steps: readonly TraceStep[]): Seen[] {
+function traceEventsOf(netns: Netns, steps: readonly TraceStep[]): Seen[] {
   const packets = new Map<number, TracedPacket>();
   return steps.flatMap((step) => {
     if (step.packet) packets.set(step.id, step.packet);

@@ -35,10 +35,10 @@ export function inodeOf(rows: string[], protocol: 'tcp' | 'udp', port: number): 
 
 /** A descriptor may be closed meanwhile, as that of the directory is when this process inspects itself. */
 function hasOpen(pid: string, target: string): boolean {
-  const folder = `/proc/${pid}/fd`;
-  return namesIn(folder).some((fd) => {
+  const directory = `/proc/${pid}/fd`;
+  return namesIn(directory).some((fd) => {
     try {
-      return readlinkSync(`${folder}/${fd}`) === target;
+      return readlinkSync(`${directory}/${fd}`) === target;
     } catch {
       return false;
     }
@@ -46,9 +46,9 @@ function hasOpen(pid: string, target: string): boolean {
 }
 
 /** Empty if the process has exited or access is denied. */
-function namesIn(folder: string): string[] {
+function namesIn(directory: string): string[] {
   try {
-    return readdirSync(folder);
+    return readdirSync(directory);
   } catch {
     return [];
   }

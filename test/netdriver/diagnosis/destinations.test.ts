@@ -6,7 +6,7 @@ import { entryOf } from '../../../netdriver/diagnosis/destinations.ts';
 function led(hostIp: string, address: string) {
   const sandbox = {
     config: { containerName: 'web' },
-    way: { address: '172.17.0.2/16', subnets: [] },
+    egress: { address: '172.17.0.2/16', subnets: [] },
     ports: [{ protocol: 'tcp', hostIp, hostPort: 8080, containerPort: 80 }],
   };
   const kernel = {

@@ -191,7 +191,7 @@ function damage(kernel: FakeKernel, random: Random): string {
     }
     const link = ns.links.get(name);
     if (kind === 11 && link) {
-      link.hindrances = ['arp off'];
+      link.badSettings = ['arp off'];
       void kernel.apply(netns, [{ op: 'set-link', name }]);
       return `${netns}: ${name} with arp off`;
     }

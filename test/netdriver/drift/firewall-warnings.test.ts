@@ -14,7 +14,7 @@ const bridge = (device: string, internal = false) => ({
 });
 const link = (name: string, index: number) => ({
   ...{ name, index, kind: '', mac: '', mtu: 1500, up: true, hasCarrier: true },
-  ...{ master: 0, isolated: false, hindrances: [] },
+  ...{ master: 0, isolated: false, badSettings: [] },
   vni: undefined,
 });
 const facts: HostFacts = {

@@ -116,7 +116,7 @@ test('who was cut off for a moment is soon as quick as the others; who is starve
     const others = ['a', 'b', 'c', 'd'];
     const detector = detectorOf(...others);
     for (const tookMs of answersMs) for (const nodeId of others) detector.acked(nodeId, tookMs);
-    return detector.patience;
+    return detector.timeoutMultiplier;
   };
   assert.equal(patienceAfter(3_000, 2_000, 1_000, 2, 2, 2), 1);
   assert.ok(patienceAfter(3_000, 2, 2, 200, 2, 2) > 4);

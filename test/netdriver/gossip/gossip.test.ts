@@ -51,7 +51,7 @@ test('a node that joins the network late gets every row', async () => {
   assert.deepEqual(
     cluster
       .node('n2')
-      .attendance(NET)
+      .networkPeers(NET)
       .map((node) => node.nodeId)
       .sort(),
     ['n0', 'n2'],
@@ -186,7 +186,7 @@ test('leaving a network takes the rows of the leaver along', async () => {
   assert.deepEqual(
     cluster
       .node('n2')
-      .attendance(NET)
+      .networkPeers(NET)
       .map((node) => node.nodeId)
       .sort(),
     ['n1', 'n2'],

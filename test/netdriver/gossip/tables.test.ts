@@ -8,7 +8,7 @@ import { identityOf } from './sim-cluster.ts';
 function tablesOf(nodeId: string): Tables {
   const keyring = new Keyring(identityOf(nodeId));
   const tables = new Tables(
-    { attendance: { validFrom: () => 0 }, seal: (row) => sealEntry(keyring, row) },
+    { membership: { validFrom: () => 0 }, seal: (row) => sealEntry(keyring, row) },
     { selfId: nodeId, startTime: 1 },
   );
   tables.join('net1');

@@ -7,11 +7,11 @@ import { VirtualClock } from '../../support/virtual-clock.ts';
 async function timeOf({
   busyMs,
   followed = Promise.resolve(),
-  spreadMs,
+  convergenceMs,
 }: {
   busyMs: number;
   followed?: Promise<unknown>;
-  spreadMs: number;
+  convergenceMs: number;
 }): Promise<number> {
   const clock = new VirtualClock();
   const start = clock.now();
@@ -19,7 +19,7 @@ async function timeOf({
     acceptedConnections: () => Math.floor(Math.min(clock.now() - start, busyMs) / 50),
   };
   let end: number | undefined;
-  void drained({ clock, kernel }, { netns: 'task', spreadMs, followed }).then(() => {
+  void drained({ clock, kernel }, { netns: 'task', convergenceMs, followed }).then(() => {
     end = clock.now();
   });
   while (end === undefined) await clock.advance(10);
@@ -27,21 +27,21 @@ async function timeOf({
 }
 
 test('a container that gets no more connections is drained when all had time to follow', async () => {
-  assert.equal(await timeOf({ spreadMs: 700, busyMs: 0 }), 700);
-  assert.equal(await timeOf({ spreadMs: 700, busyMs: 500 }), 700);
-  assert.equal(await timeOf({ spreadMs: 0, busyMs: 0 }), 200);
+  assert.equal(await timeOf({ convergenceMs: 700, busyMs: 0 }), 700);
+  assert.equal(await timeOf({ convergenceMs: 700, busyMs: 500 }), 700);
+  assert.equal(await timeOf({ convergenceMs: 0, busyMs: 0 }), 200);
 });
 
 test('and later while a node still sends some', async () => {
-  const end = await timeOf({ spreadMs: 700, busyMs: 1_500 });
+  const end = await timeOf({ convergenceMs: 700, busyMs: 1_500 });
   assert.ok(end >= 1_700 && end <= 1_900, `${end} ms`);
 });
 
 test('but not for ever: connections may be its own', async () => {
-  assert.equal(await timeOf({ spreadMs: 700, busyMs: 60_000 }), 3_500);
+  assert.equal(await timeOf({ convergenceMs: 700, busyMs: 60_000 }), 3_500);
 });
 
 test('a balancer of this node that is stuck keeps no container from its end', async () => {
   const followed = new Promise(() => undefined);
-  assert.equal(await timeOf({ spreadMs: 700, busyMs: 0, followed }), 3_200);
+  assert.equal(await timeOf({ convergenceMs: 700, busyMs: 0, followed }), 3_200);
 });

@@ -152,7 +152,7 @@ describe('leftovers', () => {
       up: true,
       hasCarrier: true,
       isolated: false,
-      hindrances: [],
+      badSettings: [],
       vni: undefined,
     });
     const links = [

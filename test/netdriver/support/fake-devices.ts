@@ -19,7 +19,7 @@ interface FakeLink {
   mac: string;
   mtu: number;
   isolated: boolean;
-  hindrances: readonly string[];
+  badSettings: readonly string[];
   master: string;
   up: boolean;
   vni?: number;
@@ -56,7 +56,7 @@ export class FakeDevices {
       up: link.up,
       hasCarrier: link.up,
       isolated: link.isolated,
-      hindrances: link.hindrances,
+      badSettings: link.badSettings,
       peer: link.peer && this.#indexOf(link.peer),
       master: names.indexOf(link.master) + 1,
       vni: link.vni,
@@ -212,7 +212,7 @@ export class FakeDevices {
   #addLink(netns: Netns, name: string, link: Partial<FakeLink> & { kind: string }): void {
     const { links } = this.get(netns);
     if (links.has(name)) throw new KernelError('EEXIST', name);
-    const usual = { mac: '', mtu: 1500, isolated: false, hindrances: [], master: '', up: false };
+    const usual = { mac: '', mtu: 1500, isolated: false, badSettings: [], master: '', up: false };
     links.set(name, { ...usual, ...link });
   }
 
@@ -221,9 +221,9 @@ export class FakeDevices {
     const ns = this.get(netns);
     const link = this.link(netns, name);
     if (changes.master && changes.master !== link.master) link.isolated = false;
-    const { hindrances = [] } = changes;
-    const left = link.hindrances.filter((one) => !hindrances.includes(one));
-    Object.assign(link, { ...changes, hindrances: left });
+    const { badSettings = [] } = changes;
+    const left = link.badSettings.filter((one) => !badSettings.includes(one));
+    Object.assign(link, { ...changes, badSettings: left });
     if (!link.up) ns.routes = ns.routes.filter((route) => route.dev !== name);
   }
 

@@ -207,7 +207,7 @@ export class FakeKernel implements Kernel {
     return changed;
   }
 
-  blockades(): readonly string[][] {
+  droppingChains(): readonly string[][] {
     return [];
   }
 
@@ -266,7 +266,7 @@ export class FakeKernel implements Kernel {
 
   async deleteFlows(): Promise<void> {}
 
-  async forgetStrays(): Promise<void> {}
+  async deleteUntranslatedFlows(): Promise<void> {}
 
   async datagramTargets(): Promise<ReadonlySet<string>> {
     return new Set();

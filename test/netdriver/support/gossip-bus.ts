@@ -164,7 +164,7 @@ class BusGossip implements GossipApi {
     return () => this.#listeners.delete(listener);
   }
 
-  attendance(networkId: string): readonly { nodeId: string; ip: string }[] {
+  networkPeers(networkId: string): readonly { nodeId: string; ip: string }[] {
     return this.#bus
       .nodes()
       .flatMap(({ identity, networks }) =>

@@ -62,7 +62,7 @@ const open = [
 ];
 
 describe('chains of others that drop', { skip: noRoot }, () => {
-  const directory = mkdtempSync(`${tmpdir()}/blockades-`);
+  const directory = mkdtempSync(`${tmpdir()}/droppingChains-`);
   const kernel = new LinuxKernel({ directory });
   const load = (policy: string, rules: readonly string[], flags = '') => {
     const input = `flush ruleset
@@ -77,7 +77,7 @@ describe('chains of others that drop', { skip: noRoot }, () => {
     const command = [`--net=${kernel.netnsPath('n')}`, 'nft', '-f', '-'];
     execFileSync('nsenter', command, { input });
   };
-  const found = () => kernel.blockades('n', [{ hook: 'forward', packet }])[0];
+  const found = () => kernel.droppingChains('n', [{ hook: 'forward', packet }])[0];
 
   before(() => kernel.createNetns('n'));
   after(() => {
@@ -114,7 +114,7 @@ describe('chains of others that drop', { skip: noRoot }, () => {
 
   test('a chain for other packets, or of a table that sleeps, stops nothing', () => {
     load('drop', []);
-    assert.deepEqual(kernel.blockades('n', [{ hook: 'input', packet }]), [[]]);
+    assert.deepEqual(kernel.droppingChains('n', [{ hook: 'input', packet }]), [[]]);
     load('drop', [], 'flags dormant;');
     assert.deepEqual(found(), []);
   });
