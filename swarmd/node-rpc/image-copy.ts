@@ -25,7 +25,3 @@ export async function requestCopy(
     signal.removeEventListener('abort', end);
   }
 }
-
-export function imageWanted(query: URLSearchParams): WantedImage {
-  return { reference: query.get('reference') ?? '', bytes: Number(query.get('bytes')) };
-}

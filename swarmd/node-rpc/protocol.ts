@@ -37,3 +37,7 @@ export interface WantedImage {
 
 /** Stores a replica on this node. Rejects if there is not enough disk space. */
 export type KeepImage = (image: WantedImage, signal?: AbortSignal) => Promise<void>;
+
+export function imageWanted(query: URLSearchParams): WantedImage {
+  return { reference: query.get('reference') ?? '', bytes: Number(query.get('bytes')) };
+}

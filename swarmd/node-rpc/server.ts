@@ -8,11 +8,11 @@ import { httpErrorOf } from '../api/http/errors.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
 import { nodeFacts } from './facts.ts';
-import { imageWanted } from './image-copy.ts';
 import {
   CALLER_HEADER,
   COPY_PATH,
   FACTS_PATH,
+  imageWanted,
   KEEP_ALIVE_MS,
   type KeepImage,
   NETWORK_PATH,

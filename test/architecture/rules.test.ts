@@ -30,7 +30,7 @@ const BROKEN: readonly [file: string, text: string, rule: string][] = [
   ['worker/runtime/a.ts', `import '../engine/a.ts';`, 'runtime-knows-no-engine'],
   ['worker/engine/b.ts', `import '../agent/a.ts';`, 'engine-knows-no-agent'],
   ['netdriver/kernel/b.ts', `import '../index.ts';`, 'kernel-knows-no-netdriver'],
-  ['common/b.ts', `import './c.ts';`, 'no-circular'],
+  ['common/b.ts', `import type { C } from './c.ts';`, 'no-circular'],
   ['common/d.ts', `import './nowhere.ts';`, 'no-unresolved'],
   ['common/e.ts', `import 'undeclared';`, 'no-undeclared-package'],
   ['common/f.ts', '', 'no-dead-module'],
