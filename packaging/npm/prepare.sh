@@ -16,4 +16,4 @@ export npm_config_global=false npm_config_dry_run=false
   npm install --prefix . --include=dev --no-save --ignore-scripts --no-audit --no-fund >&2
 npm run --silent build:proto
 npm run --silent build:raft
-node --import tsx packaging/npm/bundle.ts
+npm run --silent build:npm

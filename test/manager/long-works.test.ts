@@ -18,8 +18,8 @@ import { LocalProposer } from '../support/local-proposer.ts';
 import { localStore } from '../support/local-store.ts';
 import { task } from './store/objects.ts';
 
-/** What a slice may do at most: five steps of a millisecond, and the one in which it ends. */
-const STEPS_MAX = 6;
+/** A slice is five steps of 1 ms, plus its last piece of work: reading a service and its node is two. */
+const STEPS_MAX = 7;
 
 /** Time that passes by work alone: a millisecond for each step. */
 class WorkClock {
