@@ -70,7 +70,7 @@ export function refuseNewer(name: string, found: number, known: number): void {
   if (found <= known) return;
   throw new SwarmError(
     'SWM_NEWER_FORMAT',
-    `a newer release of swarmd wrote ${name} (format ${found}, this one knows ${known})`,
+    `a newer release of swarmd wrote ${name} (format ${found}, this release supports ${known})`,
     { hint: 'Install that release, or a later one.' },
   );
 }

@@ -6,6 +6,7 @@ import type { ReadTx, Store } from '../store/types.ts';
 import { setNodeState } from './node-records.ts';
 import type { Session } from './session.ts';
 
+/** Stored, and compared by managers of every release; the API shows another text. */
 const CONNTRACK_FULL = 'its table of connections is full';
 /** Between two writes for one session: a node may beat as often as it likes. */
 const REST_MS = 4_000;

@@ -38,7 +38,7 @@ test('a host with a full conntrack table reports it over its existing session', 
   skip,
 }, async () => {
   await fill();
-  await converges(async () => assert.match(await status(), /its table of connections is full/));
+  await converges(async () => assert.match(await status(), /conntrack table is full/));
   for (const question of [['doctor'], ['trace', HOST, ':8080']]) {
     await converges(async () => {
       // Some of the host's own flows have expired meanwhile.

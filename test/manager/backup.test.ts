@@ -119,7 +119,7 @@ test('a backup of a later release is refused as such, whatever files it has', as
   );
   await assert.rejects(restore(t, later, undefined), {
     code: 'SWM_NEWER_FORMAT',
-    message: 'a newer release of swarmd wrote this backup (format 2, this one knows 1)',
+    message: 'a newer release of swarmd wrote this backup (format 2, this release supports 1)',
   });
 });
 

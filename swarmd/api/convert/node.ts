@@ -1,7 +1,7 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { levelOf } from '../../../common/feature-level.ts';
-import type { MemberStatus } from '../../../manager/index.ts';
+import { isConntrackFull, type MemberStatus } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,
@@ -65,7 +65,10 @@ export function nodeToApi(node: Node, member?: MemberStatus): Api.NodeObject {
     Description: descriptionToApi(node.description),
     Status: {
       State: states.toWord(node.status?.state ?? NodeState.UNKNOWN),
-      ...nonEmpty('Message', node.status?.message ?? ''),
+      ...nonEmpty(
+        'Message',
+        isConntrackFull(node) ? 'conntrack table is full' : (node.status?.message ?? ''),
+      ),
       Addr: node.status?.addr ?? '',
     },
     ...optional('ManagerStatus', status && managerStatusToApi(status)),

@@ -31,7 +31,7 @@ test('unknown fields of a known version are kept', () => {
 test('a newer version is refused before its content is looked at', () => {
   assert.throws(() => load({ version: 4, ports: 'other' }), {
     code: 'SWM_NEWER_FORMAT',
-    message: 'a newer release of swarmd wrote f (format 4, this one knows 3)',
+    message: 'a newer release of swarmd wrote f (format 4, this release supports 3)',
     hint: /Install that release/,
   });
 });

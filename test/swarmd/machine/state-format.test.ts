@@ -13,7 +13,7 @@ test('a state directory is refused by releases before the one that changed it', 
   await claimState(dir, 2);
   await assert.rejects(
     claimState(dir, 1),
-    /newer release of swarmd wrote .* \(format 2, this one knows 1\)/,
+    /newer release of swarmd wrote .* \(format 2, this release supports 1\)/,
   );
   // The last line is the number alone: the package's script reads it.
   assert.equal((await readFile(join(dir, 'format'), 'utf8')).split('\n').at(-2), '2');
