@@ -1,4 +1,4 @@
-/** Neighbours of a sorted list of which each follows the one before it, as in a range of numbers. */
+/** Groups a sorted list into runs of consecutive items, such as ranges of numbers. */
 export function consecutiveRanges<T>(
   sorted: readonly T[],
   follows: (last: T, next: T) => boolean,

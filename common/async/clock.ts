@@ -1,8 +1,8 @@
-/** Time as it is passed in: pure code never asks the machine. All values are milliseconds. */
+/** An injectable clock, so that pure code never reads the system time. All values are milliseconds. */
 export interface Clock {
   /** Wall clock, milliseconds since the epoch. */
   now(): number;
-  /** Never goes back; its zero has no meaning. */
+  /** Monotonic time; its origin is arbitrary. */
   monotonic(): number;
   /**
    * Calls `fn` once after `timerDelay(ms)`, however long that is; never if it is Infinity. It may fire
@@ -35,22 +35,22 @@ export const systemClock: Clock = {
       handle.unref();
     };
     wait(timerDelay(ms));
-    // Of a timer without a reference Node keeps the time, and wakes up then for nothing.
+    // Node.js still wakes up for a cancelled timer that is unreferenced, so reference it first.
     return { cancel: () => clearTimeout(handle.ref()) };
   },
 };
 
 /**
- * How long to wait for the next beat of something that goes on at rest: multiples of `periodMs`, so that
- * all such work of a process is done at one moment. To wake up costs more than most of it.
+ * The delay until the next multiple of `periodMs`. Aligns the periodic work of an idle process on
+ * one wake-up, which costs more than most of that work.
  */
 export function untilNextTick(clock: Pick<Clock, 'monotonic'>, periodMs: number): number {
   const left = periodMs - (clock.monotonic() % periodMs);
-  // Timers may fire a little early: that is no new beat.
+  // A timer that fired slightly early must not cause a second tick.
   return left < periodMs / 2 ? left + periodMs : left;
 }
 
-/** The longest that Node can wait at once. What is longer would fire after a millisecond. */
+/** The maximum delay of `setTimeout`. A longer one would fire after a millisecond. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /** Resolves after `ms` of `clock`; rejects with the signal's reason when aborted first. */

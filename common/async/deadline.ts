@@ -5,19 +5,22 @@ type Timers = Pick<Clock, 'setTimer'>;
 
 export interface Deadline {
   readonly signal: AbortSignal;
-  /** Whether `signal` aborted because the time was over, and not because of one of the other signals. */
+  /**
+   * Whether `signal` aborted because of the timeout, rather than because of one of the other
+   * signals.
+   */
   readonly isOver: boolean;
-  /** Takes back the timer and the listeners at the other signals. `signal` aborts no more. */
+  /** Clears the timer and removes the listeners from the other signals. `signal` no longer aborts. */
   cancel(): void;
 }
 
 /**
  * A signal that aborts after `ms` of `clock` (Infinity: never), or with the reason of the first of
- * `signals` that aborts. To be cancelled in the end.
+ * `signals` that aborts. The caller must cancel it when done.
  *
- * It stands in for `AbortSignal.any` and `AbortSignal.timeout`, which are broken in Node 20: a timeout
- * that is part of an `any` may be garbage collected before it aborts, so that those who wait for it
- * wait for ever; and a long-lived signal keeps a reference for every `any` that it was ever part of.
+ * Replaces `AbortSignal.any` and `AbortSignal.timeout`, which are broken in Node 20: a timeout
+ * inside an `any` may be garbage collected before it fires, so its waiters hang; and a long-lived
+ * signal leaks a reference for every `any` that it was part of.
  */
 export function deadline(
   clock: Timers,
@@ -29,7 +32,7 @@ export function deadline(
   const links = signals.map((signal) => signal && onAbort(signal, () => end.abort(signal.reason)));
   const onTime = () => {
     isOver = !end.signal.aborted;
-    end.abort(new Error(`not within ${ms} ms`));
+    end.abort(new Error(`timed out after ${ms} ms`));
   };
   const timer = Number.isFinite(ms) ? clock.setTimer(ms, onTime) : undefined;
   return {
@@ -46,15 +49,15 @@ export function deadline(
 
 export interface TimeLimit {
   readonly ms: number;
-  /** Makes the error that is thrown when the time is over. */
+  /** Creates the error that is thrown on timeout. */
   readonly late: () => Error;
-  /** Ends the wait before that; its reason is then thrown. */
+  /** Aborts the wait early; its reason is then thrown. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * The outcome of `work`, which is waited for no longer than the limit says. The signal that `work` gets
- * is aborted then, but nobody waits for it to stop.
+ * Awaits `work` with a timeout. On timeout the signal passed to `work` is aborted, and `within`
+ * rejects without waiting for `work` to stop.
  */
 export async function within<T>(
   clock: Timers,

@@ -1,12 +1,12 @@
-/** Of the time, for a process that goes before others. */
+/** The share of time that a high-priority process may spend polling. */
 const SHARE = 1 / 20;
 const PAUSE_MAX_MS = 1_000;
 
 /**
- * Milliseconds to wait before one looks again whether another process has done something. A look that takes long
- * says that there is too little processor for all. The daemon goes before others (`priority.ts`): if it looked
- * without a pause, it would take the processor from what it waits for.
+ * Milliseconds to wait before polling another process again. A slow poll indicates CPU contention.
+ * The daemon runs at raised priority (`priority.ts`), so polling without a pause would starve the
+ * process that it is waiting for.
  */
-export function pollInterval(lookMs: number, leastMs: number): number {
-  return Math.max(leastMs, Math.min(lookMs / SHARE, PAUSE_MAX_MS));
+export function pollInterval(pollMs: number, minMs: number): number {
+  return Math.max(minMs, Math.min(pollMs / SHARE, PAUSE_MAX_MS));
 }

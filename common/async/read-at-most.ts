@@ -1,6 +1,6 @@
 /**
- * The whole of a stream whose length others decide. Throws what `tooLong` makes as soon as there are more
- * than `max` bytes: what comes after them is not read.
+ * Reads a whole stream of untrusted length. Throws the result of `tooLong` as soon as it exceeds
+ * `max` bytes, without reading further.
  */
 export async function readAtMost(
   source: AsyncIterable<Uint8Array>,

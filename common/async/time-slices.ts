@@ -1,21 +1,21 @@
 import type { Clock } from './clock.ts';
 import { nextTurn, type YieldTurn } from './yield-turn.ts';
 
-/** What long work asks of its surroundings. */
+/** The dependencies of long-running work that yields to the event loop. */
 export interface Pacing {
   readonly clock: Clock;
   /** `nextTurn` by default; the daemon passes the one of its `TurnQueue`. */
   readonly yieldTurn?: YieldTurn | undefined;
 }
 
-/** Milliseconds of work before the event loop gets a turn. */
+/** Milliseconds of work before yielding to the event loop. */
 const SLICE_MS = 5;
 
 /**
- * Cuts long work into slices, between which the event loop serves everybody else. The work asks after
- * each of its steps, which must be small against a slice:
+ * Splits long-running work into time slices and yields to the event loop between them. Check after
+ * every step; a step must be much shorter than a slice:
  *
- *   const slices = new Slices(components, 'walk over all items');
+ *   const slices = new TimeSlices(components, 'walk over all items');
  *   for (const item of items) {
  *     step(item);
  *     if (slices.isUsedUp) await slices.next();
@@ -27,7 +27,7 @@ export class TimeSlices {
   readonly #what: string;
   #until = 0;
 
-  /** The first slice begins here. */
+  /** Starts the first slice. */
   constructor({ clock, yieldTurn = nextTurn }: Pacing, what: string) {
     this.#clock = clock;
     this.#yieldTurn = yieldTurn;
@@ -35,7 +35,10 @@ export class TimeSlices {
     this.begin();
   }
 
-  /** A slice begins: nothing of this work has been done in this turn of the event loop. */
+  /**
+   * Starts a slice. Call it only when this work has not yet run in the current event loop
+   * iteration.
+   */
   begin(): void {
     this.#until = this.#clock.monotonic() + SLICE_MS;
   }

@@ -9,7 +9,7 @@ export interface TriggerLoopComponents {
 export interface TriggerLoopInit {
   /** The signal is aborted by `stop`, which waits for `act` to end. */
   readonly act: (signal: AbortSignal) => Promise<void>;
-  /** The pause after `act` failed; then it is called again. */
+  /** The delay before `act` is retried after a failure. */
   readonly retryMs: number;
   /** Called with every error of `act`, except after `stop`. Must not throw. */
   readonly onFailure: (error: unknown) => void;
@@ -38,7 +38,7 @@ export class TriggerLoop implements Startable {
     this.#running = this.#run(this.#abort.signal);
   }
 
-  /** `act` is not called again. Resolves when a call of it that is under way has ended. */
+  /** Stops calling `act`. Resolves when a call in progress has ended. */
   async stop(): Promise<void> {
     this.#abort.abort(new Error('the loop was stopped'));
     this.#timer?.cancel();

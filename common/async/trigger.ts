@@ -1,6 +1,6 @@
 /**
- * A wake-up for one waiting loop. Any number of `fire` calls between two waits count as one, and one
- * that comes before the wait is not lost.
+ * Wakes up one waiting loop. `fire` calls between two waits are coalesced, and a call before the
+ * wait is not lost.
  */
 export class Trigger {
   #fired = false;

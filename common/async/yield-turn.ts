@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 
 /**
- * Resolves when work that takes long may go on, after the event loop had a turn. `what` names the work to
- * those who watch over the event loop.
+ * Yields to the event loop; resolves when long-running work may continue. `what` names the work for
+ * the event loop monitor.
  */
 export type YieldTurn = (what?: string) => Promise<void>;
 
-/** In the next turn of the event loop, beside everything else that waits for it. */
+/** Resolves in the next event loop iteration, together with all other waiters. */
 export const nextTurn: YieldTurn = () => setImmediate();

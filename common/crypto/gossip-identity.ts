@@ -2,13 +2,16 @@ import { type KeyObject, sign, verify } from 'node:crypto';
 import { base58btc } from 'multiformats/bases/base58';
 import { publicKeyFrom, rawPublicKey } from './ed25519.ts';
 
-/** What precedes an Ed25519 public key in a libp2p peer id: an identity hash of a key message. */
+/**
+ * The bytes before an Ed25519 public key in a libp2p peer id: an identity multihash of a key
+ * message.
+ */
 const PEER_ID_PREFIX = Buffer.from('002408011220', 'hex');
 const KEY_BYTES = 32;
 
 /**
- * What a gossip key signs. The purpose is part of what is signed, so that no signature that a node
- * gave for one can be used for another.
+ * The purposes for which a gossip key signs. The purpose is part of the signed data (domain
+ * separation), so a signature cannot be reused for another purpose.
  */
 export type SigningPurpose = 'member' | 'probe' | 'registration' | 'row';
 
@@ -44,13 +47,13 @@ export function isSignedFor(
   return verify(null, withPurpose(purpose, content), key, signature);
 }
 
-/** A node as a member of one cluster: who may use its gossip identity. */
+/** The owner of a gossip identity: one node in one cluster. */
 export interface GossipIdentityOwner {
   readonly clusterId: string;
   readonly nodeId: string;
 }
 
-/** Shows that the owner has the private key of the gossip identity that it registers. */
+/** Proof that the owner holds the private key of the gossip identity that it registers. */
 export function proveGossipIdentity(key: KeyObject, owner: GossipIdentityOwner): Buffer {
   return signFor('registration', ownerBytes(owner), key);
 }

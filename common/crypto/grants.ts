@@ -2,10 +2,10 @@ import { type KeyObject, sign, verify } from 'node:crypto';
 import { EndpointGrant, SignedGrant } from '../../proto/gen/swarm/gossip.ts';
 import { privateKeyOf, publicKeyFrom, rawPublicKey } from './ed25519.ts';
 
-/** A signature says nothing outside of the context that it was made for. */
+/** Domain separation: a signature is valid only in this context. */
 const CONTEXT = Buffer.from('swarm-ts endpoint grant\0');
 
-/** Signs what managers assign to endpoints. */
+/** Signs grants: the managers' certificates of what they assigned to an endpoint. */
 export class GrantSigner {
   /** 32 bytes. */
   readonly publicKey: Buffer;
@@ -17,7 +17,7 @@ export class GrantSigner {
     this.publicKey = rawPublicKey(this.#key);
   }
 
-  /** An encoded `SignedGrant`. Takes about a tenth of a millisecond. */
+  /** Returns an encoded `SignedGrant`. Takes about 0.1 ms. */
   sign(content: EndpointGrant): Buffer {
     const grant = Buffer.from(EndpointGrant.encode(content).finish());
     const signature = sign(null, Buffer.concat([CONTEXT, grant]), this.#key);
@@ -26,7 +26,7 @@ export class GrantSigner {
   }
 }
 
-/** Believes what was signed with one of the keys that the managers named. */
+/** Verifies grants against the public keys that the managers distributed. */
 export class GrantVerifier {
   readonly #keys: ReadonlyMap<string, KeyObject>;
 
@@ -40,27 +40,30 @@ export class GrantVerifier {
     return keys.length === other.#keys.size && keys.every((key) => other.trusts(key));
   }
 
-  /** Whether a key, in base64, is one of them. */
+  /** Whether a key, in base64, is trusted. */
   trusts(key: string): boolean {
     return this.#keys.has(key);
   }
 
   /**
-   * What an encoded `SignedGrant` says; throws the reason not to believe it. Takes some tenths of a
-   * millisecond.
+   * Verifies and decodes a `SignedGrant`; throws the reason if it is invalid. Takes a few tenths of
+   * a millisecond.
    */
   open(signed: Uint8Array): EndpointGrant {
     const { key, grant, signature } = SignedGrant.decode(signed);
     const trusted = this.#keys.get(nameOf(key));
-    if (!trusted) throw new Error('its grant is not signed by the managers of today');
+    if (!trusted) throw new Error('its grant is not signed by a current manager key');
     if (!verify(null, Buffer.concat([CONTEXT, grant]), trusted, signature)) {
-      throw new Error('the signature of its grant is wrong');
+      throw new Error('the signature of its grant is invalid');
     }
     return EndpointGrant.decode(grant);
   }
 }
 
-/** What an encoded `SignedGrant` says, for who has it from the managers themselves. */
+/**
+ * Decodes a `SignedGrant` without verifying it. Only for grants received directly from the
+ * managers.
+ */
 export function readGrant(signed: Uint8Array): EndpointGrant {
   return EndpointGrant.decode(SignedGrant.decode(signed).grant);
 }

@@ -6,7 +6,7 @@ type Options = Readonly<Record<string, string>>;
 
 export const ICC_OPTION = 'com.docker.network.bridge.enable_icc';
 export const MASQUERADE_OPTION = 'com.docker.network.bridge.enable_ip_masquerade';
-/** Where ports without an address are published; of either family, whatever its name says. */
+/** The default host address of published ports. May be IPv4 or IPv6, despite the option's name. */
 export const HOST_BINDING_OPTION = 'com.docker.network.bridge.host_binding_ipv4';
 const INHIBIT_OPTION = 'com.docker.network.bridge.inhibit_ipv4';
 const TRUSTED_OPTION = 'com.docker.network.bridge.trusted_host_interfaces';
@@ -17,15 +17,15 @@ const sourceOption = (family: Family) => `com.docker.network.host_ipv${family}`;
 const FAMILIES = [4, 6] as const;
 type Family = (typeof FAMILIES)[number];
 
-/** The words that Docker takes. */
-const YES = ['1', 't', 'T', 'true', 'True', 'TRUE'];
-const NO = ['0', 'f', 'F', 'false', 'False', 'FALSE'];
+/** The boolean spellings that Docker accepts. */
+const TRUE_VALUES = ['1', 't', 'T', 'true', 'True', 'TRUE'];
+const FALSE_VALUES = ['0', 'f', 'F', 'false', 'False', 'FALSE'];
 
 export function isSwitchedOff(options: Options, name: string): boolean {
-  return NO.includes(options[name] ?? '');
+  return FALSE_VALUES.includes(options[name] ?? '');
 }
 
-/** The address of the host with which packets leave a bridge, where one is named. */
+/** The host address that is the source of a bridge's egress traffic, if one is configured. */
 export function sourceAddressOf(options: Options, family: Family): string | undefined {
   const address = options[sourceOption(family)] ?? '';
   const isAddress = isIP(address) === family && !address.includes('%');
@@ -36,7 +36,7 @@ export function sourceAddressOf(options: Options, family: Family): string | unde
 export function bridgeOptionWarnings(options: Options, driver: string): string[] {
   const differs = (name: string, ...defaults: string[]) =>
     !['', ...defaults].includes(options[name] ?? '');
-  const inhibit = [INHIBIT_OPTION].filter((name) => differs(name, ...NO));
+  const inhibit = [INHIBIT_OPTION].filter((name) => differs(name, ...FALSE_VALUES));
   const routing = [
     ...FAMILIES.map(modeOption).filter((name) => differs(name, 'nat')),
     ...[TRUSTED_OPTION].filter((name) => differs(name)),
@@ -52,9 +52,9 @@ export function bridgeOptionWarnings(options: Options, driver: string): string[]
       ),
     ];
   }
-  const icc = [ICC_OPTION].filter((name) => differs(name, ...YES));
+  const icc = [ICC_OPTION].filter((name) => differs(name, ...TRUE_VALUES));
   const others = [
-    ...[MASQUERADE_OPTION].filter((name) => differs(name, ...YES)),
+    ...[MASQUERADE_OPTION].filter((name) => differs(name, ...TRUE_VALUES)),
     ...[HOST_BINDING_OPTION, ...FAMILIES.map(sourceOption)].filter((name) =>
       differs(name, '0.0.0.0'),
     ),
@@ -74,10 +74,13 @@ export function checkBridgeOptions(options: Options): void {
   const check = (name: string, what: string, isValid: (value: string) => boolean) => {
     const value = options[name];
     if (!value || isValid(value)) return;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid option ${name}=${value}: it is ${what}`);
+    throw new SwarmError(
+      'SWM_INVALID_ARGUMENT',
+      `invalid option ${name}=${value}: must be ${what}`,
+    );
   };
   for (const name of [ICC_OPTION, MASQUERADE_OPTION, INHIBIT_OPTION]) {
-    check(name, 'true or false', (value) => [...YES, ...NO].includes(value));
+    check(name, 'true or false', (value) => [...TRUE_VALUES, ...FALSE_VALUES].includes(value));
   }
   check(HOST_BINDING_OPTION, 'an IP address', (value) => isIP(value) !== 0);
   for (const family of FAMILIES) {

@@ -2,32 +2,32 @@ import { isIP } from 'node:net';
 import { SwarmError } from '../errors.ts';
 
 /*
- * What users give and what becomes a line of a container's /etc/hosts or /etc/resolv.conf, a name in
- * DNS, or a path below /proc/sys. Managers check it in specs, and nodes once more when placeholders are
- * filled in. Everything here throws SWM_INVALID_ARGUMENT.
+ * Validates user input that ends up in a container's /etc/hosts or /etc/resolv.conf, in a DNS name,
+ * or in a path under /proc/sys. Managers validate specs, and nodes validate again after template
+ * expansion. All checks throw SWM_INVALID_ARGUMENT.
  */
 
 const WORD = /^[^\s\p{Cc}]+$/u;
 const HOSTNAME_BYTES_MAX = 64;
 const ALIAS_LENGTH_MAX = 253;
-/** Stands for the address under which a container reaches its host. */
+/** Placeholder for the address at which a container reaches its host. */
 const HOST_GATEWAY = 'host-gateway';
 
 const SYSCTL = /^\w+([./][\w@+-]+)+$/;
-/** Those that each container has for itself. */
-const OWN_SYSCTL =
+/** The sysctls that are namespaced per container. */
+const NAMESPACED_SYSCTL =
   /^(net[./]|fs[./]mqueue[./]|kernel[./](msgmax|msgmnb|msgmni|sem|shmall|shmmax|shmmni|shm_rmid_forced|domainname)$)/;
 
 export function checkHostname(name: string): void {
   if (name === '') return;
   if (WORD.test(name) && Buffer.byteLength(name) <= HOSTNAME_BYTES_MAX) return;
   throw invalid(
-    `invalid hostname format: ${JSON.stringify(name)}: it has ${HOSTNAME_BYTES_MAX} bytes at most, ` +
-      'and neither spaces nor control characters',
+    `invalid hostname format: ${JSON.stringify(name)}: must be at most ${HOSTNAME_BYTES_MAX} bytes, ` +
+      'without spaces or control characters',
   );
 }
 
-/** Whether others on a network can find a container under it. */
+/** Whether `text` is a valid network alias. */
 export function isAlias(text: string): boolean {
   return WORD.test(text) && text.length <= ALIAS_LENGTH_MAX;
 }
@@ -35,8 +35,8 @@ export function isAlias(text: string): boolean {
 export function checkAlias(alias: string): void {
   if (isAlias(alias)) return;
   throw invalid(
-    `invalid network alias ${JSON.stringify(alias)}: it has ${ALIAS_LENGTH_MAX} characters at most, ` +
-      'and neither spaces nor control characters',
+    `invalid network alias ${JSON.stringify(alias)}: must be at most ${ALIAS_LENGTH_MAX} characters, ` +
+      'without spaces or control characters',
   );
 }
 
@@ -57,10 +57,10 @@ export function checkDns(dns: {
   }
 }
 
-/** A line for /etc/hosts. */
+/** Validates an entry for /etc/hosts. */
 export function checkExtraHost(name: string, address: string): void {
   if (!WORD.test(name)) {
-    throw invalid(`bad format for add-host: ${JSON.stringify(name)} is not the name of a host`);
+    throw invalid(`bad format for add-host: ${JSON.stringify(name)} is not a valid host name`);
   }
   if (address === HOST_GATEWAY || isIP(address)) return;
   throw invalid(`invalid IP address in add-host: ${JSON.stringify(address)}`);
@@ -68,11 +68,11 @@ export function checkExtraHost(name: string, address: string): void {
 
 export function checkSysctls(sysctls: Readonly<Record<string, string>>): void {
   for (const key of Object.keys(sysctls)) {
-    if (!SYSCTL.test(key)) throw invalid(`${JSON.stringify(key)} is not the name of a sysctl`);
-    if (OWN_SYSCTL.test(key)) continue;
+    if (!SYSCTL.test(key)) throw invalid(`${JSON.stringify(key)} is not a valid sysctl name`);
+    if (NAMESPACED_SYSCTL.test(key)) continue;
     throw invalid(
-      `sysctl '${key}' is not in a separate kernel namespace: a container has its own net.*, ` +
-        'fs.mqueue.*, and those of kernel.* for IPC',
+      `sysctl '${key}' is not in a separate kernel namespace: only net.*, ` +
+        'fs.mqueue.* and the IPC sysctls of kernel.* can be set per container',
     );
   }
 }

@@ -3,37 +3,37 @@ import { isDeviceName } from './network-options.ts';
 
 const NAME_OPTION = 'com.docker.network.endpoint.ifname';
 const SYSCTLS_OPTION = 'com.docker.network.endpoint.sysctls';
-/** The word IFNAME stands for the device, whose name is not known beforehand. */
+/** IFNAME is a placeholder for the interface, whose name is not known in advance. */
 const SYSCTL = /^net\.(ipv4|ipv6|mpls)\.(conf|neigh)\.IFNAME\.(\w+)=(.+)$/i;
-/** The kernel has settings under the first two. */
+/** `all` and `default` are sysctl directories of the kernel. */
 const RESERVED = ['all', 'default', 'lo'];
 
 type Options = Readonly<Record<string, string>>;
 
-/** What a container wants of its device on one network. */
+/** The settings that a container requests for its interface on one network. */
 export interface DeviceSettings {
   readonly ifname?: string;
-  /** As `net/ipv4/conf/IFNAME/forwarding`. */
+  /** Keys look like `net/ipv4/conf/IFNAME/forwarding`. */
   readonly sysctls?: Readonly<Record<string, string>>;
 }
 
-/** Throws SWM_INVALID_ARGUMENT for options of the driver, given with an attachment, that cannot be followed. */
+/** Throws SWM_INVALID_ARGUMENT for invalid driver options of a network attachment. */
 export function checkEndpointOptions(options: Options): void {
   const name = options[NAME_OPTION];
   if (name && !isOwnName(name)) {
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',
-      `invalid option ${NAME_OPTION}=${name}: a device has a name of at most 15 letters, digits and [_.@+-], and not ${RESERVED.join(', ')}`,
+      `invalid option ${NAME_OPTION}=${name}: an interface name has at most 15 letters, digits and [_.@+-], and must not be ${RESERVED.join(', ')}`,
     );
   }
   const wrong = sysctlsIn(options).find((one) => !SYSCTL.test(one));
   if (wrong === undefined) return;
   throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid setting "${wrong}" in ${SYSCTLS_OPTION}`, {
-    hint: 'Write it as net.ipv4.conf.IFNAME.log_martians=1, with the word IFNAME. Other settings are for --sysctl.',
+    hint: 'Write it as net.ipv4.conf.IFNAME.log_martians=1, with the literal word IFNAME. Use --sysctl for other settings.',
   });
 }
 
-/** Leaves out what is invalid: containers and services may be older than the check. */
+/** Skips invalid options: stored containers and services may predate the validation. */
 export function deviceSettings(options: Options): DeviceSettings {
   const ifname = options[NAME_OPTION] ?? '';
   const sysctls = sysctlsIn(options).flatMap((one) => {

@@ -1,21 +1,20 @@
 import { SwarmError } from '../errors.ts';
 
-const WITH_STRINGS = 'an object with strings';
+const STRING_MAP = 'an object with string values';
 /** The largest double that fits an int64. */
 const INTEGER_MAX = 2n ** 63n - 1024n;
 
 /**
- * Reads a JSON object that a client sent, field by field and with the type it must have. As for the
- * engine, `null` is the same as absent and a field's name may be in upper or lower case. Every getter
- * throws SWM_INVALID_ARGUMENT that names the field.
+ * Typed, field-by-field access to a JSON object from a client. As in Docker, `null` equals absent
+ * and field names are case-insensitive. Every getter throws SWM_INVALID_ARGUMENT naming the field.
  */
 export class JsonReader {
   readonly #fields: Readonly<Record<string, unknown>>;
   readonly #path: string;
-  /** From a name in lower case to how the client wrote it, last; undefined in a map. */
+  /** Maps a lower-case field name to the client's last spelling of it; undefined for a map. */
   readonly #spellings: ReadonlyMap<string, string> | undefined;
 
-  /** `isMap`: the names are the user's, and all differ. */
+  /** `isMap`: the keys are user-defined and case-sensitive. */
   constructor(fields: Readonly<Record<string, unknown>>, path = '', { isMap = false } = {}) {
     this.#fields = fields;
     this.#path = path;
@@ -24,7 +23,7 @@ export class JsonReader {
       : new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
   }
 
-  /** As the client wrote them. */
+  /** The field names in the client's spelling. */
   get names(): string[] {
     return Object.keys(this.#fields);
   }
@@ -33,7 +32,7 @@ export class JsonReader {
     return this.value(key) !== undefined;
   }
 
-  /** Of whatever type. */
+  /** The raw value, of any type. */
   value(key: string): unknown {
     const name = this.#spellings ? (this.#spellings.get(key.toLowerCase()) ?? '') : key;
     return Object.hasOwn(this.#fields, name) ? (this.#fields[name] ?? undefined) : undefined;
@@ -74,14 +73,14 @@ export class JsonReader {
     return this.#fail(key, 'an integer', value);
   }
 
-  /** An integer from 0 up. */
+  /** A non-negative integer. */
   count(key: string): number {
     return this.optionalCount(key) ?? 0;
   }
 
   optionalCount(key: string): number | undefined {
     const value = this.optionalInteger(key);
-    if (value !== undefined && value < 0) return this.#fail(key, 'an integer from 0 up', value);
+    if (value !== undefined && value < 0) return this.#fail(key, 'a non-negative integer', value);
     return value;
   }
 
@@ -99,7 +98,7 @@ export class JsonReader {
     });
   }
 
-  /** As `strings`, and a single string is a list of one. */
+  /** Like `strings`, but also accepts a single string. */
   words(key: string): string[] {
     const value = this.value(key);
     return typeof value === 'string' ? [value] : this.strings(key);
@@ -109,12 +108,12 @@ export class JsonReader {
     const map = this.map(key);
     const pairs = map.names.map((name) => {
       const value = map.value(name);
-      return [name, typeof value === 'string' ? value : this.#fail(key, WITH_STRINGS, value)];
+      return [name, typeof value === 'string' ? value : this.#fail(key, STRING_MAP, value)];
     });
     return Object.fromEntries(pairs);
   }
 
-  /** An object whose names are the user's, empty when it is absent. */
+  /** An object with user-defined keys; empty when absent. */
   map(key: string): JsonReader {
     const value = this.value(key) ?? {};
     return new JsonReader(this.#object(key, value), `${this.#path}${key}.`, { isMap: true });
@@ -129,7 +128,7 @@ export class JsonReader {
     return this.#list(key).map((item, i) => this.#reader(key, item, `${key}[${i}]`));
   }
 
-  /** Base 64. */
+  /** Decodes base64. */
   bytes(key: string): Buffer {
     const text = this.string(key);
     if (!/^[A-Za-z0-9+/\s]*(={1,2}\s*)?$/.test(text)) this.#fail(key, 'base 64', text);

@@ -7,50 +7,50 @@ import {
 } from './bridge-options.ts';
 
 export const DEVICE_OPTION = 'com.docker.network.bridge.name';
-/** What the devices of containers on this network are called, before their number. */
+/** The name prefix of container interfaces on this network; a number follows it. */
 const PREFIX_OPTION = 'com.docker.network.container_iface_prefix';
 export const MTU_OPTION = 'com.docker.network.driver.mtu';
-/** Of a service's attachment to a network: the virtual address that it is to have there. */
+/** An option of a service's network attachment: the VIP requested on that network. */
 export const VIP_OPTION = 'swarm.virtual-ip';
-/** How the balancers of an overlay choose a task: in turn, or by the client's address. */
+/** How an overlay's load balancers choose a task: round robin or source hash. */
 export const SCHEDULER_OPTION = 'swarm.balancer.scheduler';
 const ENCRYPTED_OPTION = 'encrypted';
-/** Its value; ESP has none, as Docker's. */
+/** The option's value for WireGuard. ESP needs no value, as in Docker. */
 const WIREGUARD = 'wireguard';
 const OVERLAYS_ONLY = 'it applies to overlay networks only';
 
-/** What fits the length field of IP. */
+/** The maximum of the IP length field. */
 const MTU_MAX = 65_535;
 export const IPV4_MTU_MIN = 68;
-/** Bytes of a packet; a device for smaller ones has no IPv6. */
+/** In bytes. The kernel disables IPv6 on an interface with a smaller MTU. */
 export const IPV6_MTU_MIN = 1280;
 const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.@+-]{0,14}$/;
 
 /**
- * Whether a network device may have this name. The kernel allows more; but a quote, a blank or a wildcard
- * would mean something else in a firewall rule, and a slash in a path.
+ * Whether this is an acceptable interface name. Stricter than the kernel: quotes, spaces and
+ * wildcards are special in firewall rules, and slashes in paths.
  */
 export function isDeviceName(name: string): boolean {
   return DEVICE.test(name);
 }
 
-/** `eth`, unless the network names another that leaves room for two digits. */
+/** `eth`, unless the network sets a valid prefix that leaves space for two digits. */
 export function devicePrefixOf(options: Readonly<Record<string, string>>): string {
   const prefix = options[PREFIX_OPTION];
   return prefix && isDeviceName(`${prefix}00`) ? prefix : 'eth';
 }
 
-/** What a kernel can encrypt packets between nodes with. */
+/** The kernel mechanisms that can encrypt traffic between nodes. */
 export type Encryption = 'esp' | 'wireguard';
 
-/** By what nodes encrypt what they send each other on an overlay with these options, if they do. */
+/** The encryption of an overlay with these options; undefined if it is unencrypted. */
 export function encryptionOf(options: Readonly<Record<string, string>>): Encryption | undefined {
   const { [ENCRYPTED_OPTION]: encrypted } = options;
   if (encrypted === undefined) return undefined;
   return encrypted === WIREGUARD ? 'wireguard' : 'esp';
 }
 
-/** Throws SWM_INVALID_ARGUMENT for options of a network that no node could follow. */
+/** Throws SWM_INVALID_ARGUMENT for network options that no node could apply. */
 export function checkNetworkOptions(
   options: Readonly<Record<string, string>>,
   { ipv6 = false, driver = 'overlay' } = {},
@@ -59,13 +59,13 @@ export function checkNetworkOptions(
   if (driver === 'bridge') checkBridgeOptions(options);
   if (driver === 'bridge' && device && !isDeviceName(device)) {
     throw invalid(
-      `invalid bridge name ${JSON.stringify(device)}: it has 15 characters at most, of which the ` +
-        'first is one of [a-zA-Z0-9_] and the others of [a-zA-Z0-9_.@+-]',
+      `invalid bridge name ${JSON.stringify(device)}: must be at most 15 characters, the ` +
+        'first from [a-zA-Z0-9_] and the rest from [a-zA-Z0-9_.@+-]',
     );
   }
   const min = ipv6 ? IPV6_MTU_MIN : IPV4_MTU_MIN;
   const isMtu = /^\d+$/.test(mtu) && Number(mtu) >= min && Number(mtu) <= MTU_MAX;
-  // 0 is the default, as none is.
+  // 0 selects the default, like an absent option.
   if (mtu && mtu !== '0' && !isMtu) {
     throw invalid(
       `invalid ${MTU_OPTION} ${JSON.stringify(mtu)}: must be between ${min} and ${MTU_MAX}${ipv6 ? ' for IPv6' : ''}`,
@@ -105,7 +105,7 @@ export function networkOptionWarnings(
   if (encrypted !== 'true' && encrypted !== WIREGUARD) {
     warnings.push(
       `option ${ENCRYPTED_OPTION}=${encrypted} turns encryption on (ESP): as in Docker, the option ` +
-        'counts whatever its value. Omit it for an unencrypted network',
+        'applies regardless of its value. Omit it for an unencrypted network',
     );
   }
   return warnings;

@@ -1,9 +1,9 @@
 /**
- * How far the image of a task is. It travels in the message of the task's status, where every client of
- * Docker's API shows it: `preparing (212 of 480 MB, from <node id>)`.
+ * The progress of a task's image pull. It is carried in the task status message, where every Docker
+ * API client shows it: `preparing (212 of 480 MB, from <node id>)`.
  */
 export interface PullProgress {
-  /** In bytes; a message has them to the megabyte. */
+  /** In bytes; the message rounds to megabytes. */
   readonly current: number;
   readonly total: number;
   /** The id of a node; undefined for the registry. */

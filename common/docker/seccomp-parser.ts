@@ -21,13 +21,13 @@ const FLAG = {
   wanted: 'a flag, e.g. SECCOMP_FILTER_FLAG_LOG',
 };
 const CAPABILITY = { pattern: /^CAP_[A-Z_]+$/, wanted: 'a capability, e.g. CAP_SYS_ADMIN' };
-const KERNEL = { pattern: /^\d{1,3}\.\d{1,3}$/, wanted: 'a version of the kernel, e.g. 4.8' };
+const KERNEL = { pattern: /^\d{1,3}\.\d{1,3}$/, wanted: 'a kernel version, e.g. 4.8' };
 const ERRNO_MAX = 4095;
 const ARGUMENT_MAX = 5;
 
 /**
- * Reads a seccomp profile in Docker's format. Throws SWM_INVALID_ARGUMENT that names the part that is
- * not understood: it may be the one that protects.
+ * Parses a seccomp profile in Docker's format. Throws SWM_INVALID_ARGUMENT naming any part that is
+ * not understood, because ignoring it could weaken the filter.
  */
 export function parseSeccompProfile(text: string): SeccompProfile {
   checkLimit(ENGINE_LIMITS.seccompProfile, 'seccomp profile', text.length);
@@ -48,7 +48,7 @@ function profileOf(json = new JsonReader({})): SeccompProfile {
     subArchitectures: words(family, 'subArchitectures', ARCHITECTURE),
   }));
   if (architectures.length > 0 && archMap.length > 0) {
-    json.fail('architectures', 'left out where there is an archMap');
+    json.fail('architectures', 'omitted when archMap is set');
   }
   const listenerPath = json.string('listenerPath');
   const listenerMetadata = json.string('listenerMetadata');
@@ -69,8 +69,8 @@ function profileOf(json = new JsonReader({})): SeccompProfile {
 
 function ruleOf(json: JsonReader): SeccompRule {
   const names = json.strings('names');
-  const name = json.string('name'); // Old profiles have a rule for each call.
-  if (names.length > 0 === (name !== '')) json.fail('names', 'given, or else a name');
+  const name = json.string('name'); // Old profiles have one rule per system call.
+  if (names.length > 0 === (name !== '')) json.fail('names', 'set if and only if name is not');
   const args = json.objects('args').map((arg) => ({
     index: within(arg, 'index', ARGUMENT_MAX),
     value: within(arg, 'value', Number.MAX_SAFE_INTEGER),

@@ -1,10 +1,10 @@
-/** What runc makes a filter of. */
+/** The OCI seccomp configuration, which runc compiles to a filter. */
 export interface OciSeccomp {
   defaultAction: string;
   defaultErrnoRet?: number;
   architectures?: string[];
   flags?: string[];
-  /** A socket that decides on calls with SCMP_ACT_NOTIFY. */
+  /** The socket of the agent that handles SCMP_ACT_NOTIFY system calls. */
   listenerPath?: string;
   listenerMetadata?: string;
   syscalls: {
@@ -15,9 +15,9 @@ export interface OciSeccomp {
   }[];
 }
 
-/** A profile in Docker's format: OCI's, with rules that count only in some containers. */
+/** A profile in Docker's format: the OCI format plus conditional rules. */
 export interface SeccompProfile extends Omit<OciSeccomp, 'syscalls'> {
-  /** Those of the machine's own architecture are used. */
+  /** Only the entry for the host's architecture is used. */
   archMap?: { architecture: string; subArchitectures: string[] }[];
   syscalls: SeccompRule[];
 }
@@ -27,10 +27,10 @@ export type SeccompRule = OciSeccomp['syscalls'][number] & {
   excludes?: SeccompCondition;
 };
 
-/** `includes` asks for all of it, `excludes` for any. */
+/** `includes` requires all of the conditions; `excludes` matches on any. */
 export interface SeccompCondition {
   caps?: string[];
-  /** As Docker writes them: amd64, arm64, … */
+  /** In Docker's spelling: amd64, arm64, … */
   arches?: string[];
   /** `4.8` */
   minKernel?: string;

@@ -10,7 +10,7 @@ import {
 
 export { Budget, type TemplateFunction } from '../go-template/index.ts';
 
-/** What the placeholders of a service spec may refer to. */
+/** The data available to the templates of a service spec. */
 export interface TaskFacts {
   readonly Service: {
     readonly ID: string;
@@ -26,7 +26,7 @@ export interface TaskFacts {
 }
 
 export interface TemplateScope {
-  /** What `.` is: `TaskFacts`, or a part of them. */
+  /** The value of `.`: `TaskFacts`, or a part of it. */
   readonly data: unknown;
   /** Shared by all templates of one task. */
   readonly budget: Budget;
@@ -39,18 +39,18 @@ export interface TemplateScope {
  */
 export function expandTemplate(text: string, scope: TemplateScope): string {
   if (!text.includes('{{')) return text;
-  return refusing(text, () => compile(text, scope).render(scope.data, scope.budget));
+  return withTemplateErrors(text, () => compile(text, scope).render(scope.data, scope.budget));
 }
 
 /**
- * Throws SWM_INVALID_ARGUMENT for the data of a secret or config that is no template, or is over a limit
- * even with empty input. Other errors depend on the service that uses it.
+ * Throws SWM_INVALID_ARGUMENT if the data of a secret or config is not a valid template, or exceeds
+ * a limit even with empty input. Other errors depend on the service that uses it.
  */
 export function checkTemplate(text: string): void {
   const empty = () => '';
   const functions = { secret: empty, config: empty, env: empty };
   const scope = { ...sampleScope({ name: 'service', labels: {} }), functions };
-  refusing(text, () => {
+  withTemplateErrors(text, () => {
     const template = compile(text, scope);
     try {
       template.render(scope.data, scope.budget);
@@ -60,7 +60,7 @@ export function checkTemplate(text: string): void {
   });
 }
 
-/** A task that has a value for everything, for trying templates before there is a real one. */
+/** A sample task with every field set, to validate templates before a real task exists. */
 export function sampleScope(service: {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -78,15 +78,18 @@ export function sampleScope(service: {
 }
 
 function compile(text: string, { budget, functions }: TemplateScope): Template {
-  // `join SEPARATOR ITEM…`: not as in the formats of the command line, where the list comes first.
+  // `join SEPARATOR ITEM…`. This differs from the CLI's `--format`, where the list comes first.
   const join: TemplateFunction = (separator, ...items) => joinItems(items, `${separator}`, budget);
   return new Template(text, { functions: { join, index, ...functions } }, budget);
 }
 
 const SHOWN_LENGTH = 80;
 
-/** What a function throws at a value that is none of its kind is the template's fault too. */
-function refusing<T>(text: string, action: () => T): T {
+/**
+ * Reports every error as an invalid template, including a function's error on a wrongly typed
+ * value.
+ */
+function withTemplateErrors<T>(text: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
@@ -98,6 +101,6 @@ function refusing<T>(text: string, action: () => T): T {
   }
 }
 
-/** `index MAP KEY…`: a key that is not there is the empty string, as in a map of strings. */
+/** `index MAP KEY…`. A missing key yields the empty string, as in a Go map of strings. */
 const index: TemplateFunction = (map, ...keys) =>
   keys.reduce<unknown>((item, key) => memberOf(item, `${key}`) ?? '', map);

@@ -1,13 +1,16 @@
-/** Counters since the start of whom they are of, and the memory that is used now. Two of them make rates. */
+/**
+ * Cumulative counters since the container or node started, and current memory usage. Rates are
+ * computed from two samples.
+ */
 export interface Usage {
-  /** By a clock that never goes back while the machine runs, and knows nothing of restarts of the daemon. */
+  /** Monotonic time since boot; unaffected by daemon restarts. */
   readonly atSeconds: number;
   readonly cpuSeconds: number;
-  /** Without the file cache that the kernel can drop at any time. */
+  /** Excludes the page cache that the kernel can reclaim at any time. */
   readonly memoryBytes: number;
   readonly receivedBytes: number;
   readonly sentBytes: number;
-  /** From and to disks. */
+  /** Disk I/O. */
   readonly readBytes: number;
   readonly writtenBytes: number;
 }
@@ -15,26 +18,26 @@ export interface Usage {
 export interface ContainerUsage extends Usage {
   readonly id: string;
   readonly name: string;
-  /** 0 is none. */
+  /** 0 means no limit. */
   readonly memoryLimitBytes: number;
   readonly processes: number;
-  /** Whose container it is; undefined for one that somebody started by hand. */
+  /** The task that owns the container; undefined for a standalone container. */
   readonly task?: TaskOfContainer | undefined;
 }
 
 export interface TaskOfContainer {
   readonly id: string;
-  /** '' for a service that each node has a task of. */
+  /** '' for a global service. */
   readonly slot: string;
   readonly serviceId: string;
   readonly service: string;
 }
 
-/** One reading of a node and all containers that run on it. */
+/** One sample of a node and all its running containers. */
 export interface NodeUsage extends Usage {
   readonly cpus: number;
   readonly memorySizeBytes: number;
-  /** Of the file system that has the state folder. */
+  /** Of the file system that holds the state directory. */
   readonly diskUsedBytes: number;
   readonly diskSizeBytes: number;
   readonly containers: readonly ContainerUsage[];

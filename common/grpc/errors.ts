@@ -10,7 +10,7 @@ import {
 const CODE_KEY = 'swm-code';
 const HINT_KEY = 'swm-hint-bin';
 
-/** What a gRPC handler passes to its callback so that the caller gets the same `SwarmError` back. */
+/** Converts an error for a gRPC handler's callback, so that the caller gets the same `SwarmError`. */
 export function toServiceError(error: unknown): Partial<ServiceError> {
   const known = error instanceof SwarmError;
   const metadata = new Metadata();
@@ -35,7 +35,7 @@ export function fromServiceError(error: unknown): SwarmError {
   return new SwarmError(codeOfStatus(failure.code), message, { cause: error });
 }
 
-/** A `SwarmError` as a peer told it; SWM_INTERNAL when its code is none of the catalogue's. */
+/** Rebuilds a `SwarmError` reported by a peer; SWM_INTERNAL if its code is not in the catalogue. */
 export function errorOfCode(
   code: string,
   message: string,
@@ -47,8 +47,8 @@ export function errorOfCode(
 }
 
 /**
- * Whether the call that failed with this error of `fromServiceError` found no connection, as opposed to
- * one that lost it. The server has then not seen it. False when it is the server that says so of a
+ * Whether this error of `fromServiceError` means that the call never got a connection, as opposed
+ * to losing one. The server has then not seen the call. False if the server itself reports a failed
  * connection of its own.
  */
 export function neverConnected(error: unknown): boolean {
@@ -57,19 +57,19 @@ export function neverConnected(error: unknown): boolean {
   return failure !== undefined && codeOf(failure) === undefined;
 }
 
-/** Whether a handler gave this error of a call, and not the connection to it. */
+/** Whether the error came from the server's handler rather than from the transport. */
 export function isFromHandler(failure: Partial<ServiceError>): boolean {
   return codeOf(failure) !== undefined;
 }
 
 const NOT_CONNECTED = /^No connection (to |established)/;
 
-/** The code that the handler of the server gave; undefined when no handler was reached. */
+/** The error code set by the server's handler; undefined if no handler was reached. */
 function codeOf(failure: Partial<ServiceError>): string | undefined {
   return failure.metadata?.get?.(CODE_KEY)[0]?.toString();
 }
 
-// The words of grpc-js, and of Node in them.
+// Error texts of grpc-js, and of Node.js embedded in them.
 const NO_CONNECTION =
   /^No connection established\. Last error: (?:Error: )?(.*)\. Resolution note:/s;
 const NO_NAME = /^Name resolution failed for target (?:dns:)?(.*)$/;
@@ -78,12 +78,12 @@ const REASONS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   ECONNREFUSED: 'connection refused',
   EHOSTUNREACH: 'no route to host',
-  ENOENT: 'there is no such socket',
+  ENOENT: 'no such socket',
   ENETUNREACH: 'network is unreachable',
   ETIMEDOUT: 'timed out',
 };
 
-/** Frequent errors of grpc-js in words for people; all others as they are. */
+/** Rewrites common grpc-js errors in readable form; leaves others unchanged. */
 function plainText(details: string): string {
   const unresolved = NO_NAME.exec(details);
   if (unresolved) return `No connection to ${unresolved[1]}: its name cannot be resolved`;

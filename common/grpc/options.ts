@@ -1,7 +1,7 @@
-/** What every gRPC channel and server of ours has. */
+/** Options shared by all gRPC channels and servers. */
 export const GRPC_OPTIONS = {
-  // `https_proxy` is a machine's way to the internet. Nodes reach each other without it.
+  // `https_proxy` is for internet access; nodes connect to each other directly.
   'grpc.enable_http_proxy': 0,
-  // Statistics of each call, which nobody reads.
+  // Per-call statistics are not used.
   'grpc.enable_channelz': 0,
 } as const;

@@ -7,7 +7,7 @@ import type {
 } from '@grpc/grpc-js';
 import { fromServiceError, toServiceError } from './errors.ts';
 
-/** A unary handler from an async function; what it throws reaches the caller as a `SwarmError`. */
+/** A unary handler from an async function; thrown errors reach the caller as a `SwarmError`. */
 export function unaryHandler<Q, R>(
   handle: (call: ServerUnaryCall<Q, R>) => Promise<R>,
 ): handleUnaryCall<Q, R> {
@@ -20,8 +20,9 @@ export function unaryHandler<Q, R>(
 }
 
 /**
- * A server-streaming handler from an async generator. The signal is aborted when the client goes
- * away; the generator is asked for the next message only when the last one has left.
+ * A server-streaming handler from an async generator. The signal is aborted when the client
+ * disconnects. Applies backpressure: the next message is requested only after the last one was
+ * sent.
  */
 export function streamHandler<Q, R>(
   produce: (call: ServerWritableStream<Q, R>, signal: AbortSignal) => AsyncIterable<R>,
@@ -59,13 +60,16 @@ function drained(call: ServerWritableStream<unknown, unknown>, signal: AbortSign
   });
 }
 
-/** Reads a client's stream to its end; failures are thrown as `SwarmError`, abort as its reason. */
+/**
+ * Reads a client-side stream to its end. Throws failures as `SwarmError`, and the signal's reason
+ * on abort.
+ */
 export async function* readStream<R>(
   call: ClientReadableStream<R>,
   signal: AbortSignal,
 ): AsyncGenerator<R> {
   const cancel = () => call.cancel();
-  // A cancelled call may still emit its error after the loop below has gone.
+  // A cancelled call may still emit its error after the loop below has ended.
   call.on('error', () => undefined);
   signal.addEventListener('abort', cancel, { once: true });
   try {

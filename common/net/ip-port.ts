@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 
-/** `1.2.3.4:7946` or `[2001:db8::1]:7946` taken apart; undefined for everything else, names too. */
+/** Parses `1.2.3.4:7946` or `[2001:db8::1]:7946`; undefined for anything else, including host names. */
 export function parseIpPort(text: string): { ip: string; port: number } | undefined {
   const match = /^(?:\[([0-9a-f:.]+)\]|([0-9.]+)):([0-9]{1,5})$/i.exec(text);
   const ip = match?.[1] ?? match?.[2] ?? '';
@@ -9,13 +9,13 @@ export function parseIpPort(text: string): { ip: string; port: number } | undefi
   return port >= 1 && port <= 65_535 ? { ip, port } : undefined;
 }
 
-/** `host:port` without its port, and without the brackets of IPv6; '' for ''. */
+/** The host of `host:port`, without IPv6 brackets; '' for ''. */
 export function hostOf(address: string): string {
   const end = address.lastIndexOf(':');
   return (end < 0 ? address : address.slice(0, end)).replace(/^\[|\]$/g, '');
 }
 
-/** The other way round. */
+/** Joins an address and a port, with brackets for IPv6. */
 export function withPort(ip: string, port: number): string {
   return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
 }

@@ -2,22 +2,22 @@ import { errorMessage, SwarmError } from '../errors.ts';
 
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'another process already listens there',
-  EADDRNOTAVAIL: 'this machine has no such address',
-  EACCES: 'permission denied, or there is no such directory',
+  EADDRNOTAVAIL: 'the address is not assigned to this host',
+  EACCES: 'permission denied, or the directory does not exist',
 };
 
 export interface ListenFailure {
-  /** Who cannot listen, as the message begins. */
+  /** The component that failed to listen; it starts the message. */
   readonly who?: string;
-  /** The option that says where. */
+  /** The option that sets the address. */
   readonly option: string;
-  /** What the other process may be, as a question. */
+  /** A guess at the conflicting process, phrased as a question. */
   readonly suspect?: string;
 }
 
 /**
- * SWM_FAILED_PRECONDITION for a socket that could not be opened at `where`. Libraries wrap what the
- * kernel said in many lines, so that its code is looked for in their text.
+ * SWM_FAILED_PRECONDITION for a failure to listen on `where`. Libraries wrap the kernel's error in
+ * multi-line messages, so the errno name is searched for in the text.
  */
 export function listenError(
   where: string,
@@ -27,10 +27,10 @@ export function listenError(
   const text = errorMessage(cause);
   const code = Object.keys(REASONS).find((known) => text.includes(known)) ?? '';
   const reason = REASONS[code] ?? text.split('\n', 1)[0];
-  const doubt = suspect ? ` (${suspect})` : '';
+  const guess = suspect ? ` (${suspect})` : '';
   const hint =
     code === 'EADDRINUSE'
-      ? `Stop the other process${doubt}, or choose another ${option}.`
+      ? `Stop the other process${guess}, or choose another ${option}.`
       : `Choose another ${option}.`;
   const message = `${who ? `${who} ` : ''}cannot listen on ${where}: ${reason}`;
   return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint, cause });

@@ -4,62 +4,71 @@ import { PortConfig_PublishMode as Mode, type PortConfig } from '../../proto/gen
 import { isDeviceName } from '../docker/network-options.ts';
 import { canonicalIpv6 } from './dual-stack.ts';
 
-/** Published by every node, and not only by those with a task. */
+/** Whether the port is published on every node, not only on those that run a task. */
 export function isIngressPort({ publishMode }: Pick<PortConfig, 'publishMode'>): boolean {
   return publishMode === Mode.INGRESS || publishMode === Mode.INGRESS_ON;
 }
 
 /**
- * The addresses, and interfaces with all of theirs, that a node publishes the port on; undefined when
- * on every address.
+ * The addresses and interfaces (with all their addresses) on which a node publishes the port;
+ * undefined for all addresses.
  */
 export function bindTargetsOf({ publishMode, on }: PortConfig): readonly string[] | undefined {
-  const isEverywhere = publishMode === Mode.INGRESS || publishMode === Mode.HOST;
-  return isEverywhere ? undefined : (on?.names ?? []);
+  const bindsAllAddresses = publishMode === Mode.INGRESS || publishMode === Mode.HOST;
+  return bindsAllAddresses ? undefined : (on?.names ?? []);
 }
 
-/** The port on other places: see `bindTargetsOf`. */
-export function publishedOn(port: PortConfig, places: readonly string[] | undefined): PortConfig {
+/** A copy of the port with other bind targets: see `bindTargetsOf`. */
+export function publishedOn(port: PortConfig, targets: readonly string[] | undefined): PortConfig {
   const isIngress = isIngressPort(port);
-  if (!places) {
+  if (!targets) {
     return { ...port, publishMode: isIngress ? Mode.INGRESS : Mode.HOST, on: undefined };
   }
   const publishMode = isIngress ? Mode.INGRESS_ON : Mode.HOST_ON;
-  return { ...port, publishMode, on: { names: places.map(canonicalBindTarget) } };
+  return { ...port, publishMode, on: { names: targets.map(canonicalBindTarget) } };
 }
 
-/** As the nodes tell each other of an ingress port. */
+/** The gossip representation of an ingress port. */
 export function toGossipPort(port: PortConfig): GossipPort {
   const { name, protocol, targetPort, publishedPort } = port;
   const { preferLocal = false, proxyProtocol = 0 } = port;
   const on = [...(bindTargetsOf(port) ?? [])];
-  const wishes = { snat: false, on, preferLocal, proxyProtocol };
-  return { name, protocol, targetPort, publishedPort, ...wishes };
+  const options = { snat: false, on, preferLocal, proxyProtocol };
+  return { name, protocol, targetPort, publishedPort, ...options };
 }
 
-/** An address has one text, so that places can be compared. What is no address stays as it is. */
+/** Canonicalizes an IPv6 address, so that bind targets can be compared. Other names are unchanged. */
 export function canonicalBindTarget(name: string): string {
   return isIPv6(name) && !name.includes('%') ? canonicalIpv6(name) : name;
 }
 
-/** Of IPv6: nobody's, IPv4 in disguise, those of one link, from which nothing is forwarded, and groups. */
-const NO_PLACE = /^::$|^::ffff:|^fe[89ab].:|^ff..:|%/;
+/**
+ * IPv6 addresses that cannot be bind targets: unspecified, IPv4-mapped, link-local or zoned (never
+ * forwarded), and multicast.
+ */
+const UNBINDABLE_IPV6 = /^::$|^::ffff:|^fe[89ab].:|^ff..:|%/;
 
-/** An address that a node may have and lead on from, or the name of an interface: one with a letter. */
+/**
+ * Whether this is an address that a node can own and forward from, or an interface name (which must
+ * contain a letter).
+ */
 export function isBindTarget(name: string): boolean {
   if (isIPv4(name)) return name !== '0.0.0.0';
-  if (isIPv6(name)) return name === canonicalBindTarget(name) && !NO_PLACE.test(name);
+  if (isIPv6(name)) return name === canonicalBindTarget(name) && !UNBINDABLE_IPV6.test(name);
   return isDeviceName(name) && /[a-z]/i.test(name);
 }
 
-/** Whether ports with one number may meet on an address: which interface has it, only the nodes know. */
+/**
+ * Whether two ports with the same number could share an address. Only the nodes know which
+ * addresses an interface has.
+ */
 export function mayConflict(one: PortConfig, other: PortConfig): boolean {
   const [some, others] = [bindTargetsOf(one), bindTargetsOf(other)];
   if (!some || !others) return true;
   return some.some((a) => others.some((b) => a === b || isAddress(a) !== isAddress(b)));
 }
 
-/** And not an interface. */
-export function isAddress(place: string): boolean {
-  return isIP(place) !== 0;
+/** Whether a bind target is an address rather than an interface name. */
+export function isAddress(target: string): boolean {
+  return isIP(target) !== 0;
 }

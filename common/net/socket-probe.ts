@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 
-/** Whether a process listens on the Unix socket `path`, also one too busy to accept (EAGAIN). */
+/** Whether a process listens on the Unix socket `path`, even if its backlog is full (EAGAIN). */
 export function isSocketListening(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path);

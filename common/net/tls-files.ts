@@ -1,14 +1,14 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 
-/** The files that `--tlscacert`, `--tlscert` and `--tlskey` name, of the daemon and of its client. */
+/** The paths given by `--tlscacert`, `--tlscert` and `--tlskey`, for the daemon or the client. */
 export interface TlsFlags {
   readonly tlscacert?: string | undefined;
   readonly tlscert?: string | undefined;
   readonly tlskey?: string | undefined;
 }
 
-/** What is in them, as PEM. Each side proves who it is, and checks the other one against `ca`. */
+/** The PEM contents of those files, for mutual TLS: each side verifies its peer against `ca`. */
 export interface TlsIdentity {
   readonly ca: string;
   readonly cert: string;
@@ -18,12 +18,12 @@ export interface TlsIdentity {
 const EXAMPLES = { tlscacert: 'ca.pem', tlscert: 'cert.pem', tlskey: 'key.pem' } as const;
 type Flag = keyof typeof EXAMPLES;
 const ALL = Object.keys(EXAMPLES) as Flag[];
-const READABLE_BY_ALL = 0o004;
+const WORLD_READABLE = 0o004;
 
 /**
- * Undefined without any of the flags. Throws an Error with what to do about it when one of them is
- * missing, when a file is not what its flag says, and when every user of this machine can read the key.
- * `command` is the beginning of the command line, for the message.
+ * Undefined if none of the flags is set. Throws an Error with a remedy if a flag is missing, a file
+ * has the wrong content, or the key is world-readable. `command` is the start of the command line,
+ * for the message.
  */
 export function readTlsFiles(flags: TlsFlags, command: string): TlsIdentity | undefined {
   const missing = ALL.filter((flag) => !flags[flag]);
@@ -31,7 +31,7 @@ export function readTlsFiles(flags: TlsFlags, command: string): TlsIdentity | un
   if (missing.length > 0) {
     const names = missing.map((flag) => `--${flag}`).join(' and ');
     throw new Error(
-      `${names} ${missing.length > 1 ? 'are' : 'is'} missing: without all three flags one side would trust anybody. The complete line: ${withTls(command, flags)}`,
+      `${names} ${missing.length > 1 ? 'are' : 'is'} missing: mutual TLS requires all three flags. Full command: ${withTls(command, flags)}`,
     );
   }
   const ca = read(flags, 'tlscacert');
@@ -42,7 +42,7 @@ export function readTlsFiles(flags: TlsFlags, command: string): TlsIdentity | un
   return { ca, cert, key };
 }
 
-/** The command line with all three flags: those that are given, and examples. */
+/** The command line with all three flags, using example values for the missing ones. */
 export function withTls(command: string, flags: TlsFlags = {}): string {
   return [command, ...ALL.map((flag) => `--${flag} ${flags[flag] || EXAMPLES[flag]}`)].join(' ');
 }
@@ -53,34 +53,34 @@ function read(flags: TlsFlags, flag: Flag): string {
     return readFileSync(path, 'utf8');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw fault(flags, flag, code === 'ENOENT' ? 'there is no such file' : message);
+    throw flagError(flags, flag, code === 'ENOENT' ? 'there is no such file' : message);
   }
 }
 
-/** An empty file of authorities would be no restriction: Node then trusts those of the whole world. */
+/** An empty CA file must be refused: Node.js would fall back to the public root CAs. */
 function certificateIn(pem: string, flags: TlsFlags, flag: Flag): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch {
-    throw fault(flags, flag, 'there is no certificate (PEM) in it');
+    throw flagError(flags, flag, 'the file contains no PEM certificate');
   }
 }
 
 function checkKey(pem: string, certificate: X509Certificate, flags: TlsFlags): void {
   const path = flags.tlskey as string;
-  if (statSync(path).mode & READABLE_BY_ALL) {
-    const text = `every user of this machine can read it, and pass for its owner. Change that: chmod 600 ${path}`;
-    throw fault(flags, 'tlskey', text);
+  if (statSync(path).mode & WORLD_READABLE) {
+    const text = `the key is world-readable, so any local user can impersonate its owner. Run: chmod 600 ${path}`;
+    throw flagError(flags, 'tlskey', text);
   }
   let fits: boolean;
   try {
     fits = certificate.checkPrivateKey(createPrivateKey(pem));
   } catch {
-    throw fault(flags, 'tlskey', 'there is no private key (PEM, without a password) in it');
+    throw flagError(flags, 'tlskey', 'the file contains no unencrypted PEM private key');
   }
-  if (!fits) throw fault(flags, 'tlskey', `it is not the key of --tlscert ${flags.tlscert}`);
+  if (!fits) throw flagError(flags, 'tlskey', `it is not the key of --tlscert ${flags.tlscert}`);
 }
 
-function fault(flags: TlsFlags, flag: Flag, text: string): Error {
+function flagError(flags: TlsFlags, flag: Flag, text: string): Error {
   return new Error(`--${flag} ${flags[flag]}: ${text}`);
 }

@@ -2,28 +2,28 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { statFields } from './process-stat.ts';
 
-/** What the kernel calls nice: thirty times the share of others, where there is too little for all. */
+/** The nice value: about 30 times the CPU share of a normal process under contention. */
 const RAISED = -15;
 const NORMAL = 0;
 
 let isRaised = false;
 
 /**
- * Puts this process before others when there is more to do than there are processors: a manager that waits
- * for one cannot answer the other managers, and a node none of them. Without the right to do so nothing
- * changes.
+ * Raises the CPU priority of this process: under contention, a starved manager cannot answer the
+ * other managers, nor a node any manager. Does nothing without the required privilege.
  */
 export function raisePriority(): void {
   try {
     setPriority(RAISED);
     isRaised = true;
-    // On Linux each thread has its own; those to come have that of the thread that starts them.
+    // On Linux the nice value is per thread; new threads inherit it from their creator.
     for (const thread of readdirSync('/proc/self/task')) raiseThread(Number(thread));
-    // Where the kernel shares the processors between sessions first, this is what counts. A daemon that is
-    // started by hand is in the session of a shell, with whatever else runs there.
+    // With autogroup scheduling the kernel divides CPU time between sessions first, so the
+    // session's nice value decides. A daemon started by hand shares its shell's session with other
+    // processes.
     if (leadsSession()) writeFileSync('/proc/self/autogroup', String(RAISED));
   } catch {
-    // Not allowed, or a kernel without sessions in mind.
+    // Not permitted, or a kernel without autogroups.
   }
 }
 
@@ -37,11 +37,11 @@ function raiseThread(id: number): void {
   try {
     setPriority(id, RAISED);
   } catch {
-    // It has ended.
+    // The thread has exited.
   }
 }
 
-/** Runs `start`, which starts a process that is to be one of many: it has the priority of this thread. */
+/** Runs `start` at normal priority, so that the process it spawns does not inherit the raised one. */
 export function atNormalPriority<T>(start: () => T): T {
   if (!isRaised) return start();
   setPriority(NORMAL);

@@ -3,8 +3,8 @@ import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 /**
- * Writes beside `target`, flushes to disk, and renames over it: after a crash at any point the old
- * content is there or the new, never a mixture. Makes the folder (0700) if it is missing.
+ * Writes a temporary file, fsyncs it, and renames it over `target`: a crash at any point leaves the
+ * old or the new content, never a mixture. Creates the directory (0700) if it is missing.
  */
 export async function writeFileAtomic(
   target: string,
@@ -33,8 +33,8 @@ export async function writeFileAtomic(
 const TEMPORARY = /^\..+\.[0-9a-f]{12}$/;
 
 /**
- * Removes what a crash left of writes to files in `directory`: there may be secrets in it. Nobody may
- * be writing there.
+ * Removes the temporary files that a crash left in `directory`; they may contain secrets. No write
+ * may be in progress there.
  */
 export async function removeTemporaries(directory: string): Promise<void> {
   const names = await readdir(directory).catch(() => []);
@@ -43,7 +43,7 @@ export async function removeTemporaries(directory: string): Promise<void> {
   }
 }
 
-/** Without it the rename itself may be lost. */
+/** Makes a rename durable. */
 async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {

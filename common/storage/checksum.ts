@@ -11,15 +11,15 @@ export function encodeChecked(value: object): string {
   return `${JSON.stringify({ ...value, checksum }, undefined, 2)}\n`;
 }
 
-/** What `encodeChecked` was given. Throws an Error that says what is wrong with `text`. */
+/** The inverse of `encodeChecked`. Throws an Error that describes the damage. */
 export function decodeChecked<T extends object>(text: string): T {
   let parsed: { checksum?: unknown } | null;
   try {
     parsed = JSON.parse(text) as { checksum?: unknown } | null;
   } catch {
-    throw new Error(text.trim() === '' ? 'it is empty' : 'it is cut short or is no JSON');
+    throw new Error(text.trim() === '' ? 'it is empty' : 'it is truncated or is not valid JSON');
   }
-  if (typeof parsed !== 'object' || parsed === null) throw new Error('it holds no object');
+  if (typeof parsed !== 'object' || parsed === null) throw new Error('it is not a JSON object');
   const { checksum, ...value } = parsed;
   if (checksum === undefined) throw new Error('it has no checksum');
   if (checksum !== checksumOf(JSON.stringify(value))) throw new Error('its checksum is wrong');
@@ -29,14 +29,14 @@ export function decodeChecked<T extends object>(text: string): T {
 const HEADER = /^# checksum ([0-9a-f]{8})\n/;
 
 /**
- * Text behind a line with its checksum. The line is the first one, so that a file that is cut short
- * still has it; readers of PEM pass over it.
+ * Prefixes the text with a checksum line. The line comes first, so that a truncated file still has
+ * it; PEM parsers ignore it.
  */
 export function encodeCheckedText(text: string): string {
   return `# checksum ${checksumOf(text)}\n${text}`;
 }
 
-/** What `encodeCheckedText` was given. Throws an Error that says what is wrong with `stored`. */
+/** The inverse of `encodeCheckedText`. Throws an Error that describes the damage. */
 export function decodeCheckedText(stored: string): string {
   const [header, checksum] = HEADER.exec(stored) ?? [];
   if (header === undefined) {
@@ -49,7 +49,10 @@ export function decodeCheckedText(stored: string): string {
 
 const RECORD_HEADER = 4;
 
-/** A value for a database that has no checksums of its own; `key` is where it is stored. */
+/**
+ * Adds a checksum to a value, for a database that has none of its own. The checksum also covers
+ * `key`.
+ */
 export function encodeRecord(key: string, data: Uint8Array): Buffer {
   const record = Buffer.allocUnsafe(RECORD_HEADER + data.length);
   record.set(data, RECORD_HEADER);
@@ -57,14 +60,14 @@ export function encodeRecord(key: string, data: Uint8Array): Buffer {
   return record;
 }
 
-/** What `encodeRecord` was given; undefined when it is damaged, or belongs to another key. */
+/** The inverse of `encodeRecord`; undefined if the record is damaged or belongs to another key. */
 export function decodeRecord(key: string, record: Buffer): Buffer | undefined {
   if (record.length < RECORD_HEADER) return undefined;
   const data = record.subarray(RECORD_HEADER);
   return record.readUInt32BE() === crc32(data, crc32(key)) ? data : undefined;
 }
 
-/** The checksum that `record` has, right or wrong. */
+/** The checksum stored in `record`, unverified. */
 export function checksumOfRecord(record: Buffer): number {
   return record.length < RECORD_HEADER ? 0 : record.readUInt32BE();
 }

@@ -1,24 +1,21 @@
 import { SwarmError } from '../errors.ts';
 
 export interface DamageInit {
-  /** What to do about it, in one sentence. */
+  /** The remedy, in one sentence. */
   readonly hint: string;
   readonly cause?: unknown;
 }
 
-/**
- * What to throw for a file, or a directory, that cannot be trusted. Another try finds the same, so
- * nobody should make one.
- */
+/** The error for a corrupt file or directory. It is permanent: callers must not retry. */
 export function damagedFile(path: string, what: string, init: DamageInit): SwarmError {
   return new SwarmError('SWM_DAMAGED', `${path} is damaged: ${what}`, init);
 }
 
-/** As the C library has it, which LevelDB quotes, and as Node does, in lower case. */
-const TROUBLE =
+/** Matches the C library's texts, which LevelDB quotes, and the lower-case ones of Node.js. */
+const DISK_ERROR =
   /no space left on device|disk quota exceeded|read-only file system|too many open files|file table overflow|permission denied/i;
 
-/** True when a disk refused something that it may take later: nothing is damaged by that. */
+/** Whether this is a disk error that may be transient, and does not indicate corruption. */
 export function isDiskError(message: string): boolean {
-  return TROUBLE.test(message);
+  return DISK_ERROR.test(message);
 }

@@ -3,24 +3,24 @@ import { errorCode } from '../system-errors.ts';
 import { writeFileAtomic } from './atomic-file.ts';
 
 /**
- * Small text files, so that code which keeps its state in them can run on a simulated disk. Every
- * method rejects with the error of the file system when that fails.
+ * Access to small text files, so that code which keeps its state in them can run on a simulated
+ * disk. Every method rejects with the file system's error on failure.
  */
 export interface Files {
   /** The content as UTF-8; undefined when there is no such file. */
   read(path: string): Promise<string | undefined>;
-  /** Whether there is a file or a folder at this path. */
+  /** Whether a file or directory exists at this path. */
   exists(path: string): Promise<boolean>;
-  /** Replaces the whole file: after a crash the old content is there or the new, never a mixture. */
+  /** Replaces the file atomically: a crash leaves the old or the new content, never a mixture. */
   write(path: string, text: string, mode: number): Promise<void>;
   /**
-   * Removes a file, or a folder with all that is in it; nothing happens when there is neither. After a
-   * crash all of it is there or nothing, never a part of a folder.
+   * Removes a file, or a directory recursively; does nothing if the path does not exist. Atomic: a
+   * crash never leaves part of a directory.
    */
   remove(path: string): Promise<void>;
 }
 
-/** The file system of this machine. */
+/** The real file system. */
 export const machineFiles: Files = {
   async read(path) {
     try {
@@ -40,7 +40,7 @@ export const machineFiles: Files = {
     }
   },
   write: writeFileAtomic,
-  /** Moves it aside first. What a crash leaves there is removed with the next call. */
+  /** Renames the path first. The next call removes anything that a crash left under the new name. */
   async remove(path) {
     const aside = `${path}.removed`;
     await removeAll(aside);
@@ -58,7 +58,7 @@ function removeAll(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true });
 }
 
-/** A disk that cannot be read is no proof that nothing is there. */
+/** A read error does not prove that the path is missing. */
 function isMissing(error: unknown): boolean {
   return errorCode(error) === 'ENOENT';
 }

@@ -6,17 +6,17 @@ const MANIFEST = /^MANIFEST-\d+$/;
 const DATA = /^\d+\.(log|ldb|sst)$/;
 
 /**
- * To be called before LevelDB opens `dir`. Without its file CURRENT, which names the manifest, it would
- * make a new database there and delete the old one. With one manifest there is no doubt which it was,
- * and the file is written anew; throws an Error that says what is wrong if there is doubt. Resolves
- * with what was repaired, if anything.
+ * Call before LevelDB opens `dir`. Without a valid CURRENT file, which names the manifest, LevelDB
+ * would create a new database and delete the old one. If there is exactly one manifest, CURRENT is
+ * rewritten; otherwise this throws an Error that describes the damage. Resolves with a description
+ * of the repair, if there was one.
  */
 export async function checkLevelFiles(dir: string): Promise<string | undefined> {
   const names = await readdir(dir).catch((error: NodeJS.ErrnoException): string[] => {
     if (error.code === 'ENOENT') return [];
     throw error;
   });
-  // Nothing was ever stored: its making may have been cut short, and LevelDB begins again.
+  // No data was ever stored: creation may have been interrupted, and LevelDB starts over.
   if (!names.some((name) => DATA.test(name))) return undefined;
   const manifests = names.filter((name) => MANIFEST.test(name));
   const current = names.includes('CURRENT') ? await readFile(join(dir, 'CURRENT'), 'latin1') : '';
@@ -25,9 +25,9 @@ export async function checkLevelFiles(dir: string): Promise<string | undefined> 
   if (manifest === undefined) throw new Error('its MANIFEST file is missing');
   if (others.length > 0) {
     throw new Error(
-      `CURRENT names none of ${manifests.sort().join(', ')}, one of which is its own`,
+      `CURRENT names none of ${manifests.sort().join(', ')}, so the active manifest is unknown`,
     );
   }
   await writeFileAtomic(join(dir, 'CURRENT'), `${manifest}\n`, 0o644);
-  return `${join(dir, 'CURRENT')} was damaged, and names ${manifest} again`;
+  return `${join(dir, 'CURRENT')} was damaged and has been restored to name ${manifest}`;
 }

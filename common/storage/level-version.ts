@@ -6,8 +6,8 @@ import { refuseNewer } from './stored-format.ts';
 const VERSION_KEY = '#format';
 
 /**
- * Reads the version of a database's layout, and records `known` where it has none, which means
- * version 1. Throws SWM_NEWER_FORMAT before anything is written.
+ * Reads the format version of a database, and records `known` if it has none, which means version
+ * 1. Throws SWM_NEWER_FORMAT before anything is written.
  */
 export async function claimLevel(level: Level<string, Buffer>, known: number): Promise<void> {
   const stored = await level.get(VERSION_KEY);

@@ -2,8 +2,8 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { type Limit, limitExceeded } from '../limits/limit.ts';
 
 /**
- * The text of a file that a user names, which may be a pipe or a device without end. Throws
- * SWM_INVALID_ARGUMENT over the limit, and the errors of the file system.
+ * Reads a user-specified file, which may be an endless pipe or device. Throws SWM_INVALID_ARGUMENT
+ * over the limit, and passes on file system errors.
  */
 export function readLimitedFile(path: string, limit: Limit): string {
   const fd = openSync(path, 'r');

@@ -53,7 +53,7 @@ export function opaque<T extends object>(): Shape<T> {
 function matching<T>(wanted: string, matches: (value: unknown) => boolean): Shape<T> {
   return (value, path) => {
     if (matches(value)) return value as T;
-    // Never the value: it may be a key.
+    // Never include the value: it may be a secret key.
     throw new Error(`${path || 'it'} is ${value === undefined ? 'missing' : `not ${wanted}`}`);
   };
 }

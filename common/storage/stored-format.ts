@@ -5,19 +5,19 @@ import { opaque, type Shape } from './shape.ts';
 export type Migration = (content: never) => object;
 
 export interface StoredFormatInit<T> {
-  /** Of the current version. */
+  /** The shape of the current version. */
   readonly shape: Shape<T>;
-  /** The first leads from version 1 to 2, and so on: the current version is their number plus one. */
+  /** The first migrates version 1 to 2, and so on: the current version is their count plus one. */
   readonly migrations?: readonly Migration[];
   /** The field that holds the version. Content without it is version 1. */
   readonly versionField?: 'version' | 'format';
 }
 
-/** Where content was read from. */
+/** The origin of loaded content. */
 export interface Source {
   /** For messages: a path, or a record in a database. */
   readonly name: string;
-  /** The error for content that no release wrote. */
+  /** Creates the error for content that no release could have written. */
   readonly damaged: (what: string) => SwarmError;
 }
 

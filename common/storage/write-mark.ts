@@ -3,26 +3,26 @@ import { writeFileAtomic } from './atomic-file.ts';
 import { checksumOf } from './checksum.ts';
 
 /**
- * Notices when a database lost what it had on disk. LevelDB opens without a word when the end of its
- * log is damaged, or gone: it takes that for a write that a crash cut short. So the database counts its
- * writes, in each of them, and a small file beside it says what the count has been. A database that
- * counts less than its mark is an older one.
+ * Detects lost writes in a database. LevelDB opens silently when the tail of its log is damaged or
+ * missing, treating it as a write interrupted by a crash. So every write also stores a write count,
+ * and a small file beside the database, the mark, records the count that was reached. A database
+ * whose count is below its mark has lost writes.
  *
  *   await mark.open(await db.get(KEY));        // throws if something is missing
  *   await db.batch([..., put(KEY, mark.next())], { sync });
  *   mark.wrote({ sync });
  *
- * Writes that were not synced may be lost in a power failure: they count as long as the machine is up.
+ * Unsynced writes may be lost in a power failure, so they are expected only until the next reboot.
  *
- * Invariant: the mark is never ahead of the disk, so it accuses nobody falsely. It may be behind by what
- * was written in the last moment before a crash, since nobody waits for it, and in a power failure
- * by some seconds, since it is not synced before `close`. Writes are not concurrent.
+ * Invariant: the mark is never ahead of the disk, so there are no false positives. It may lag by the
+ * last writes before a crash, because it is updated asynchronously, and by a few seconds after a power
+ * failure, because it is not synced before `close`. Writes must not be concurrent.
  */
 export class WriteMark {
   readonly #path: string;
   #bootId = '';
   #file: FileHandle | undefined;
-  /** Of the write that comes next, or is under way. */
+  /** The number of the next write, or of the one in progress. */
   #count = 0;
   #synced = 0;
   #wanted = '';
@@ -35,12 +35,12 @@ export class WriteMark {
   }
 
   /**
-   * `stored` is what the database has under the key of its count. Throws an Error that says what is
-   * missing. A mark that is missing, or cannot be read, is made anew.
+   * `stored` is the database's value under its count key. Throws an Error that says how many writes
+   * were lost. A missing or unreadable mark is recreated.
    */
   async open(stored: Uint8Array | undefined): Promise<void> {
     const count = stored === undefined ? 0 : parseCount(Buffer.from(stored).toString('latin1'));
-    if (count === undefined) throw new Error('the count of its writes is not readable');
+    if (count === undefined) throw new Error('its write count is unreadable');
     this.#bootId = (await readFile('/proc/sys/kernel/random/boot_id', 'latin1')).trim();
     const mark = parseMark(await readFile(this.#path, 'latin1').catch(orNothing));
     const expected = (mark?.bootId === this.#bootId ? mark.count : mark?.synced) ?? 0;
@@ -48,7 +48,7 @@ export class WriteMark {
       const found = stored === undefined ? 'is empty' : `has only the first ${count}`;
       throw new Error(`${expected} writes were made to it, and it ${found}`);
     }
-    // What was found is what counts from now on; it may not be synced yet.
+    // The count that was found is the new baseline; it may not be synced yet.
     this.#count = count;
     this.#synced = Math.min(count, mark?.synced ?? 0);
     this.#wanted = this.#written = this.#text();
@@ -56,14 +56,14 @@ export class WriteMark {
     this.#file = await open(this.#path, 'r+');
   }
 
-  /** What to store under the key of the count in the write that comes next. */
+  /** The value to store under the count key in the next write. */
   next(): Buffer {
     if (this.#failure !== undefined) throw this.#failure;
     this.#count++;
     return Buffer.from(formatCount(this.#count), 'latin1');
   }
 
-  /** That write is done and, with `sync`, on disk with all that came before. */
+  /** Records that the write completed and, with `sync`, that it and all earlier writes are durable. */
   wrote({ sync }: { readonly sync: boolean }): void {
     if (sync) this.#synced = this.#count;
     this.#wanted = this.#text();
@@ -84,7 +84,7 @@ export class WriteMark {
     }
   }
 
-  /** In place, and in one piece: less than a sector. */
+  /** Overwrites in place. The mark is smaller than a sector, so the write is atomic. */
   async #write(): Promise<void> {
     try {
       while (this.#written !== this.#wanted && this.#file) {
@@ -93,7 +93,7 @@ export class WriteMark {
         this.#written = text;
       }
     } catch (error) {
-      // Told to whoever writes next: a disk that does not take this is not to be relied on.
+      // Reported to the next writer: a disk that fails this write is unreliable.
       this.#failure = error;
     }
   }
@@ -106,7 +106,7 @@ export class WriteMark {
 interface Mark {
   readonly count: number;
   readonly synced: number;
-  /** Of the kernel under which `count` was reached. */
+  /** Identifies the boot during which `count` was reached. */
   readonly bootId: string;
 }
 
@@ -120,7 +120,7 @@ function formatMark({ count, synced, bootId }: Mark): string {
   return withChecksum(`${digitsOf(count)} ${digitsOf(synced)} ${bootId}`);
 }
 
-/** Undefined when `text` is not what `formatCount` gives. */
+/** Undefined unless `text` is an output of `formatCount`. */
 function parseCount(text: string): number | undefined {
   const count = Number(text.slice(0, DIGITS));
   return formatCount(count) === text ? count : undefined;

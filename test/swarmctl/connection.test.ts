@@ -54,7 +54,7 @@ test('over TLS, both sides show who they are', async (t) => {
   assert.match(refused.stderr, /self-signed certificate|unable to verify/);
   await chmod(join(dir, 'key.pem'), 0o644);
   const open = await run(undefined, ['ps'], { env });
-  assert.match(open.stderr, /every user of this machine can read it/);
+  assert.match(open.stderr, /the key is world-readable/);
 });
 
 test('what the docker command is told counts here too', async (t) => {

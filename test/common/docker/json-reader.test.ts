@@ -33,7 +33,7 @@ describe('a JSON object of a client', () => {
     const json = new JsonReader({ spec: { labels: { a: 1 } } }).object('Spec');
     assert.throws(
       () => json?.stringMap('Labels'),
-      /Spec\.Labels must be an object with strings, found 1/,
+      /Spec\.Labels must be an object with string values, found 1/,
     );
     assert.throws(
       () => json?.map('Labels').string('a'),

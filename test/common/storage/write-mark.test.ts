@@ -78,5 +78,5 @@ test('a count that is not readable is no count', async (t) => {
   const { path, counts } = await markOf(t, true);
   const wrong = Buffer.from(counts[0] as Buffer);
   wrong[3] = 0x31;
-  await assert.rejects(new WriteMark(path).open(wrong), /the count of its writes is not readable/);
+  await assert.rejects(new WriteMark(path).open(wrong), /its write count is unreadable/);
 });

@@ -92,6 +92,6 @@ test('a file that is something else is named in the error', async (t) => {
   await writeFile(path, 'hello');
   await assert.rejects(KeyFile.open({ random }, { path }), {
     code: 'SWM_DAMAGED',
-    message: `${path} is damaged: it is cut short or is no JSON`,
+    message: `${path} is damaged: it is truncated or is not valid JSON`,
   });
 });

@@ -44,13 +44,13 @@ test('an overlay whose packets would be too small is not made', async () => {
     const driverConfig = { name: 'overlay', options: { 'com.docker.network.driver.mtu': mtu } };
     return control.createNetwork(networkSpec(name, { driverConfig, ipv6Enabled }));
   };
-  await assert.rejects(create('a', '1300'), /packets of 1250 bytes, and IPv6 needs 1280/);
-  await assert.rejects(create('a', '100', false), /packets of 50 bytes, and IPv4 needs 68/);
+  await assert.rejects(create('a', '1300'), /an MTU of 1250 bytes, and IPv6 needs 1280/);
+  await assert.rejects(create('a', '100', false), /an MTU of 50 bytes, and IPv4 needs 68/);
   await create('a', '1300', false);
   await create('b', '1330');
   const node = Node.fromPartial({ id: 'six', description: { dataPathAddr: 'fd00::1' } });
   await store.update((tx) => tx.create('node', node));
-  await assert.rejects(create('c', '1330'), { hint: /say 1350 or more/ });
+  await assert.rejects(create('c', '1330'), { hint: /use 1350 or more/ });
 });
 
 test('there is one ingress network', async () => {

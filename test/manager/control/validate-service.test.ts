@@ -243,7 +243,7 @@ run([
   [
     'a hostname that adds a line',
     container({ hostname: '{{.Task.Slot}}\nb' }),
-    'invalid hostname format: "\\nb": it has 64 bytes at most, and neither spaces nor control characters',
+    'invalid hostname format: "\\nb": must be at most 64 bytes, without spaces or control characters',
   ],
   ['another host with two names', container({ hosts: ['10.0.0.1 db cache'] })],
   [
@@ -259,12 +259,12 @@ run([
   [
     'a sysctl outside of its own',
     container({ sysctls: { 'net/../vm/x': '1' } }),
-    '"net/../vm/x" is not the name of a sysctl',
+    '"net/../vm/x" is not a valid sysctl name',
   ],
   [
     'an alias with a space',
     service({ networks: [{ target: 'net', aliases: ['a b'] }] }),
-    'invalid network alias "a b": it has 253 characters at most, and neither spaces nor control characters',
+    'invalid network alias "a b": must be at most 253 characters, without spaces or control characters',
   ],
 ]);
 

@@ -107,7 +107,7 @@ test('where it cannot listen it says why, in one line', async (t) => {
     message: `gossip cannot listen on ${peer.addr}: another process already listens there`,
   });
   await assert.rejects(startTransport('n3', '192.0.2.1:7946'), {
-    message: 'gossip cannot listen on 192.0.2.1:7946: this machine has no such address',
+    message: 'gossip cannot listen on 192.0.2.1:7946: the address is not assigned to this host',
   });
 });
 

@@ -45,7 +45,7 @@ test('where the API cannot listen it says why, and which option says where', asy
   });
   const path = join(await tempDir(t), 'none', 'x.sock');
   await assert.rejects(start({ kind: 'unix', path }), {
-    message: `the API cannot listen on ${path}: permission denied, or there is no such directory`,
+    message: `the API cannot listen on ${path}: permission denied, or the directory does not exist`,
   });
 });
 

@@ -90,13 +90,16 @@ test('files that are not what their flag says are refused', async (t) => {
     /none.pem: there is no such file/,
   );
   await chmod(join(dir, 'key.pem'), 0o604);
-  assert.match(outcome(host, flags), /every user of this machine can read it.*chmod 600/);
+  assert.match(outcome(host, flags), /the key is world-readable.*chmod 600/);
   await chmod(join(dir, 'key.pem'), 0o640);
   assert.equal(outcome(host, flags), 'client certificates');
   // An empty file would stand for every authority in the world.
   for (const text of ['', 'nothing', stranger.key]) {
     await writeFile(join(dir, 'ca.pem'), text);
-    assert.match(outcome(host, flags), /--tlscacert .*ca.pem: there is no certificate/);
+    assert.match(
+      outcome(host, flags),
+      /--tlscacert .*ca.pem: the file contains no PEM certificate/,
+    );
   }
 });
 

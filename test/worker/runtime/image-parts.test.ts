@@ -41,9 +41,9 @@ describe('the config of an image', () => {
       [{ rootfs: undefined }, /layer count does not match/],
       [{ created: 'some day' }, /created must be a time/],
       [{ history: {} }, /history must be a list/],
-      [{ config: { Labels: { a: 1 } } }, /Labels must be an object with strings/],
+      [{ config: { Labels: { a: 1 } } }, /Labels must be an object with string values/],
       [{ config: { Env: 'A=b' } }, /Env must be a list/],
-      [{ config: { Healthcheck: { Interval: -1 } } }, /Interval must be an integer from 0 up/],
+      [{ config: { Healthcheck: { Interval: -1 } } }, /Interval must be a non-negative integer/],
     ];
     for (const [more, message] of refused) {
       assert.throws(() => read(more), { code: 'SWM_INVALID_ARGUMENT', message });

@@ -17,7 +17,7 @@ test('a containerd that is not there is named by its socket', async (t) => {
   onEnd(t, () => runtime.stop());
   await assert.rejects(runtime.start(), {
     code: 'SWM_UNAVAILABLE',
-    message: `containerd is not responding: No connection to ${containerdAddress}: there is no such socket`,
+    message: `containerd is not responding: No connection to ${containerdAddress}: no such socket`,
     hint: 'Start containerd, or omit --containerd so that swarmd starts its own.',
   });
 });

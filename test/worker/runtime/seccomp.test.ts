@@ -124,7 +124,7 @@ describe('a seccomp profile of the user', () => {
           architectures: ['SCMP_ARCH_X86'],
           archMap: [{ architecture: 'SCMP_ARCH_X86_64' }],
         }),
-      /architectures must be left out/,
+      /architectures must be omitted/,
     ],
   ];
   for (const [what, read, reason] of malformed) {
