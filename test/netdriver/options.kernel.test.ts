@@ -101,7 +101,10 @@ describe('options of networks and endpoints', { skip: noRoot }, () => {
       connect(id, second, setting('ipv4/conf/IFNAME/nothing')),
       /no such sysctl/,
     );
-    await assert.rejects(connect(id, second, setting('ipv6/conf/IFNAME/disable_ipv6')), /requires IPv6/);
+    await assert.rejects(
+      connect(id, second, setting('ipv6/conf/IFNAME/disable_ipv6')),
+      /requires IPv6/,
+    );
     const sysctls = { 'net/ipv4/conf/IFNAME/forwarding': 'yes' };
     await assert.rejects(
       connect(id, second, { sysctls }),

@@ -213,10 +213,7 @@ test('the version is the package’s', () => {
 test('no daemon: what was tried, and how to name another', async () => {
   const result = await run(undefined, ['-H', 'unix:///nonexistent.sock', 'ps']);
   assert.equal(result.code, 1);
-  assert.match(
-    result.stderr,
-    /^Cannot connect to swarmd at unix:\/\/\/nonexistent\.sock: no such/,
-  );
+  assert.match(result.stderr, /^Cannot connect to swarmd at unix:\/\/\/nonexistent\.sock: no such/);
   const refused = await run(undefined, ['--host=tcp://127.0.0.1:1', 'ps']);
   assert.match(
     refused.stderr,
