@@ -94,6 +94,29 @@ test('settings that the first release ignored do not keep its containers from st
   assert.throws(() => checkIsolation(migrated({ Runtime: 'runsc' })), /invalid runtime name/);
 });
 
+test('a tmpfs mount that the first release stored with a null source loads', () => {
+  const source = { name: 'record', damaged: (what: string) => assert.fail(what) };
+  // As stored for Mount('/scratch', None, type='tmpfs') of the Docker SDK for Python.
+  const mount = {
+    type: 'tmpfs',
+    name: '',
+    source: null,
+    destination: '/scratch',
+    driver: '',
+    mode: '',
+    readWrite: true,
+    propagation: '',
+    nonRecursive: false,
+    tmpfsOptions: 'mode=1777',
+    anonymous: false,
+  };
+  const { mounts } = CONTAINER_FORMAT.load(
+    () => ({ ...containerRecord(), mounts: [mount] }),
+    source,
+  );
+  assert.deepEqual(mounts, [{ ...mount, source: '' }]);
+});
+
 const JSON_FILES: Record<string, (dir: string) => Promise<unknown>> = {
   'network/local-networks.json': (dir) => networksFile(join(dir, 'network')).load(),
   'network/node-attachments.json': attachmentsIn,

@@ -15,6 +15,7 @@ export function migrateFirstRelease(record: ContainerV1): ContainerRecord {
     // A client's `null` was stored verbatim.
     mounts: record.mounts.map((mount) => ({
       ...mount,
+      source: mount.source ?? '',
       propagation: mount.propagation ?? '',
       nonRecursive: mount.nonRecursive ?? false,
     })),
