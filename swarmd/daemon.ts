@@ -217,7 +217,7 @@ export class Daemon implements Startable {
   }
 
   async #serveMetrics(address: ListenAddress): Promise<void> {
-    const role = { who: 'the metrics endpoint', option: '--metrics-addr' };
+    const role = { component: 'the metrics endpoint', option: '--metrics-addr' };
     const listener = new Listener(metricsHandler(this.#metrics), address, role);
     await listener.start();
     this.#metricsListener = listener;

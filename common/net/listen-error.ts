@@ -8,7 +8,7 @@ const REASONS: Readonly<Record<string, string>> = {
 
 export interface ListenFailure {
   /** The component that failed to listen; it starts the message. */
-  readonly who?: string;
+  readonly component?: string;
   /** The option that sets the address. */
   readonly option: string;
   /** A guess at the conflicting process, phrased as a question. */
@@ -22,7 +22,7 @@ export interface ListenFailure {
 export function listenError(
   where: string,
   cause: unknown,
-  { who, option, suspect }: ListenFailure,
+  { component, option, suspect }: ListenFailure,
 ): SwarmError {
   const text = errorMessage(cause);
   const code = Object.keys(REASONS).find((known) => text.includes(known)) ?? '';
@@ -32,6 +32,6 @@ export function listenError(
     code === 'EADDRINUSE'
       ? `Stop the other process${guess}, or choose another ${option}.`
       : `Choose another ${option}.`;
-  const message = `${who ? `${who} ` : ''}cannot listen on ${where}: ${reason}`;
+  const message = `${component ? `${component} ` : ''}cannot listen on ${where}: ${reason}`;
   return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint, cause });
 }

@@ -85,7 +85,7 @@ export class MemberSockets {
       await once(this.#server, 'listening');
     } catch (error) {
       const suspect = 'is Docker in swarm mode on this machine?';
-      throw listenError(listen, error, { who: 'gossip', option: '--listen-addr', suspect });
+      throw listenError(listen, error, { component: 'gossip', option: '--listen-addr', suspect });
     }
   }
 

@@ -26,7 +26,7 @@ export type ListenAddress =
       readonly tls?: TlsIdentity;
     };
 
-const API: ListenFailure = { who: 'the API', option: '--host' };
+const API: ListenFailure = { component: 'the API', option: '--host' };
 
 export type RequestListener = (request: IncomingMessage, response: ServerResponse) => void;
 

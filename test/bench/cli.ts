@@ -1,5 +1,5 @@
 /**
- * What a short command takes, of `swarmctl`, `docker` and a Node.js that does nothing: processor time, which
+ * What a short command takes, of `swarmctl`, `docker` and a Node.js that does nothing: CPU time, which
  * other programs on the machine change little, and memory. They ask an API that answers at once.
  * SWARMCTL=<command> measures another one than the build in `dist`.
  */

@@ -4,7 +4,7 @@
  *   node --import tsx test/bench/consensus.ts [seconds per run] [proposers, e.g. 1,32]
  *
  * A proposer proposes, waits until its entry is applied, and proposes the next. All managers share this
- * machine's processors and its disk.
+ * machine's CPUs and its disk.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';

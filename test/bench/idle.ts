@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compare } from './support/compare.ts';
-import { familyOf, memoryOf, processorMs } from './support/processes.ts';
+import { familyOf, memoryOf, cpuMs } from './support/processes.ts';
 import type { Figure } from './support/report.ts';
 import { type SwarmUnderTest, startService } from './support/swarm.ts';
 
@@ -20,11 +20,11 @@ async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
   await startService(swarm, { name: 'rest', replicas: swarm.hosts.length, command });
   await sleep(REST_MS);
   const pids = swarm.hosts.map((host) => swarm.daemonPid(host));
-  const before = pids.map(processorMs);
+  const before = pids.map(cpuMs);
   const start = performance.now();
   await sleep(MEASURE_MS);
   const lasted = performance.now() - start;
-  const shares = pids.map((pid, i) => (100 * (processorMs(pid) - before[i]!)) / lasted);
+  const shares = pids.map((pid, i) => (100 * (cpuMs(pid) - before[i]!)) / lasted);
   return pids.flatMap((pid, i) => {
     const role = i === 0 ? 'leader' : i < MANAGERS ? `follower ${i}` : `worker ${i + 1 - MANAGERS}`;
     const { rss, pss } = memoryOf(pid);
@@ -34,7 +34,7 @@ async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
       return { what: `${role}, ${what}`, unit, samples: [value], better: 'lower' };
     };
     return [
-      figure('processor', '% of a core', shares[i]!),
+      figure('CPU', '% of a core', shares[i]!),
       figure('RSS', 'MiB', rss),
       figure('PSS', 'MiB', pss),
       figure('its containerd, PSS', 'MiB', childrenPss),

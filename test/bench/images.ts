@@ -1,12 +1,12 @@
 /**
  * One large image for many nodes at once, pulled by the same request on each, with `image-exchange` and
- * without. Both times they are a swarm: what that does at rest takes a part of the processors that they share.
+ * without. Both times they are a swarm: what that does at rest takes a part of the CPUs that they share.
  * `npm run bench -- images -- [MEGABYTES] [MBIT/S, 0 for no limit] [NODES] [ROUNDS]`
  */
 import { Api } from './support/api.ts';
 import { image, Lab } from './support/lab.ts';
 import { daemonPid } from './support/ours.ts';
-import { processorMs } from './support/processes.ts';
+import { cpuMs } from './support/processes.ts';
 import { type Figure, print } from './support/report.ts';
 import { timeUntil } from './support/swarm.ts';
 
@@ -62,21 +62,21 @@ interface Pull {
   /** How many times the registry sent the image. */
   readonly images: number;
   /** Of the daemons, for each. */
-  readonly processorSeconds: number;
+  readonly cpuSeconds: number;
 }
 
 /** All nodes at once, and none has it afterwards. */
 async function pull(): Promise<Pull> {
   const usedSeconds = () =>
-    lab.hosts.reduce((sum, host) => sum + processorMs(daemonPid(host)), 0) / 1000;
+    lab.hosts.reduce((sum, host) => sum + cpuMs(daemonPid(host)), 0) / 1000;
   const [startedAt, usedBefore] = [performance.now(), usedSeconds()];
   const sentBefore = await sentByRegistry();
   await onEach(pullAt);
   const seconds = (performance.now() - startedAt) / 1000;
-  const processorSeconds = (usedSeconds() - usedBefore) / nodes;
+  const cpuSeconds = (usedSeconds() - usedBefore) / nodes;
   const images = ((await sentByRegistry()) - sentBefore) / MB / megabytes;
   await onEach((host) => lab.swarmctl(host, 'rmi', image(NAME)));
-  return { seconds, images, processorSeconds };
+  return { seconds, images, cpuSeconds };
 }
 
 /** By the API: commands of a lab are ended after five minutes. */
@@ -98,7 +98,7 @@ function figures(pulls: readonly Pull[]): Figure[] {
   return [
     row('until all nodes have it', 's', 'seconds', mbit > 0 ? '≤ 0.3 ×' : '≤ 1 ×'),
     row('sent by the registry', 'images', 'images', mbit > 0 ? '≤ 1.3' : undefined),
-    row('processor time of a daemon', 's', 'processorSeconds'),
+    row('CPU time of a daemon', 's', 'cpuSeconds'),
   ];
 }
 

@@ -4,7 +4,7 @@
  * port without. Two hosts and a client are namespaces with the real driver; gossip is in memory.
  *
  * "Direct" is a host-mode port of the node that has the task. A published port is asked there too, and at the other
- * node: from there packets go on to the first one, by VXLAN. The hosts share the processors of this machine, so that
+ * node: from there packets go on to the first one, by VXLAN. The hosts share the CPUs of this machine, so that
  * the second way costs twice as much where nothing else is scarce. Between machines that is the wire: with `wires` each
  * host and the client send 1 Gbit/s at most.
  *
@@ -119,7 +119,7 @@ async function families(from: string): Promise<Figure[]> {
   const rounds = await load(from, 'pour', ROUNDS, targets);
   const wired = await onWires(from, targets);
   return [
-    figure('IPv4 alone, container to container', 'Gbit/s of processor', column(rounds, 0)),
+    figure('IPv4 alone, container to container', 'Gbit/s of CPU', column(rounds, 0)),
     ratio('both families: IPv4', rounds, 1, '≥ 98'),
     ratio('both families: IPv6', rounds, 2, '≥ 98'),
     ratio('both families: IPv4, wires', wired, 1, '≥ 98'),
@@ -137,7 +137,7 @@ async function published(near: TestHost, far: TestHost): Promise<Figure[]> {
   const free = await load(client, 'pour', ROUNDS, targets);
   const wired = await onWires(client, targets);
   return [
-    figure('host-mode port', 'Gbit/s of processor', column(free, 0)),
+    figure('host-mode port', 'Gbit/s of CPU', column(free, 0)),
     ratio("published port at the task's node", free, 1, '≥ 95'),
     ratio('published port at another node', free, 2),
     figure('host-mode port, wires of 1 Gbit/s', 'Gbit/s', column(wired, 0)),
@@ -192,7 +192,7 @@ async function services(near: TestHost, from: string, count: number): Promise<Fi
   const rounds = await load(from, 'connect', TURNS, targets);
   const name = count.toLocaleString('en');
   return [
-    figure(`connections to a task, ${name} services`, '/s of processor', column(rounds, 0)),
+    figure(`connections to a task, ${name} services`, '/s of CPU', column(rounds, 0)),
     ratio(`connections to its service, ${name} services`, rounds, 1, '≥ 90'),
   ];
 }

@@ -180,9 +180,9 @@ async function recordLoop(
   const report = await loop.end();
   const { longestMs, workMs, gcMs, rssBefore, rssAfter, rssPeak } = report;
   const stretch = fromStart ? 'longest stretch since the process began' : 'longest stretch';
-  record(`${what}: processor time`, 's', report.cpuSeconds);
+  record(`${what}: CPU time`, 's', report.cpuSeconds);
   record(`${what}: ${stretch}`, 'ms', workMs, '≤ 50');
-  record(`${what}: the same with waits for a processor and the collector`, 'ms', longestMs);
+  record(`${what}: the same with waits for a CPU and the collector`, 'ms', longestMs);
   record(`${what}: longest pause of the collector`, 'ms', gcMs);
   if (!fromStart) record(`${what}: RSS before`, 'MiB', rssBefore);
   record(`${what}: RSS after`, 'MiB', rssAfter);

@@ -17,8 +17,8 @@ type Propose = (cluster: Cluster) => void;
 interface Rates {
   /** Entries per second by the clock. */
   readonly clock: number;
-  /** The same by the time that a processor gave to this process. */
-  readonly processor: number;
+  /** The same by the time that a CPU gave to this process. */
+  readonly cpu: number;
 }
 
 function measure(
@@ -49,12 +49,12 @@ function measure(
   const seconds = Number(process.hrtime.bigint() - start) / 1e9;
   const { user, system } = process.cpuUsage(cpu);
   const clock = COUNT / seconds;
-  const processor = COUNT / ((user + system) / 1e6);
+  const cpu = COUNT / ((user + system) / 1e6);
   const show = (each: number) => Math.round(each).toLocaleString('en').padStart(9);
   console.log(
-    `${name.padEnd(44)} ${show(clock)} entries/s, ${show(processor)} per processor second`,
+    `${name.padEnd(44)} ${show(clock)} entries/s, ${show(cpu)} per CPU second`,
   );
-  return { clock, processor };
+  return { clock, cpu };
 }
 
 const oneByOne =
@@ -80,5 +80,5 @@ measure('64 in a batch, asynchronous storage writes', 64, batched(64), {
 console.log(verdict('the core alone, 64 proposals of their own', usual.clock, TARGET));
 if (note !== undefined) {
   console.log(note);
-  console.log(verdict('per processor second', usual.processor, TARGET));
+  console.log(verdict('per CPU second', usual.cpu, TARGET));
 }

@@ -22,8 +22,8 @@ export function startedAt(pid: number): number {
   return Date.now() - uptime * 1000 + ticks * 10;
 }
 
-/** What a process has used of the processors so far, milliseconds. */
-export function processorMs(pid: number): number {
+/** What a process has used of the CPUs so far, milliseconds. */
+export function cpuMs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   // After the name, which may have spaces: state is the third field, utime the 14th, stime the 15th.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -1,8 +1,8 @@
 /**
  * Usage: tcp-load answer PORT                     takes one byte of each connection, and ends it
  *        tcp-load swallow PORT                    takes all bytes, then answers with one
- *        tcp-load connect ROUNDS ADDRESS/PORT…    prints connections a second of processor time
- *        tcp-load pour ROUNDS ADDRESS/PORT…       prints Gbit a second of processor time
+ *        tcp-load connect ROUNDS ADDRESS/PORT…    prints connections a second of CPU time
+ *        tcp-load pour ROUNDS ADDRESS/PORT…       prints Gbit a second of CPU time
  *        tcp-load stream ROUNDS ADDRESS/PORT…     prints Gbit a second
  *
  * Processor time is that of the client and of the processes SERVERS. What others do on the machine hardly counts then.

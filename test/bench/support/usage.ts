@@ -1,5 +1,5 @@
 /**
- * `usage.ts RUNS COMMAND…`: runs a command so often, one after the other, and prints as JSON the processor
+ * `usage.ts RUNS COMMAND…`: runs a command so often, one after the other, and prints as JSON the CPU
  * time that each took and the most memory that one had. A process of its own, as the kernel tells the
  * memory of all children together.
  */

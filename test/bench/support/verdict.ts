@@ -7,7 +7,7 @@ export function verdict(what: string, rate: number, target: number): string {
 }
 
 /**
- * To be asked before the bench begins: what else keeps the processors busy, if that is enough to make its
+ * To be asked before the bench begins: what else keeps the CPUs busy, if that is enough to make its
  * figures too low.
  */
 export function busyNote(): string | undefined {
@@ -15,7 +15,7 @@ export function busyNote(): string | undefined {
   const { length } = cpus();
   if (load < length / 2) return undefined;
   return (
-    `The machine was busy with other work already (load ${load.toFixed(1)} on ${length} processors): ` +
+    `The machine was busy with other work already (load ${load.toFixed(1)} on ${length} CPUs): ` +
     'by the clock these figures are too low.'
   );
 }
