@@ -12,7 +12,7 @@ const MAY_USE = {
   swarmctl: ['common'],
 };
 
-// Folders that decide. The world is passed in to them: they open no file, no socket and no process.
+// Pure code: it opens no file, socket or process.
 const DECIDES = [
   'common/net/(cidr|dual-stack|ipv4)\\.ts$',
   'manager/(allocator|orchestrator|raft|scheduler|store)/',
@@ -27,7 +27,7 @@ const DECIDES_WITH = {
   'common/net/cidr.ts': 'net', // isIPv6
 };
 
-const WORLD_CORE = [
+const IO_BUILTINS = [
   ...[
     'child_process',
     'cluster',
@@ -43,7 +43,7 @@ const WORLD_CORE = [
   ],
   ...['process', 'readline', 'timers', 'tls', 'worker_threads'],
 ];
-const WORLD_NPM = [
+const IO_PACKAGES = [
   ...['@chainsafe', '@grpc', '@libp2p', 'fastify', 'koffi', 'level', 'libp2p', 'pino'],
   ...['prom-client', 'undici'],
 ];
@@ -66,22 +66,20 @@ const throughIndex = (module) => ({
 });
 
 // Every folder and file of DECIDES, then those of DECIDES_WITH without the module that each may use.
-const withoutTheWorld = [[undefined, undefined], ...Object.entries(DECIDES_WITH)].map(
-  ([file, allowed]) => ({
-    name: file ? `decides-without-the-world-but-${allowed}` : 'decides-without-the-world',
-    comment: 'Code that decides gets clock, randomness, network, disk and kernel passed in.',
-    severity: 'error',
-    from: file
-      ? { path: `^${file}$` }
-      : { path: `^(${DECIDES.join('|')})`, pathNot: `^(${Object.keys(DECIDES_WITH).join('|')})$` },
-    to: {
-      path: [
-        `^(${WORLD_CORE.filter((m) => m !== allowed).join('|')})(/|$)`,
-        `^node_modules/(${WORLD_NPM.join('|')})/`,
-      ],
-    },
-  }),
-);
+const noIo = [[undefined, undefined], ...Object.entries(DECIDES_WITH)].map(([file, allowed]) => ({
+  name: file ? `pure-code-does-no-io-but-${allowed}` : 'pure-code-does-no-io',
+  comment: 'Code that decides gets clock, randomness, network, disk and kernel passed in.',
+  severity: 'error',
+  from: file
+    ? { path: `^${file}$` }
+    : { path: `^(${DECIDES.join('|')})`, pathNot: `^(${Object.keys(DECIDES_WITH).join('|')})$` },
+  to: {
+    path: [
+      `^(${IO_BUILTINS.filter((m) => m !== allowed).join('|')})(/|$)`,
+      `^node_modules/(${IO_PACKAGES.join('|')})/`,
+    ],
+  },
+}));
 
 module.exports = {
   forbidden: [
@@ -135,7 +133,7 @@ module.exports = {
         pathNot: '^manager/raft/(dist/index\\.d?\\.?[jt]s|index\\.ts)$',
       },
     },
-    ...withoutTheWorld,
+    ...noIo,
     {
       name: 'store-knows-only-types-of-consensus',
       severity: 'error',

@@ -3,7 +3,7 @@ import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
-import type { TracerApi } from './diagnosis/types.ts';
+import type { TracerApi } from './diagnostics/types.ts';
 
 export type { NetworkDriverName, NodePair, PortBinding, TracedNetwork };
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compare } from './support/compare.ts';
-import { familyOf, memoryOf, cpuMs } from './support/processes.ts';
+import { cpuMs, familyOf, memoryOf } from './support/processes.ts';
 import type { Figure } from './support/report.ts';
 import { type SwarmUnderTest, startService } from './support/swarm.ts';
 

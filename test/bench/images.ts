@@ -67,8 +67,7 @@ interface Pull {
 
 /** All nodes at once, and none has it afterwards. */
 async function pull(): Promise<Pull> {
-  const usedSeconds = () =>
-    lab.hosts.reduce((sum, host) => sum + cpuMs(daemonPid(host)), 0) / 1000;
+  const usedSeconds = () => lab.hosts.reduce((sum, host) => sum + cpuMs(daemonPid(host)), 0) / 1000;
   const [startedAt, usedBefore] = [performance.now(), usedSeconds()];
   const sentBefore = await sentByRegistry();
   await onEach(pullAt);

@@ -36,7 +36,7 @@ function measure(
     };
     member.checks = false;
   }
-  const cpu = process.cpuUsage();
+  const before = process.cpuUsage();
   const start = process.hrtime.bigint();
   for (let done = 0; done < COUNT; done += batch) {
     propose(cluster);
@@ -47,13 +47,11 @@ function measure(
     }
   }
   const seconds = Number(process.hrtime.bigint() - start) / 1e9;
-  const { user, system } = process.cpuUsage(cpu);
+  const { user, system } = process.cpuUsage(before);
   const clock = COUNT / seconds;
   const cpu = COUNT / ((user + system) / 1e6);
   const show = (each: number) => Math.round(each).toLocaleString('en').padStart(9);
-  console.log(
-    `${name.padEnd(44)} ${show(clock)} entries/s, ${show(cpu)} per CPU second`,
-  );
+  console.log(`${name.padEnd(44)} ${show(clock)} entries/s, ${show(cpu)} per CPU second`);
   return { clock, cpu };
 }
 

@@ -35,7 +35,7 @@ describe('what the daemon keeps is for root alone', { skip: noLab }, () => {
     assert.deepEqual(await openTo(0, '/var/lib/swarm'), []);
   }
 
-  test('after some use, and with folders that everybody could read before', async () => {
+  test('after some use, and with directories that were world-readable', async () => {
     assert.equal(await lab.exec('manager', 'stat', '-c', '%a', '/var/lib/swarm'), '710');
     await use();
     await nothingIsOpen();

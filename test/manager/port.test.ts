@@ -75,7 +75,7 @@ function anonymousClient(addr: string): Client {
   return new Client(addr, unverified, { 'grpc.ssl_target_name_override': 'swarm-manager' });
 }
 
-test('who shows no certificate is heard in small messages alone', async (t) => {
+test('a caller without a certificate may send only small messages', async (t) => {
   const { addr } = await bootstrapNode(t);
   const session = connect(`https://${addr}`, { rejectUnauthorized: false });
   onEnd(t, () => session.destroy());
@@ -94,7 +94,7 @@ test('who shows no certificate is heard in small messages alone', async (t) => {
   await eventually(() => assert.equal(session.remoteSettings.maxConcurrentStreams, 8));
 });
 
-test('who shows no certificate hears nothing of the nodes', async (t) => {
+test('a caller without a certificate learns nothing about nodes', async (t) => {
   const leader = await bootstrapNode(t);
   const follower = await joinNode(t, leader);
   const known = [leader, follower].flatMap(({ addr, securityConfig }) => [

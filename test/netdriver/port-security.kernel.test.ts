@@ -122,7 +122,7 @@ describe('who has an address on an overlay', { skip: noRoot }, () => {
     await everybodyAnswers();
   };
 
-  test('is not for a stranger to say who reaches the port of VXLAN', async () => {
+  test('cannot be changed by a non-member that reaches the VXLAN port', async () => {
     const { fd } = lab.client.openSocket('', { protocol: 'udp', address: '0.0.0.0', port: 0 });
     const stranger = createSocket('udp4');
     await new Promise<void>((resolve) => stranger.bind({ fd }, resolve));
@@ -134,7 +134,7 @@ describe('who has an address on an overlay', { skip: noRoot }, () => {
     stranger.close();
   });
 
-  test('is not for another container to say', async () => {
+  test('cannot be changed by another container', async () => {
     const path = a.kernel.netnsPath(netnsOf(liar));
     await changesNothing('from beside', () => sendFrames(path, 'eth0', lies(LIAR, 'from beside')));
     assert.ok(!heard.includes('a lie'), 'a packet of another’s address was heard');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { Attempt, Outcome } from '../../netdriver/diagnosis/types.ts';
+import type { Attempt, Outcome } from '../../netdriver/diagnostics/types.ts';
 import { rule } from '../../netdriver/kernel/nftables/rule-text.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, overlayNetwork, sandboxConfig } from './support/builders.ts';

@@ -19,8 +19,8 @@ import { shownLinks } from './container/links.ts';
 import { type ProcessTable, processesByPs, processTable } from './container/process-table.ts';
 import { statsSample } from './container/stats.ts';
 import { attach, containerLogs } from './exec/attach.ts';
-import { logDetails } from './exec/log-details.ts';
 import type { Images } from './image/images.ts';
+import { logDetails } from './logs/details.ts';
 import { makePrivateDirectory } from './private-directory.ts';
 import type {
   AttachOptions,

@@ -72,7 +72,7 @@ const CHECKS: Record<string, { check: (text: string) => void; right: string[]; w
 
 describe('names that users give', () => {
   for (const [what, { check, right, wrong }] of Object.entries(CHECKS)) {
-    test(`a ${what} is one, or refused`, () => {
+    test(`a ${what} is valid, or refused`, () => {
       for (const text of right) check(text);
       for (const text of wrong) {
         assert.throws(() => check(text), { code: 'SWM_INVALID_ARGUMENT' }, JSON.stringify(text));

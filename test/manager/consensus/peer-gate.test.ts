@@ -36,7 +36,7 @@ test('a member that the log has yet to name is let in once the log is up to date
   await peers.accept(sender, end);
 });
 
-test('one that it does not name then is refused, and asks again', async () => {
+test('a sender that is still no member is refused, and asks again', async () => {
   const { peers } = gate(async () => true);
   await assert.rejects(peers.accept(sender, end), { code: 'SWM_UNAVAILABLE' });
 });

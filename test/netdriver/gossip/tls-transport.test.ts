@@ -111,7 +111,7 @@ test('where it cannot listen it says why, in one line', async (t) => {
   });
 });
 
-test('three nodes over TLS share rows, and a stranger gets nothing', async (t) => {
+test('three nodes over TLS share rows, and a non-member gets nothing', async (t) => {
   const nodes = await Promise.all(['a', 'b', 'c'].map(startNode));
   const stranger = await startNode('x');
   onEnd(t, () => Promise.all([...nodes, stranger].map((node) => node.gossip.stop())));

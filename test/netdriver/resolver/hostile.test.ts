@@ -156,7 +156,7 @@ describe('hostile containers and name servers', () => {
     assert.ok(lines.length - told <= 2 * minutes, `${lines.length} lines in ${minutes} minutes`);
   };
 
-  test('damaged questions by UDP, and damaged answers', () =>
+  test('malformed UDP queries and responses', () =>
     survives(1, async (batch) => {
       const sender = createSocket('udp4');
       const sent = batch.map(

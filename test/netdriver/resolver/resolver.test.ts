@@ -13,7 +13,7 @@ import { eventually } from '../../support/eventually.ts';
 
 const QUESTIONS = 2_000;
 
-test('a container that asks without end and takes no answer is not served on', async () => {
+test('a container that floods queries and reads no response is throttled', async () => {
   // The sockets of this process's own namespace, which needs no privileges.
   const kernel = {
     openSocket: (_: string, init: Parameters<typeof openSocket>[0]) => openSocket(init),

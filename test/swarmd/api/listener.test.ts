@@ -155,7 +155,7 @@ test('over TCP, a web page in a browser of this machine gets no answer', async (
   }
 });
 
-test('a port that is open to everybody takes small requests only', async (t) => {
+test('a public port accepts only small requests', async (t) => {
   const answer = (_request: http.IncomingMessage, response: http.ServerResponse) => {
     response.end('up 1');
   };

@@ -42,7 +42,7 @@ function tlsOf(tls: object | undefined): string {
   return complete && Object.keys(tls).length === 3 ? 'client certificates' : 'TLS for anybody';
 }
 
-test('who may reach the API: every address with every set of flags', async (t) => {
+test('access to the API: every address with every set of flags', async (t) => {
   const dir = await tempDir(t);
   await tlsFiles(dir);
   const files = { tlscacert: 'ca.pem', tlscert: 'cert.pem', tlskey: 'key.pem' };

@@ -25,7 +25,7 @@ function takenBy(fd: number): string {
   return stdout + stderr;
 }
 
-test('a socket that systemd passes is taken, unless other machines could reach it', (t) => {
+test('a socket passed by systemd is accepted, unless other machines could reach it', (t) => {
   const unix = syscall('socket', AF_UNIX, SOCK_STREAM, 0);
   const tcp = openSocket({ protocol: 'tcp', address: '127.0.0.1', port: 0 }).fd;
   onEnd(t, () => [unix, tcp].forEach(closeSync));

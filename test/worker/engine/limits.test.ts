@@ -5,7 +5,7 @@ import { pack } from 'tar-stream';
 import { baseImages } from '../../../worker/engine/build/base-images.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
 import { AttachStream } from '../../../worker/engine/exec/attach-stream.ts';
-import { logDetails } from '../../../worker/engine/exec/log-details.ts';
+import { logDetails } from '../../../worker/engine/logs/details.ts';
 import type { BuildOptions, ContainerCreateBody } from '../../../worker/engine/types.ts';
 import { resolveUser } from '../../../worker/runtime/oci/user.ts';
 import { Lab, logText, skipReason } from './harness.ts';

@@ -16,8 +16,8 @@ import {
 import { validate } from '../../../worker/engine/container/validate.ts';
 import { frame } from '../../../worker/engine/exec/attach-stream.ts';
 import { DetachParser, parseDetachKeys } from '../../../worker/engine/exec/detach-keys.ts';
-import { logDetails } from '../../../worker/engine/exec/log-details.ts';
-import { logSettings } from '../../../worker/engine/exec/logging.ts';
+import { logDetails } from '../../../worker/engine/logs/details.ts';
+import { logSettings } from '../../../worker/engine/logs/drivers.ts';
 import { checkName, checkVolumeName, generateName } from '../../../worker/engine/names.ts';
 import { portBindings, requestedNetworks } from '../../../worker/engine/network/plan.ts';
 import type { EndpointSettings, HostConfig } from '../../../worker/engine/types.ts';

@@ -135,7 +135,7 @@ describe('a repository at its registry', () => {
     assert.equal(await rest(), '456789');
   });
 
-  it('is read no further than a document can be long', async () => {
+  it('is read only up to the document size limit', async () => {
     const piece = gzipSync(Buffer.alloc(1 << 20, ' '));
     const pieces = 64;
     let sent = 0;

@@ -49,7 +49,7 @@ describe('security options', () => {
     ['apparmor=own', 'SWM_FAILED_PRECONDITION', /"own" cannot be applied: AppArmor is not enabled/],
   ];
   for (const [text, code, message] of refused) {
-    it(`are refused when they cannot: ${text}`, () => {
+    it(`are refused when they cannot take effect: ${text}`, () => {
       assert.throws(() => option(text), { code, message });
     });
   }

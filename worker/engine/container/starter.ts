@@ -11,7 +11,7 @@ import { ProcessIo } from '../../runtime/io/process-io.ts';
 import { buildSpec } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { logSettings } from '../exec/logging.ts';
+import { logSettings } from '../logs/drivers.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import type { Volumes } from '../volume/volumes.ts';

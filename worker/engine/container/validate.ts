@@ -6,8 +6,8 @@ import {
 } from '../../../common/docker/container-names.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { signalNumber } from '../../runtime/signals.ts';
-import { logDetails } from '../exec/log-details.ts';
-import { checkLogOptions, logSettings } from '../exec/logging.ts';
+import { logDetails } from '../logs/details.ts';
+import { checkLogOptions, logSettings } from '../logs/drivers.ts';
 import { checkNetworkMode, portBindings, sandboxMode } from '../network/plan.ts';
 import type { ContainerConfig, HostConfig } from '../types.ts';
 import { checkBlockLimits } from './block-limits.ts';

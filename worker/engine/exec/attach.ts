@@ -3,10 +3,10 @@ import { SwarmError } from '../../../common/errors.ts';
 import { readLog } from '../../runtime/io/log-reader.ts';
 import type { ContainerEntry } from '../container/container.ts';
 import type { EventBus } from '../events.ts';
+import { logSettings } from '../logs/drivers.ts';
 import type { AttachOptions, LogLine, LogOptions } from '../types.ts';
 import { AttachStream } from './attach-stream.ts';
 import { parseDetachKeys } from './detach-keys.ts';
-import { logSettings } from './logging.ts';
 
 export interface AttachComponents {
   readonly events: EventBus;

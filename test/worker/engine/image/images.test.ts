@@ -195,7 +195,7 @@ describe('images', { skip }, () => {
     }
   });
 
-  it('takes no more of a blob than its manifest says', async () => {
+  it('stops a download at the size in the manifest', async () => {
     const layer = randomBytes(4096);
     const config = Buffer.from(
       JSON.stringify({ rootfs: { type: 'layers', diff_ids: [digestOf(layer)] } }),

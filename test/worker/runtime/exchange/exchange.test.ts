@@ -151,7 +151,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     assert.equal((await pull(b, `${id}@${whole?.digest}`)).id, id);
   });
 
-  it('to nobody who does not know its digest', async (t) => {
+  it('only to members that know its digest', async (t) => {
     const [a] = runtimes as [Runtime];
     const registry = await registryOf(t);
     await pull(a, registry.reference);
@@ -179,7 +179,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     swarm.lose('stranger');
   });
 
-  it('but none that was pulled with credentials to who has none', async (t) => {
+  it('but a private image only to nodes with credentials', async (t) => {
     const [a, b] = runtimes as [Runtime, Runtime];
     const registry = await registryOf(t);
     registry.authorization = `Basic ${Buffer.from('me:secret').toString('base64')}`;
@@ -191,7 +191,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     assert.equal(registry.sent, registry.layer.length, 'the layer came from the member');
   });
 
-  it('and what is not what it should be comes from the registry', async (t) => {
+  it('and a corrupt blob is fetched from the registry', async (t) => {
     const [a, b] = runtimes as [Runtime, Runtime];
     const registry = await registryOf(t);
     await pull(a, registry.reference);

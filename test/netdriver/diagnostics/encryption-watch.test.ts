@@ -4,7 +4,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import {
   type EncryptedProbe,
   EncryptionWatch,
-} from '../../../netdriver/diagnosis/encryption-watch.ts';
+} from '../../../netdriver/diagnostics/encryption-watch.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
 test('it is known since when packets pass to a node, or fail to', async () => {

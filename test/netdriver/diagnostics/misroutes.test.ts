@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { misroutesIn } from '../../../netdriver/diagnosis/misroutes.ts';
+import { misroutesIn } from '../../../netdriver/diagnostics/misroutes.ts';
 import {
   KernelError,
   type Link,

@@ -7,7 +7,7 @@ import {
   foreignNameserver,
   hostsFileAddress,
   resolverFilesIn,
-} from '../../../netdriver/diagnosis/resolver-files.ts';
+} from '../../../netdriver/diagnostics/resolver-files.ts';
 
 test('the files count as the programs have them by now', () => {
   const dir = mkdtempSync(join(tmpdir(), 'names-'));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { entryOf } from '../../../netdriver/diagnosis/destinations.ts';
+import { entryOf } from '../../../netdriver/diagnostics/destinations.ts';
 
 /** Where port 8080 leads, of a container on a bridge of IPv4; or where it is instead. */
 function led(hostIp: string, address: string) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { largestPacket, lossOf } from '../../../netdriver/diagnosis/path-checks.ts';
+import { largestPacket, lossOf } from '../../../netdriver/diagnostics/path-checks.ts';
 
 test('the largest packet that passes is found in few tries', async () => {
   for (const limit of [64, 65, 700, 1_350, 1_449, 1_450]) {

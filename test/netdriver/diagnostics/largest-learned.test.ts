@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { discoverPathMtu } from '../../../netdriver/diagnosis/attempts.ts';
+import { discoverPathMtu } from '../../../netdriver/diagnostics/attempts.ts';
 
 test('packets that only teach the kernels a smaller size are no narrow way', async () => {
   let lessons = 2;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { exhaustionsIn, isOutOfPorts } from '../../../netdriver/diagnosis/exhaustion.ts';
+import { exhaustionsIn, isOutOfPorts } from '../../../netdriver/diagnostics/exhaustion.ts';
 
 const kernelOf = (values: Record<string, string>, connections = 0) => ({
   sysctl: (_: string, key: string) => values[key],
