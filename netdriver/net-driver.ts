@@ -14,11 +14,12 @@ import type { TracerApi } from './diagnostics/types.ts';
 import { removeLeftovers } from './drift/leftovers.ts';
 import { HOST, type Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
-import { endpointsOf, networksIn, overlayEndpoint } from './sandbox/endpoint-records.ts';
+import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {
   EndpointConfig,
   EndpointInfo,
+  GrantSource,
   LocalNetwork,
   NetDriverApi,
   NetworkConfig,
@@ -38,6 +39,7 @@ export class NetDriver implements NetDriverApi {
   readonly #parts: Parts;
   readonly #sandboxes = new Map<string, Sandbox>();
   readonly #lbIndexes = new Map<string, number>();
+  #currentGrant: GrantSource = () => '';
 
   constructor(components: NetDriverComponents, init: NetDriverInit) {
     this.#components = components;
@@ -194,8 +196,11 @@ export class NetDriver implements NetDriverApi {
   async connect(containerId: string, config: EndpointConfig): Promise<EndpointInfo> {
     const sandbox = this.#require(containerId);
     const endpoint = await this.#parts.wiring.connect(sandbox, this.#asHere(ipv4Only(config)));
-    this.#parts.names.invalidate(config.network.id);
-    this.#parts.announcer.announce(sandbox, endpoint);
+    const { network, taskId = '' } = config;
+    this.#parts.names.invalidate(network.id);
+    // The grant in `config` may have been renewed since it was read, even during the wiring.
+    this.#parts.announcer.announce(sandbox, sandbox.endpoints.get(network.id) ?? endpoint);
+    this.#parts.announcer.renewGrant(sandbox, network.id, this.#currentGrant(taskId, network.id));
     this.#parts.announcer.announceEgress(sandbox);
     return sandbox.endpointInfo(endpoint);
   }
@@ -215,14 +220,13 @@ export class NetDriver implements NetDriverApi {
 
   renewGrant(taskId: string, networkId: string, grant: string): void {
     for (const sandbox of this.#sandboxes.values()) {
-      const endpoint = sandbox.endpoints.get(networkId);
-      if (!endpoint || endpoint.config.taskId !== taskId) continue;
-      const { grant: held = '' } = endpoint.config;
-      if (newerGrant(held, grant) === held) continue;
-      const renewed = { ...endpoint, config: { ...endpoint.config, grant } };
-      sandbox.endpoints.set(networkId, renewed);
-      this.#tell(sandbox, renewed);
+      if (sandbox.endpoints.get(networkId)?.config.taskId !== taskId) continue;
+      this.#parts.announcer.renewGrant(sandbox, networkId, grant);
     }
+  }
+
+  readGrantsFrom(source: GrantSource): void {
+    this.#currentGrant = source;
   }
 
   rename(containerId: string, containerName: string): void {
@@ -231,14 +235,8 @@ export class NetDriver implements NetDriverApi {
     sandbox.config = { ...sandbox.config, containerName };
     for (const endpoint of sandbox.endpoints.values()) {
       this.#parts.names.invalidate(endpoint.config.network.id);
-      this.#tell(sandbox, endpoint);
+      this.#parts.announcer.update(sandbox, endpoint);
     }
-  }
-
-  /** Its network and the other nodes, of what an endpoint is now. */
-  #tell(sandbox: Sandbox, endpoint: SandboxEndpoint): void {
-    this.#parts.overlays.get(endpoint.config.network.id)?.add(overlayEndpoint(sandbox, endpoint));
-    this.#parts.announcer.announce(sandbox, endpoint);
   }
 
   sandbox(containerId: string): SandboxState | undefined {

@@ -277,6 +277,8 @@ export interface NetDriverApi {
   connect(containerId: string, endpoint: EndpointConfig): Promise<EndpointInfo>;
   /** Replaces the grant of the task's endpoint with a newer one. */
   renewGrant(taskId: string, networkId: string, grant: string): void;
+  /** Where `connect` finds a grant that was renewed before its endpoint existed. */
+  readGrantsFrom(source: GrantSource): void;
   /** Changes the container's DNS name. Does nothing if it has no sandbox. */
   rename(containerId: string, containerName: string): void;
   /** A network is removed from the node with its last endpoint. */
@@ -335,3 +337,6 @@ export interface NetDriverApi {
   /** Calls `listener` when gossip marks a node alive or down. */
   onMembers(listener: (nodeId: string, alive: boolean) => void): () => void;
 }
+
+/** The current grant of a task on a network, in base64; '' if there is none. */
+export type GrantSource = (taskId: string, networkId: string) => string;

@@ -1,9 +1,10 @@
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
+import { newerGrant } from '../base/newer-grant.ts';
 import { convergenceTime } from '../gossip/convergence-time.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { type DrainComponents, drained } from './drain.ts';
-import { endpointRecordOf } from './endpoint-records.ts';
+import { endpointRecordOf, overlayEndpoint } from './endpoint-records.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 
 interface Components extends DrainComponents {
@@ -30,6 +31,23 @@ export class Announcer {
     if (service && !sandbox.serviceAnnounced) return;
     const value = EndpointRecord.encode(endpointRecordOf(sandbox, endpoint)).finish();
     gossip.put(network.id, 'endpoints', endpointId, value);
+  }
+
+  /** Passes a changed endpoint on to its overlay and to the other nodes. */
+  update(sandbox: Sandbox, endpoint: SandboxEndpoint): void {
+    const overlay = this.#components.overlays.get(endpoint.config.network.id);
+    overlay?.add(overlayEndpoint(sandbox, endpoint));
+    this.announce(sandbox, endpoint);
+  }
+
+  /** Does nothing unless `grant` is newer than that of the sandbox's endpoint on the network. */
+  renewGrant(sandbox: Sandbox, networkId: string, grant: string): void {
+    const endpoint = sandbox.endpoints.get(networkId);
+    const held = endpoint?.config.grant ?? '';
+    if (!endpoint || newerGrant(held, grant) === held) return;
+    const renewed = { ...endpoint, config: { ...endpoint.config, grant } };
+    sandbox.endpoints.set(networkId, renewed);
+    this.update(sandbox, renewed);
   }
 
   announceAll(sandbox: Sandbox): void {

@@ -3,6 +3,7 @@ import { after, describe, test } from 'node:test';
 import { isSwarmError } from '../../common/errors.ts';
 import { convergenceTime } from '../../netdriver/gossip/convergence-time.ts';
 import { LOCAL_TABLE } from '../../netdriver/kernel/types.ts';
+import { NetDriver } from '../../netdriver/net-driver.ts';
 import { Resolver } from '../../netdriver/resolver/resolver.ts';
 import { EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { settle } from '../support/virtual-clock.ts';
@@ -15,6 +16,7 @@ import {
 } from './support/builders.ts';
 import { FakeNode, snapshot } from './support/fake-node.ts';
 import { GossipBus } from './support/gossip-bus.ts';
+import { testGrant, testNodeId } from './support/granted-driver.ts';
 
 // Name servers need real sockets; what they answer is tested by itself.
 Resolver.prototype.start = async () => ({ udpPort: 1, tcpPort: 2 });
@@ -64,6 +66,35 @@ describe('the driver of a node', () => {
     const node = new FakeNode();
     nodes.push(node);
     assert.throws(() => node.renew({ balancer: 'ipvs' }), refused);
+  });
+
+  test('an endpoint is announced with a grant that was renewed before its wiring', async () => {
+    const bus = new GossipBus();
+    const [node, other] = [await newNode(1, bus), await newNode(2, bus)];
+    const { driver } = node;
+    const start = async (on: FakeNode, name: string, address: string) => {
+      const config = sandboxConfig(name);
+      await on.driver.createSandbox(config);
+      // As after an upgrade from a release without grants, or with one whose key has expired.
+      const endpoint = { ...endpointConfig(name, back, address), taskId: name, grant: '' };
+      await NetDriver.prototype.connect.call(on.driver, config.containerId, endpoint);
+    };
+    const grantFor = (taskId: string, address: string) =>
+      testGrant(testNodeId(1), back.id, address, { taskId }).toString('base64');
+    await other.driver.setNodeAttachments([attachment(back, '10.0.1.8/24')]);
+    await start(other, 'observer', '10.0.1.20/24');
+    await driver.setNodeAttachments([attachment(back, '10.0.1.9/24')]);
+
+    const grant = grantFor('late', '10.0.1.3/24');
+    driver.renewGrant('late', back.id, grant);
+    driver.readGrantsFrom((taskId) => (taskId === 'late' ? grant : ''));
+    await start(node, 'late', '10.0.1.3/24');
+    await pass(node, other, node, other);
+    const seen = other.driver.inspect(back.id)?.services.flatMap(({ tasks }) => tasks) ?? [];
+    assert.ok(
+      seen.some(({ endpointIp }) => endpointIp === '10.0.1.3'),
+      JSON.stringify(seen),
+    );
   });
 
   test('whatever fails, nothing stays of what had been done', async () => {

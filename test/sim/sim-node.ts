@@ -84,6 +84,7 @@ export class SimNode {
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,
           renewGrant: () => undefined,
+          readGrantsFrom: () => undefined,
           disableService: () => sleep(clock, DRAIN_MS),
         },
         dial: () => directConnection(dispatcher, caller, this.#cut.signal, broker),

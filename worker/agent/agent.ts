@@ -18,7 +18,7 @@ import { ContainerController } from './container/container-controller.ts';
 import { ImagePuller } from './container/image-puller.ts';
 import { sweepContainers } from './container/sweep.ts';
 import type { Controller } from './controller.ts';
-import { grantKeyOfAll, hasOtherGrant, lacksGrant } from './grants.ts';
+import { grantKeyOfAll, grantOn, hasOtherGrant, lacksGrant } from './grants.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
@@ -32,7 +32,7 @@ export interface AgentComponents {
   readonly engine: EngineApi;
   readonly netdriver: Pick<
     NetDriverApi,
-    'enableService' | 'disableService' | 'renewGrant' | 'setDataPathPort'
+    'enableService' | 'disableService' | 'renewGrant' | 'readGrantsFrom' | 'setDataPathPort'
   >;
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
@@ -104,6 +104,9 @@ export class Agent implements AgentApi {
       sweep: (keep) => sweepContainers({ engine, logger }, keep),
     });
     this.#worker.onTask((task) => this.#renewGrants(task));
+    components.netdriver.readGrantsFrom((taskId, networkId) =>
+      grantOn(this.#worker.task(taskId), networkId),
+    );
     this.#logs = new LogPublisher(
       { engine, tasks: this.#worker, clock, logger },
       { nodeId: init.nodeId },

@@ -14,6 +14,12 @@ export function withHeldGrants(task: Task, held: Task | undefined): Task {
   return { ...task, networks };
 }
 
+/** The task's grant on a network, in base64; '' if there is none. */
+export function grantOn(task: Task | undefined, networkId: string): string {
+  const attachment = task?.networks.find(({ network }) => network?.id === networkId);
+  return Buffer.from(attachment?.grant ?? []).toString('base64');
+}
+
 /** The key, in base64, that all grants of the tasks are signed with; '' when there is no such one. */
 export function grantKeyOfAll(tasks: readonly Task[]): string {
   const keys = new Set(tasks.flatMap(attachments).map(({ grant }) => grantKeyOf(grant)));

@@ -63,6 +63,10 @@ export class Worker {
     return [...this.#managers.values()].map(({ task }) => task);
   }
 
+  task(id: string): Task | undefined {
+    return this.#managers.get(id)?.task;
+  }
+
   /** Those that have not ended, as far as the managers and this node know. */
   liveTasks(): readonly Task[] {
     return [...this.#managers.values()]

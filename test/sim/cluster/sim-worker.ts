@@ -93,6 +93,7 @@ export class SimWorker {
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,
           renewGrant: () => undefined,
+          readGrantsFrom: () => undefined,
           disableService: async () => undefined,
         },
         dial: grpcDial(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GrantSigner } from '../../../common/crypto/grants.ts';
+import { GrantSigner, grantKeyOf } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { GRANT_KEY_PERIOD_MS, GrantKeyRotator } from '../../../manager/dispatcher/grant-keys.ts';
 import { Network } from '../../../proto/gen/swarm/objects.ts';
@@ -36,6 +36,8 @@ test('a running task has a grant of the new key within an hour', async () => {
   await world.run(GRANT_KEY_PERIOD_MS + HOUR_MS);
   assert.notEqual(signingKey(world), first);
   assert.equal(world.grants.get('t1'), signingKey(world));
+  const current = world.grantSource('t1', networks[0]?.network?.id ?? '');
+  assert.equal(grantKeyOf(Buffer.from(current, 'base64')), signingKey(world));
   assert.equal(world.manager.task('t1').status?.state, TaskState.RUNNING);
   await stop();
 });

@@ -38,6 +38,7 @@ test('dispatcher and agent meet over gRPC, and again after the server was away',
     disableService: async () => {},
     setDataPathPort: async () => undefined,
     renewGrant: () => {},
+    readGrantsFrom: () => {},
   };
   const agent = new Agent(
     {

@@ -18,6 +18,7 @@ export class AgentWorld {
   readonly db = new MemoryTaskDb();
   readonly netCalls: string[] = [];
   /** By task, the key that its last grant is signed with. */
+  grantSource = (_taskId: string, _networkId: string) => '';
   readonly grants = new Map<string, string>();
   /** The managers that the agent wants to be kept for its next start. */
   peers: readonly Peer[] = [];
@@ -97,6 +98,9 @@ export class AgentWorld {
             this.netCalls.push(`enable ${this.engine.containers.get(id)?.taskId}`);
           },
           setDataPathPort: async () => undefined,
+          readGrantsFrom: (source) => {
+            this.grantSource = source;
+          },
           renewGrant: (taskId, _networkId, grant) => {
             this.grants.set(taskId, grantKeyOf(Buffer.from(grant, 'base64')));
           },
