@@ -32,7 +32,7 @@ test('another level counts for the loggers that are there, too', () => {
 test('what grpc-js says is a line of the log, and nothing on stderr', () => {
   const [line] = linesOf(`
     import { Server, ServerCredentials } from '@grpc/grpc-js';
-    import { setGrpcLogger } from './common/grpc-log.ts';
+    import { setGrpcLogger } from './swarmd/grpc-log.ts';
     setGrpcLogger(createLogger('info'));
     // An address that is none of this machine.
     new Server().bindAsync('192.0.2.1:2377', ServerCredentials.createInsecure(), () => {});

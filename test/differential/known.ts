@@ -65,6 +65,14 @@ const requests: readonly Intended[] = [
       'A spec that cannot work is rejected. Docker accepts it, and then tasks fail or the value is ignored.',
   },
   {
+    request: /Mounts\.0\.Type: (absent|null|zero) /,
+    path: /^Warnings\.\d+$|\.Mounts\.\d+\.Type$/,
+    ours: /^"(volume"|A mount without Type)/,
+    where: '`POST /services/create`, `POST /services/{id}/update`',
+    reason:
+      'A mount without `Type` whose `Source` is not an absolute path is a volume, with a warning. Docker stores a bind mount.',
+  },
+  {
     path: /^Warnings?\b/,
     ours: /ignored|turns encryption on/,
     where: '`POST /containers/create`, `POST /networks/create`',

@@ -56,6 +56,9 @@ function matches(found: string, wanted: string | readonly string[] | RegExp, wha
   else assert.deepEqual(found.split('\n'), [...wanted, ''], what);
 }
 
+/** An age in seconds whose text does not change, however long the tests take. */
+export const TEN_MONTHS = 305 * 86_400;
+
 /** Seconds since the epoch, so long ago. */
 export function secondsAgo(seconds: number): number {
   return Math.floor(Date.now() / 1_000) - seconds;

@@ -1,4 +1,4 @@
-import { type Case, secondsAgo, testCases } from './cases.ts';
+import { type Case, secondsAgo, TEN_MONTHS, testCases } from './cases.ts';
 
 const ID = 'c'.repeat(64);
 const summary = {
@@ -7,7 +7,7 @@ const summary = {
   Image: 'nginx@sha256:'.concat('a'.repeat(64)),
   ImageID: 'sha256:'.concat('b'.repeat(64)),
   Command: "/docker-entrypoint.sh nginx -g 'daemon off;'",
-  Created: secondsAgo(3 * 60 + 5),
+  Created: secondsAgo(TEN_MONTHS),
   Ports: [
     { IP: '0.0.0.0', PrivatePort: 80, PublicPort: 8080, Type: 'tcp' },
     { IP: '::', PrivatePort: 80, PublicPort: 8080, Type: 'tcp' },
@@ -36,7 +36,7 @@ const table: readonly Case[] = [
     stdout: [
       'CONTAINER ID   IMAGE     COMMAND                  CREATED         STATUS         PORTS' +
         '                                              NAMES',
-      'cccccccccccc   nginx     "/docker-entrypoint.…"   3 minutes ago   Up 3 minutes   ' +
+      'cccccccccccc   nginx     "/docker-entrypoint.…"   10 months ago   Up 3 minutes   ' +
         '0.0.0.0:8080->80/tcp, [::]:8080->80/tcp, 443/tcp   web',
     ],
   },
@@ -61,7 +61,7 @@ const table: readonly Case[] = [
   {
     args: ['ps', '--format', '{{.Labels}} {{.State}} {{.LocalVolumes}} {{.RunningFor}}'],
     routes,
-    stdout: 'a=b,c=d running 1 3 minutes ago\n',
+    stdout: 'a=b,c=d running 1 10 months ago\n',
   },
   {
     args: ['ps', '-aq', '--filter', 'name=web', '-f', 'status=exited'],

@@ -1,13 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../support/eventually.ts';
-import { testCases } from './cases.ts';
+import { secondsAgo, TEN_MONTHS, testCases } from './cases.ts';
 import { FakeEngine } from './fake-engine.ts';
 import { FakeTerminal, run } from './run.ts';
 
-const now = () => new Date(Date.now() - 200_000).toISOString();
+const createdAt = new Date(secondsAgo(TEN_MONTHS) * 1000).toISOString();
 const spec = { Name: 'one', Labels: { a: 'b' }, Data: Buffer.from('text').toString('base64') };
-const config = { ID: 'idc', Version: { Index: 1 }, CreatedAt: now(), UpdatedAt: now(), Spec: spec };
+const config = {
+  ID: 'idc',
+  Version: { Index: 1 },
+  CreatedAt: createdAt,
+  UpdatedAt: createdAt,
+  Spec: spec,
+};
 const secret = { ...config, ID: 'ids', Spec: { Name: 'one', Labels: {}, Driver: { Name: 'd' } } };
 const missing = { status: 404, json: { message: 'secret nope not found' } };
 
@@ -49,7 +55,7 @@ testCases('secrets and configs', [
     routes: { 'GET /secrets': { json: [secret] } },
     stdout: [
       'ID        NAME      DRIVER    CREATED         UPDATED',
-      'ids       one       d         3 minutes ago   3 minutes ago',
+      'ids       one       d         10 months ago   10 months ago',
     ],
   },
   {

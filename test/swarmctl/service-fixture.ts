@@ -1,3 +1,5 @@
+import { secondsAgo, TEN_MONTHS } from './cases.ts';
+
 export const DIGEST = `sha256:${'d'.repeat(64)}`;
 export const created = { status: 201, json: { ID: 'svc1' } };
 export const spec = {
@@ -22,17 +24,17 @@ export const service = {
   ServiceStatus: { RunningTasks: 1, DesiredTasks: 2 },
 };
 
-const now = new Date(Date.now() - 3 * 60_000).toISOString();
+const createdAt = new Date(secondsAgo(TEN_MONTHS) * 1000).toISOString();
 /** Of that service; `state` is the current one, and `more` what its status has besides. */
 export const task = (ID: string, Slot: number, state: string, more: object = {}) => ({
   ID: ID.repeat(25),
   ServiceID: service.ID,
   NodeID: 'n1',
   Slot,
-  CreatedAt: now,
+  CreatedAt: createdAt,
   DesiredState: state === 'running' ? 'running' : 'shutdown',
   Spec: { ContainerSpec: { Image: `nginx:1@${DIGEST}` } },
-  Status: { Timestamp: now, State: state, Message: '', ...more },
+  Status: { Timestamp: createdAt, State: state, Message: '', ...more },
 });
 /** How far an image is on its way to a node. */
 export const ARRIVAL = `preparing (212 of 480 MB, from ${'2'.repeat(25)})`;

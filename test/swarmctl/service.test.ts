@@ -231,10 +231,10 @@ const cases: readonly Case[] = [
     stdout: [
       'ID             NAME        IMAGE     NODE      DESIRED STATE   CURRENT STATE           ERROR' +
         '                              PORTS',
-      'aaaaaaaaaaaa   web.2       nginx:1   host1     Running         Running 3 minutes ago',
-      'cccccccccccc    \\_ web.2   nginx:1   host1     Shutdown        Failed 3 minutes ago    ' +
+      'aaaaaaaaaaaa   web.2       nginx:1   host1     Running         Running 10 months ago',
+      'cccccccccccc    \\_ web.2   nginx:1   host1     Shutdown        Failed 10 months ago    ' +
         '"task: non-zero exit (1): out …"',
-      'bbbbbbbbbbbb   web.10      nginx:1   host1     Running         Running 3 minutes ago' +
+      'bbbbbbbbbbbb   web.10      nginx:1   host1     Running         Running 10 months ago' +
         '                                      *:90->9/tcp',
     ],
   },
@@ -252,7 +252,7 @@ const cases: readonly Case[] = [
       'GET /tasks': { json: [task('a', 1, 'preparing', { Message: ARRIVAL })] },
       [`GET /nodes/${'2'.repeat(25)}`]: { json: { Spec: {}, Description: { Hostname: 'host2' } } },
     },
-    stdout: ['Preparing (212 of 480 MB, from host2) 3 minutes ago'],
+    stdout: ['Preparing (212 of 480 MB, from host2) 10 months ago'],
   },
   {
     args: ['service', 'inspect', 'nope'],
