@@ -105,7 +105,8 @@ newer_sources() {
 start_switch() {
   ip netns add "$SWITCH"
   ip -n "$SWITCH" link set lo up
-  ip -n "$SWITCH" link add br0 type bridge
+  # Without an address of its own a bridge takes the lowest of its ports, which changes as hosts come and go.
+  ip -n "$SWITCH" link add br0 address 02:00:00:00:77:01 type bridge
   add_addresses "$SWITCH" br0 1
   ip -n "$SWITCH" link set br0 up
   echo 'nameserver 127.0.0.1' >"$DIR/resolv.conf"
