@@ -163,6 +163,8 @@ describe('the only manager, and its disk is full', { skip }, () => {
   test('after power cuts its containers run again, and it says what it waits for', async () => {
     const always = ['--name', 'always', '--restart', 'always', '-p', '9090:80', image('whoami')];
     await lab.swarmctl(lab.manager, 'run', '-d', ...always);
+    // Otherwise the log of `chatty` can take all the space, and removing the ballast frees too little.
+    await lab.exec(lab.manager, 'fallocate', '-l', '32m', BALLAST);
     const chatty = ['--name', 'chatty', '--restart', 'unless-stopped', image('busybox')];
     await lab.swarmctl(lab.manager, 'run', '-d', ...chatty, 'yes', 'x'.repeat(1_000));
     await fill(lab, lab.manager);

@@ -113,7 +113,7 @@ async function readEngineObjects(client: RecordingClient): Promise<void> {
     '/networks/{local}',
     '/volumes',
     '/volumes/{data}',
-    `/events?since=1&until=${Math.floor(Date.now() / 1000)}`,
+    `/events?since=1&until=${Math.ceil(Date.now() / 1000)}`,
   ];
   for (const path of paths) await client.send(`GET ${path}`);
 }
