@@ -116,7 +116,10 @@ describe('a firewall that comes after us', { skip: noRoot }, () => {
     run('', 'nft add rule inet filter forward ct state established,related accept');
     const warning = await eventually(() => {
       const [first, ...others] = host.driver.warnings();
-      assert.match(first ?? '', /^Chain forward of the nftables table inet filter drops container traffic/);
+      assert.match(
+        first ?? '',
+        /^Chain forward of the nftables table inet filter drops container traffic/,
+      );
       assert.deepEqual(others, []);
       return first ?? '';
     });
