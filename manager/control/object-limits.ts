@@ -59,13 +59,9 @@ export function* filesOverLimits(
   id: string,
   spec: SecretSpec | ConfigSpec,
 ): Violations {
-  let count = 1;
-  let bytes = fileBytes(spec);
-  for (const other of tx.all(kind)) {
-    if (other.id === id) continue;
-    count += 1;
-    bytes += fileBytes(other.spec);
-  }
+  const stored = tx.get(kind, id);
+  const count = tx.count(kind) + (stored ? 0 : 1);
+  const bytes = tx.fileBytes(kind) - fileBytes(stored?.spec) + fileBytes(spec);
   yield* amountOver(LIMITS.files, kind === 'secret' ? 'Secrets' : 'Configs', count);
   const field = `Data, with the other ${kind}s`;
   yield* amountOver(LIMITS.totalFileBytes, field, bytes, headroomOf(LIMITS.metadataBytes.max));

@@ -1,6 +1,7 @@
 import { keysOf, lookupOf } from './index-keys.ts';
 import type { AnyObject } from './kinds.ts';
-import type { Kind, ObjectTypes, Selector } from './types.ts';
+import { fileBytes } from './sizes.ts';
+import type { FileKind, Kind, ObjectTypes, Selector } from './types.ts';
 
 /** The ids under one index key: most keys have one, which then needs no set of its own. */
 type Bucket = string | Set<string>;
@@ -10,6 +11,7 @@ export class Table<K extends Kind> {
   readonly #kind: K;
   readonly #objects = new Map<string, ObjectTypes[K]>();
   readonly #index = new Map<string, Bucket>();
+  #fileBytes = 0;
 
   constructor(kind: K) {
     this.#kind = kind;
@@ -17,6 +19,11 @@ export class Table<K extends Kind> {
 
   get size(): number {
     return this.#objects.size;
+  }
+
+  /** The size of all secrets or configs; 0 for other kinds. */
+  get fileBytes(): number {
+    return this.#fileBytes;
   }
 
   get(id: string): ObjectTypes[K] | undefined {
@@ -30,6 +37,7 @@ export class Table<K extends Kind> {
   set(object: ObjectTypes[K]): void {
     const old = this.#objects.get(object.id);
     this.#objects.set(object.id, object);
+    this.#fileBytes += this.#bytesOf(object) - this.#bytesOf(old);
     this.#reindex(object.id, old, object);
   }
 
@@ -37,12 +45,19 @@ export class Table<K extends Kind> {
     const old = this.#objects.get(id);
     if (!old) return;
     this.#objects.delete(id);
+    this.#fileBytes -= this.#bytesOf(old);
     this.#reindex(id, old, undefined);
   }
 
   clear(): void {
     this.#objects.clear();
     this.#index.clear();
+    this.#fileBytes = 0;
+  }
+
+  #bytesOf(object: AnyObject | undefined): number {
+    const isFile = this.#kind === 'secret' || this.#kind === 'config';
+    return isFile ? fileBytes((object as ObjectTypes[FileKind] | undefined)?.spec) : 0;
   }
 
   *find(by: Selector): Iterable<ObjectTypes[K]> {

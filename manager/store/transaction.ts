@@ -6,7 +6,7 @@ import { type Action, atVersion, encodeAction, encodeRemoval, encodeTransaction 
 import { idTaken, nameTaken, notFound, outOfSequence } from './errors.ts';
 import { type AnyObject, hasSameSpec, uniqueName } from './kinds.ts';
 import type { Overlay, OverlayEntry } from './overlay.ts';
-import type { Kind, ObjectTypes, ReadTx, Selector, WriteTx } from './types.ts';
+import type { FileKind, Kind, ObjectTypes, ReadTx, Selector, WriteTx } from './types.ts';
 
 const NOTHING = new Uint8Array();
 
@@ -69,6 +69,10 @@ export class Transaction implements WriteTx {
 
   count(kind: Kind): number {
     return this.#view.count(kind);
+  }
+
+  fileBytes(kind: FileKind): number {
+    return this.#view.fileBytes(kind);
   }
 
   create<K extends Kind>(kind: K, object: ObjectTypes[K]): void {

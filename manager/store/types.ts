@@ -55,7 +55,11 @@ export interface ReadTx {
   find<K extends Kind>(kind: K, by: Selector): readonly ObjectTypes[K][];
   all<K extends Kind>(kind: K): Iterable<ObjectTypes[K]>;
   count(kind: Kind): number;
+  /** The size of all secrets, or of all configs, without visiting them. */
+  fileBytes(kind: FileKind): number;
 }
+
+export type FileKind = 'secret' | 'config';
 
 export interface WriteTx extends ReadTx {
   /** Throws SWM_CONFLICT on a taken id or name. `meta` is filled in. */

@@ -1,7 +1,8 @@
 import type { AnyObject } from './kinds.ts';
 import type { Overlay } from './overlay.ts';
+import { fileBytes } from './sizes.ts';
 import { type Tables, tableOf } from './table.ts';
-import type { Kind, ObjectTypes, ReadTx, Selector } from './types.ts';
+import type { FileKind, Kind, ObjectTypes, ReadTx, Selector } from './types.ts';
 
 /** The committed state. */
 export class CommittedView implements ReadTx {
@@ -25,6 +26,10 @@ export class CommittedView implements ReadTx {
 
   count(kind: Kind): number {
     return this.#tables[kind].size;
+  }
+
+  fileBytes(kind: FileKind): number {
+    return this.#tables[kind].fileBytes;
   }
 }
 
@@ -66,6 +71,14 @@ export class ProposedView implements ReadTx {
       if (!object && exists) count -= 1;
     }
     return count;
+  }
+
+  fileBytes(kind: FileKind): number {
+    const committed = this.#tables[kind];
+    let bytes = committed.fileBytes + this.#overlay.table(kind).fileBytes;
+    for (const id of this.#overlay.entries(kind).keys())
+      bytes -= fileBytes(committed.get(id)?.spec);
+    return bytes;
   }
 
   *#unchanged<T extends AnyObject>(kind: Kind, objects: Iterable<T>): Iterable<T> {
