@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { CONFIG_FILE_LIMITS } from '../common/limits/config-file.ts';
-import { readLimitedFile } from '../common/storage/read-limited-file.ts';
+import { readTextFile } from '../common/text-file.ts';
 import { CliError } from './cli-error.ts';
 
 /** Where the `docker` command keeps its logins, contexts and certificates. */
@@ -13,7 +13,7 @@ export function dockerConfigDirectory(env: NodeJS.ProcessEnv): string {
 export function readJsonFile<T>(path: string): T | undefined {
   let json: string;
   try {
-    json = readLimitedFile(path, CONFIG_FILE_LIMITS.clientFile);
+    json = readTextFile(path, CONFIG_FILE_LIMITS.clientFile);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;

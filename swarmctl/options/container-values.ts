@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readLimitedFile } from '../../common/storage/read-limited-file.ts';
+import { readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
 
 export interface RestartPolicy {
@@ -66,7 +66,7 @@ export function securityOption(text: string): string {
   const [, profile] = /^seccomp[=:](.+)$/.exec(text) ?? [];
   if (profile === undefined || ['unconfined', 'builtin'].includes(profile)) return text;
   try {
-    return `seccomp=${JSON.stringify(JSON.parse(readLimitedFile(profile, CONFIG_FILE_LIMITS.clientFile)))}`;
+    return `seccomp=${JSON.stringify(JSON.parse(readTextFile(profile, CONFIG_FILE_LIMITS.clientFile)))}`;
   } catch (error) {
     const reason = (error as Error).message;
     throw new CliError(`opening seccomp profile (${profile}) failed: ${reason}`, 125);

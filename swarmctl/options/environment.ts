@@ -1,5 +1,5 @@
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readLimitedFile } from '../../common/storage/read-limited-file.ts';
+import { readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
 
 /**
@@ -28,7 +28,7 @@ export function environment(
 export function readLines(path: string, option: string): string[] {
   let text: string;
   try {
-    text = readLimitedFile(path, CONFIG_FILE_LIMITS.clientFile).replace(/^\uFEFF/, '');
+    text = readTextFile(path, CONFIG_FILE_LIMITS.clientFile).replace(/^\uFEFF/, '');
   } catch (error) {
     throw new CliError(`cannot read ${option} ${path}: ${(error as Error).message}`, 125);
   }

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import dockerignore from '@balena/dockerignore';
 import type { Command } from 'commander';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { readLimitedFile } from '../../../common/storage/read-limited-file.ts';
+import { readTextFile } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 import { type PackOptions, packTree } from '../../copy/pack-tree.ts';
@@ -121,7 +121,7 @@ function ignoredIn(
 
 function readIgnoreFile(path: string): string {
   try {
-    return readLimitedFile(path, BUILD_LIMITS.dockerfile);
+    return readTextFile(path, BUILD_LIMITS.dockerfile);
   } catch (error) {
     throw new CliError(`cannot read ${path}: ${(error as Error).message}`);
   }

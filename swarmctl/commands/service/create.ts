@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
-import { readLimitedFile } from '../../../common/storage/read-limited-file.ts';
+import { readTextFile } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
@@ -218,7 +218,7 @@ export function withOwnValue(entry: string): string[] {
 function readEnvFile(path: string): string[] {
   let text: string;
   try {
-    text = readLimitedFile(path, CONFIG_FILE_LIMITS.clientFile);
+    text = readTextFile(path, CONFIG_FILE_LIMITS.clientFile);
   } catch (error) {
     throw new CliError(`cannot read --env-file ${path}: ${(error as Error).message}`);
   }
