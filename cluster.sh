@@ -28,6 +28,7 @@
 #   ./cluster.sh prepare                        only install dependencies and build
 #
 # SWARM_PACKAGE=DIR        run the programs of a package unpacked in DIR (for up)
+# SWARM_RUNTIMES=DIR       run the containerd and runc in DIR/bin (for up); see test/support/fetch-runtimes.sh
 # SWARM_LAB=NAME           name of the lab (default "swarm"); labs with different names are isolated
 # SWARM_LAB_DIR=DIR        its files (default /var/tmp/NAME-lab)
 # SWARM_LAB_PREPARED=1     skip installing and building
@@ -238,7 +239,7 @@ in_host() {
   pid=$(host_pid "$name")
   alive "$pid" || die "$name is off; start it with: ./cluster.sh restart $name"
   nsenter --target "$pid" --net --mount --uts --pid \
-    env "PATH=$DIR/hosts/$name/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
+    env "PATH=$DIR/hosts/$name/bin:$DIR/runtimes/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
       DOCKER_BUILDKIT=0 "$@"
 }
 
@@ -357,8 +358,11 @@ up() {
   [[ $managers =~ ^[1-9][0-9]*$ && $workers =~ ^[0-9]+$ ]] || die "--managers and --workers take a number, at least one manager"
   [ -z "$no_registry" ] || [ -n "$bare" ] || die "--no-registry requires --bare: the demo pulls from the registry"
   [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). Stop it with: ./cluster.sh down"
+  [ -z "${SWARM_RUNTIMES:-}" ] || [ -x "$SWARM_RUNTIMES/bin/containerd" ] ||
+    die "$SWARM_RUNTIMES has no bin/containerd; run: test/support/fetch-runtimes.sh $SWARM_RUNTIMES"
   prepare up
   mkdir -p "$DIR/hosts"
+  [ -z "${SWARM_RUNTIMES:-}" ] || ln -s "$(realpath "$SWARM_RUNTIMES")" "$DIR/runtimes"
   [ -z "$checkout" ] || realpath "$checkout" >"$DIR/checkout"
   [ -z "$disk" ] || echo "$disk" >"$DIR/disk"
   [ -z "$clocks" ] || touch "$DIR/clocks"

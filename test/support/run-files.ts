@@ -4,7 +4,7 @@ import { finished } from 'node:stream/promises';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { type Result, summaryOf } from './summary.ts';
-import { TOOLS } from './tools.ts';
+import { testPath } from './tools.ts';
 
 export interface TestRun {
   /** Each runs in its own process. They start in this order, so the slowest should come first. */
@@ -24,7 +24,7 @@ export async function runFiles({ files, processes, timeoutMs }: TestRun): Promis
   if (files.length === 0) throw new Error('no test file matches that name');
   const resultsFile = process.env['SWARM_TEST_RESULTS'];
   delete process.env['SWARM_TEST_RESULTS'];
-  process.env['PATH'] += `:${TOOLS}`;
+  process.env['PATH'] = testPath(process.env);
   const paths = files.map((file) => resolve(file));
   const results: Result[] = [];
   const report = run({ files: paths, concurrency: processes, timeout: timeoutMs })
