@@ -38,6 +38,12 @@
 # (reload)
 #node-generic-resource: {gpu: [GPU-1, GPU-2], disk: 3}
 
+# additional OCI runtime: a program with the command line of runc, or a containerd shim
+#add-runtime: {crun: /usr/bin/crun, kata: io.containerd.kata.v2}
+
+# OCI runtime of tasks and of new containers
+#default-runtime: runc
+
 # parent cgroup of all containers
 #cgroup-parent: /swarm
 

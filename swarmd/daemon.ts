@@ -11,7 +11,7 @@ import {
   NetDriver,
   RelayProcess,
 } from '../netdriver/index.ts';
-import { Engine, LOOPBACK_NETWORKS } from '../worker/index.ts';
+import { Engine, LOOPBACK_NETWORKS, OciRuntimes } from '../worker/index.ts';
 import {
   type ApiServer,
   createApiServer,
@@ -100,6 +100,7 @@ export class Daemon implements Startable {
     const groups = await readFile('/etc/group', 'utf8').catch(() => '');
     const listen = apiAddresses(this.#options, { passed: passedSockets, groups });
     const metrics = metricsAddr ? metricsAddress(metricsAddr) : undefined;
+    const ociRuntimes = ociRuntimesOf(this.#options);
     for (const address of listen.filter(isPlainTcp)) {
       this.#logger.warn(
         { address },
@@ -130,6 +131,7 @@ export class Daemon implements Startable {
         stateDir,
         runDir,
         cgroupParent,
+        ociRuntimes,
         insecureRegistries: this.#options.insecureRegistry,
         ...(containerd ? { containerdAddress: containerd } : {}),
       },
@@ -228,7 +230,12 @@ function systemInfoWith(options: DaemonOptions): Promise<SystemInfo> {
   return readSystemInfo({
     stateDir: options.stateDir,
     labels: options.label,
+    ociRuntimes: ociRuntimesOf(options),
     genericResources: options.nodeGenericResource,
     insecureRegistries: [...LOOPBACK_NETWORKS, ...options.insecureRegistry],
   });
+}
+
+function ociRuntimesOf({ addRuntime, defaultRuntime }: DaemonOptions): OciRuntimes {
+  return new OciRuntimes({ added: addRuntime, defaultName: defaultRuntime });
 }

@@ -84,6 +84,7 @@ function securityConfig(flags: CreateFlags): object {
     CapDrop: some(flags.capDrop),
     GroupAdd: some(flags.groupAdd),
     Privileged: flags.privileged,
+    Runtime: flags.runtime,
     ReadonlyRootfs: flags.readOnly,
     SecurityOpt: some(options.map(securityOption)),
     ...(open ? { MaskedPaths: [], ReadonlyPaths: [] } : {}),

@@ -84,6 +84,7 @@ export interface CreateFlags extends HealthFlags {
   shmSize?: number;
   stopSignal?: string;
   stopTimeout?: number;
+  runtime?: string;
   sysctl: string[];
   tmpfs: string[];
   tty?: boolean;
@@ -284,6 +285,7 @@ function addSecurityFlags(command: Command): void {
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
     .option('--group-add <group>', 'add a supplementary group', collect, [])
     .option('--privileged', 'grant all Linux capabilities and access to host devices')
+    .option('--runtime <name>', "OCI runtime (default: the node's default runtime)")
     .option(
       '--security-opt <option>',
       'set a security option: no-new-privileges, seccomp=…',

@@ -2,7 +2,7 @@ import type { ManagerApi } from '../../manager/index.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { ClusterSpec, NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';
-import type { EngineApi } from '../../worker/index.ts';
+import type { EngineApi, OciRuntimes } from '../../worker/index.ts';
 
 export type LocalNodeState = 'inactive' | 'pending' | 'active' | 'error' | 'locked';
 
@@ -83,6 +83,7 @@ export interface SystemInfo {
   readonly securityOptions: readonly string[];
   readonly containerdVersion: string;
   readonly runcVersion: string;
+  readonly ociRuntimes: OciRuntimes;
   /** Of swarmd itself. */
   readonly version: string;
   readonly gitCommit: string;

@@ -26,6 +26,7 @@ export function hasStartedBefore(stateDir: string): boolean {
 export async function readSystemInfo(init: {
   stateDir: string;
   labels: readonly string[];
+  ociRuntimes: SystemInfo['ociRuntimes'];
   /** `kind=value` */
   genericResources: readonly string[];
   insecureRegistries: readonly string[];
@@ -56,6 +57,7 @@ export async function readSystemInfo(init: {
     gitCommit: '',
     buildTime: '',
     labels: init.labels,
+    ociRuntimes: init.ociRuntimes,
     genericResources: parseGenericResources(init.genericResources),
     insecureRegistries: init.insecureRegistries,
   };

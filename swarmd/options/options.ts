@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import ipaddr from 'ipaddr.js';
 import { VERSION } from '../../common/version.ts';
+import { OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
 import { DaemonOption } from './daemon-option.ts';
@@ -20,6 +21,9 @@ export interface DaemonOptions {
   /** `kind=value`, checked. */
   readonly nodeGenericResource: readonly string[];
   readonly cgroupParent: string;
+  /** `name=path` or `name=shim`, checked. */
+  readonly addRuntime: readonly string[];
+  readonly defaultRuntime: string;
   readonly balancer: (typeof BALANCERS)[number];
   readonly gossipPort: number;
   readonly logLevel: string;
@@ -109,6 +113,18 @@ export const daemonOptions: readonly DaemonOption[] = [
       example: '{gpu: [GPU-1, GPU-2], disk: 3}',
     },
   ),
+  new DaemonOption(
+    '--add-runtime <name=path>',
+    'additional OCI runtime: a program with the command line of runc, or a containerd shim',
+    {
+      isList: true,
+      check: (_, added) => void new OciRuntimes({ added }),
+      example: '{crun: /usr/bin/crun, kata: io.containerd.kata.v2}',
+    },
+  ),
+  new DaemonOption('--default-runtime <name>', 'OCI runtime of tasks and of new containers', {
+    value: 'runc',
+  }),
   new DaemonOption('--cgroup-parent <path>', 'parent cgroup of all containers', {
     value: '/swarm',
   }),

@@ -5,6 +5,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { Members } from '../runtime/exchange/members.ts';
+import { OciRuntimes } from '../runtime/oci/runtimes.ts';
 import { Runtime } from '../runtime/runtime.ts';
 import { Archives } from './archive/archives.ts';
 import { Builder } from './build/builder.ts';
@@ -49,6 +50,8 @@ export interface EngineInit {
   readonly containerdAddress?: string;
   readonly containerdBinary?: string;
   readonly cgroupParent?: string;
+  /** Without it, runc alone. */
+  readonly ociRuntimes?: OciRuntimes;
   /** `host[:port]` or a CIDR: reached without verified TLS, as those of this machine always are. */
   readonly insecureRegistries?: readonly string[];
 }
@@ -68,7 +71,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const events = new EventBus(components);
   const table = new ContainerTable({ ...components, database });
   const reserve = new DiskReserve(components, { dir: stateDir });
-  const base = { ...components, runtime, database, events, table, reserve };
+  const ociRuntimes = init.ociRuntimes ?? new OciRuntimes();
+  const base = { ...components, runtime, ociRuntimes, database, events, table, reserve };
   const volumes = new Volumes(
     { ...base, users: (name) => table.usersOfVolume(name) },
     { dir: join(stateDir, 'volumes') },

@@ -2,6 +2,7 @@ export type { Members } from '../runtime/exchange/members.ts';
 export { trackersOf as nodeOrder } from '../runtime/exchange/proof.ts';
 export { familiarNames, idIn } from '../runtime/image/reference.ts';
 export { LOOPBACK_NETWORKS, registryDomain } from '../runtime/image/registry-host.ts';
+export { OciRuntimes } from '../runtime/oci/runtimes.ts';
 export type { EngineComponents, EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';
 export { endContainers } from './container/end-containers.ts';

@@ -28,11 +28,11 @@ import {
 import { labelFilter } from './containerd/filter.ts';
 import { killRuncIfHung } from './containerd/hung-runc.ts';
 import type { FifoPaths } from './io/process-io.ts';
+import { type OciRuntime, RUNC_SHIM } from './oci/runtimes.ts';
 import { specJson } from './oci/spec-json.ts';
 import type { OciProcess, OciResources, OciSpec } from './oci/types.ts';
 import { unmountBelow } from './rootfs.ts';
 
-const RUNTIME = 'io.containerd.runc.v2';
 const SPEC_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/Spec';
 const PROCESS_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/Process';
 const RESOURCES_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/LinuxResources';
@@ -96,20 +96,24 @@ export class Tasks {
   }
 
   /** Records the container that a task is made from; replaces the record of an earlier start. */
-  async define(id: string, spec: OciSpec, labels: Record<string, string>): Promise<void> {
+  async define(
+    id: string,
+    spec: OciSpec,
+    labels: Record<string, string>,
+    { binary, shim }: OciRuntime,
+  ): Promise<void> {
     const { containers } = this.#client;
-    const options = Options.fromPartial({ root: this.#init.runcRoot });
+    const runcOptions = Options.fromPartial({ root: this.#init.runcRoot, binaryName: binary });
+    const options = {
+      typeUrl: RUNC_OPTIONS_TYPE,
+      value: Buffer.from(Options.encode(runcOptions).finish()),
+    };
     const container = {
       id,
       labels,
       image: '',
-      runtime: {
-        name: RUNTIME,
-        options: {
-          typeUrl: RUNC_OPTIONS_TYPE,
-          value: Buffer.from(Options.encode(options).finish()),
-        },
-      },
+      // Other shims reject runc's options.
+      runtime: { name: shim, options: shim === RUNC_SHIM ? options : undefined },
       spec: { typeUrl: SPEC_TYPE, value: specJson(spec) },
       snapshotter: this.#init.snapshotter,
       snapshotKey: id,
@@ -119,8 +123,9 @@ export class Tasks {
       await this.#client.call(containers, containers.create, { container });
     } catch (error) {
       if (!isAlreadyExists(error)) throw error;
-      const updateMask = ['spec', 'labels'];
-      await this.#client.call(containers, containers.update, { container, updateMask });
+      // An update cannot change the runtime, whose path may have changed.
+      await this.undefine(id);
+      await this.#client.call(containers, containers.create, { container });
     }
   }
 

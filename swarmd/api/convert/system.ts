@@ -119,8 +119,13 @@ function engine(system: SystemInfo) {
       Authorization: null,
       Log: ['json-file'],
     },
-    Runtimes: { runc: { path: 'runc' } },
-    DefaultRuntime: 'runc',
+    Runtimes: Object.fromEntries(
+      [...system.ociRuntimes.configured].map(([name, { binary, shim }]) => [
+        name,
+        binary ? { path: binary } : { runtimeType: shim },
+      ]),
+    ),
+    DefaultRuntime: system.ociRuntimes.defaultName,
     InitBinary: '',
     ContainerdCommit: commit(system.containerdVersion),
     RuncCommit: commit(system.runcVersion),

@@ -18,7 +18,6 @@ import { readNodeRecord } from '../../../swarmd/membership/node-files.ts';
 import { LevelTaskDb } from '../../../worker/agent/task-db.ts';
 import { CONTAINER_FORMAT } from '../../../worker/engine/container/record-formats.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
-import { checkIsolation } from '../../../worker/runtime/oci/isolation.ts';
 import { read as readLog } from '../../manager/consensus/log-fixture.ts';
 import { tempDir } from '../../support/cleanup.ts';
 import { startable } from '../../swarmd/swarm-node.ts';
@@ -91,7 +90,7 @@ test('settings that the first release ignored do not keep its containers from st
   assert.deepEqual(migrated({ ...ignored, Memory: 1 }), { Memory: 1 });
   const applied = { Links: [`${'a'.repeat(64)}:db`], UsernsMode: 'host', Isolation: 'default' };
   assert.deepEqual(migrated(applied), applied);
-  assert.throws(() => checkIsolation(migrated({ Runtime: 'runsc' })), /invalid runtime name/);
+  assert.deepEqual(migrated({ Runtime: 'runsc' }), { Runtime: 'runsc' });
 });
 
 test('a tmpfs mount that the first release stored with a null source loads', () => {

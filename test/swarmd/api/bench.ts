@@ -19,6 +19,7 @@ import type {
   SwarmNodeState,
   SystemInfo,
 } from '../../../swarmd/api/node-api.ts';
+import { OciRuntimes } from '../../../worker/index.ts';
 import { type Bench as ControlBench, controlBench, member } from '../../manager/control/fixture.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { FakeEngine } from './fake-engine.ts';
@@ -58,6 +59,7 @@ export const SYSTEM: SystemInfo = {
   loggingDriver: 'json-file',
   cgroupDriver: 'cgroupfs',
   cgroupVersion: '2',
+  ociRuntimes: new OciRuntimes(),
   securityOptions: ['name=seccomp,profile=builtin'],
   containerdVersion: '1.6.20',
   runcVersion: '1.1.5',

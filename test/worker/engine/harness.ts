@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { createLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
-import { Engine } from '../../../worker/engine/index.ts';
+import { Engine, type EngineInit } from '../../../worker/engine/index.ts';
 import type { EngineEvent, LogLine } from '../../../worker/engine/types.ts';
 import { DEADLINE_MS } from '../../support/eventually.ts';
 import { HurriedClock } from '../../support/hurried-clock.ts';
@@ -23,14 +23,17 @@ export class Lab {
   readonly events: EngineEvent[] = [];
   readonly dir: string;
   engine: Engine;
+  /** Options of the next engine. */
+  init: Partial<EngineInit>;
 
-  private constructor(dir: string) {
+  private constructor(dir: string, init: Partial<EngineInit>) {
     this.dir = dir;
+    this.init = init;
     this.engine = this.newEngine();
   }
 
-  static async open(): Promise<Lab> {
-    const lab = new Lab(await mkdtemp(join(tmpdir(), 'swarm-engine-')));
+  static async open(init: Partial<EngineInit> = {}): Promise<Lab> {
+    const lab = new Lab(await mkdtemp(join(tmpdir(), 'swarm-engine-')), init);
     try {
       await lab.engine.start();
       await lab.engine.images.import(once(await busyboxTar()), {
@@ -56,6 +59,7 @@ export class Lab {
         stateDir: join(this.dir, 'state'),
         runDir: join(this.dir, 'run'),
         cgroupParent: this.#cgroup,
+        ...this.init,
       },
     );
     engine.onEvent((event) => this.events.push(event));

@@ -74,7 +74,6 @@ describe('security options', () => {
 
 describe('isolation that this engine does not have', () => {
   const refused: [HostConfig, RegExp][] = [
-    [{ Runtime: 'runsc' }, /unknown or invalid runtime name: runsc/],
     [{ Isolation: 'hyperv' }, /invalid isolation 'hyperv'/],
     [{ UsernsMode: 'private' }, /invalid user namespace mode: private/],
     [{ DeviceRequests: [{ Driver: 'nvidia' }] }, /devices can only be specified by path/],

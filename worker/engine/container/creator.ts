@@ -10,6 +10,7 @@ import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { parsePlatform, platformText } from '../../runtime/image/platform.ts';
 import type { StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
+import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { containerSecurity } from '../../runtime/oci/security.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { EventBus } from '../events.ts';
@@ -36,6 +37,7 @@ export interface CreatorComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly runtime: Runtime;
+  readonly ociRuntimes: OciRuntimes;
   readonly table: ContainerTable;
   readonly volumes: Volumes;
   readonly files: InjectedFiles;
@@ -111,6 +113,7 @@ export class Creator {
     const hostConfig: HostConfig = {
       ...givenHost,
       ...cgroupParentOf(givenHost),
+      ...this.#runtimeOf(givenHost),
       ...withIds(givenHost ?? {}, (other) => this.#other(other).id),
       ...withLinkedIds(givenHost ?? {}, (other) => this.#other(other).id),
     };
@@ -159,6 +162,14 @@ export class Creator {
       stoppedByUser: false,
       attachments: [],
     };
+  }
+
+  /** Stored by name, so that a container keeps its runtime when the node's default changes. */
+  #runtimeOf({ Runtime }: HostConfig = {}): Pick<HostConfig, 'Runtime'> {
+    const { ociRuntimes } = this.#parts;
+    const name = Runtime || ociRuntimes.defaultName;
+    ociRuntimes.get(name);
+    return name === RUNC ? {} : { Runtime: name };
   }
 
   /** Mounts volumes that have a device for the duration of the call. */

@@ -8,6 +8,7 @@ import { callMessage, isInterrupted } from '../../runtime/containerd/errors.ts';
 import { LogFile } from '../../runtime/io/log-file.ts';
 import { Stamper } from '../../runtime/io/log-format.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
+import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { buildSpec } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -28,6 +29,7 @@ export interface StarterComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly runtime: Runtime;
+  readonly ociRuntimes: OciRuntimes;
   readonly sandboxes: Sandboxes;
   readonly sharedMemory: SharedMemory;
   readonly table: ContainerTable;
@@ -97,6 +99,9 @@ export class Starter {
     const { record } = entry;
     const { runtime, logger, sandboxes, sharedMemory, table, volumes } = this.#parts;
     const { recordOf } = table;
+    const ociRuntime = this.#parts.ociRuntimes.get(record.hostConfig.Runtime || RUNC);
+    // Support for time namespaces was probed for runc alone.
+    const timeNamespaces = runtime.features.timeNamespaces && ociRuntime.binary === RUNC;
     const undo = new UndoStack({ logger });
     try {
       if (!entry.isUntried) await this.clear(record);
@@ -125,7 +130,7 @@ export class Starter {
           shmSource: sharedMemory.open(record, recordOf),
           filesDir: sandboxes.filesDir(record),
           cgroupsPath: this.cgroupOf(record),
-          features: runtime.features,
+          features: { ...runtime.features, timeNamespaces },
         },
       );
       const spec = buildSpec(input);
@@ -133,7 +138,7 @@ export class Starter {
       const io = this.io(record);
       undo.push(() => io.remove());
       const labels = { ...this.#init.labels };
-      await Promise.all([io.create(), runtime.tasks.define(record.id, spec, labels)]);
+      await Promise.all([io.create(), runtime.tasks.define(record.id, spec, labels, ociRuntime)]);
       const log = this.openLog(record);
       undo.push(() => log?.close());
       this.connect(entry, io, log, { fresh: true });

@@ -2,8 +2,6 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { HostConfig } from '../config-types.ts';
 import { parseDeviceRule } from './resources.ts';
 
-const RUNTIMES = ['', 'runc', 'io.containerd.runc.v2'];
-
 /**
  * Refuses what asks for another kind of isolation, or for devices, that this engine does not
  * have: a container that was to run in a virtual machine must not run without one. Throws
@@ -11,12 +9,7 @@ const RUNTIMES = ['', 'runc', 'io.containerd.runc.v2'];
  */
 export function checkIsolation(host: HostConfig): void {
   for (const rule of host.DeviceCgroupRules ?? []) parseDeviceRule(rule);
-  const { DeviceRequests, Isolation = '', Runtime = '', UsernsMode = '' } = host;
-  if (!RUNTIMES.includes(Runtime)) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `unknown or invalid runtime name: ${Runtime}`, {
-      hint: 'This engine runs containers with runc.',
-    });
-  }
+  const { DeviceRequests, Isolation = '', UsernsMode = '' } = host;
   if (!['', 'default'].includes(Isolation)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid isolation '${Isolation}' on Linux`);
   }

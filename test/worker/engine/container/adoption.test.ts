@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { Lifecycle } from '../../../../worker/engine/container/lifecycle.ts';
 import { EngineDatabase } from '../../../../worker/engine/database.ts';
+import { OciRuntimes } from '../../../../worker/engine/index.ts';
 import { FakeAttacher } from '../fake-attacher.ts';
 import { localNetwork } from '../fake-netdriver.ts';
 import { eventually, Lab, logText, skipReason } from '../harness.ts';
@@ -234,9 +235,14 @@ describe('a daemon that restarts', { skip: skipReason }, () => {
     const stray = 'f'.repeat(64);
     const labels = { 'swarm/engine': `${lab.dir}/state` };
     await runtime.snapshots.prepare(stray, parent, { now: Date.now(), labels });
-    await runtime.tasks.define(stray, { process: {} } as never, {
-      'swarm/engine': `${lab.dir}/state`,
-    });
+    await runtime.tasks.define(
+      stray,
+      { process: {} } as never,
+      {
+        'swarm/engine': `${lab.dir}/state`,
+      },
+      new OciRuntimes().get('runc'),
+    );
     await lab.restartEngine();
     assert.deepEqual(await lab.engine.runtime.snapshots.keys(labels), []);
   });
