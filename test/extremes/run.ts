@@ -21,6 +21,8 @@ export interface RunOptions {
   readonly seed: number;
   /** How many extreme values each field gets; all of them, heavy ones too, if undefined. */
   readonly valuesPerField?: number | undefined;
+  /** Runs only every Nth case. */
+  readonly every?: number;
   /** Selects cases by their names. */
   readonly match?: RegExp | undefined;
   readonly log?: (line: string) => void;
@@ -83,7 +85,10 @@ export async function runExtremes(options: RunOptions): Promise<Report> {
   }
 }
 
-function casesOf(routes: readonly Route[], { seed, valuesPerField, match }: RunOptions): Case[] {
+function casesOf(
+  routes: readonly Route[],
+  { seed, valuesPerField, every = 1, match }: RunOptions,
+): Case[] {
   const random = seededRandom(seed);
   const chosen = (extremes: readonly Extreme[]) => {
     if (valuesPerField === undefined) return extremes;
@@ -104,7 +109,7 @@ function casesOf(routes: readonly Route[], { seed, valuesPerField, match }: RunO
       ),
     ),
   );
-  return cases.filter(({ name }) => match?.test(name) ?? true);
+  return cases.filter(({ name }, i) => i % every === 0 && (match?.test(name) ?? true));
 }
 
 async function play(stage: Stage, { route, sample, field, extreme, random }: Case, report: Report) {
