@@ -10,6 +10,8 @@ export interface TextFormat {
 
 /** Env files, `.dockerignore`, Dockerfiles: a comment is a whole line. */
 export const LINE_COMMENTS: TextFormat = { comment: /^\s*#/ };
+/** A comment starts at a `#` that follows whitespace, outside quotes. */
+export const YAML: TextFormat = { comment: /^(?:[^'"]|"[^"]*"|'[^']*')*?(?:^|\s)#/ };
 /** PEM: parsers skip the text around the blocks, and reject anything but base64 inside them. */
 export const PEM: TextFormat = { comment: /^/ };
 

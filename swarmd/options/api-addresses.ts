@@ -87,7 +87,8 @@ export function isPlainTcp(address: ListenAddress): boolean {
 /** Where /metrics is served. Throws SWM_INVALID_ARGUMENT. */
 export function metricsAddress(text: string): ListenAddress {
   const address = splitHostPort(text, DEFAULT_METRICS_PORT);
-  if (address?.host) return { kind: 'tcp', ...address };
+  // Without a host, as in `:9323`, it is every address.
+  if (address && (address.host || text.includes(':'))) return { kind: 'tcp', ...address };
   throw invalid(
     `invalid metrics address ${text}: expected host:port`,
     'Use, for example, --metrics-addr 127.0.0.1:9323.',

@@ -50,7 +50,7 @@ export class ConfigFile {
     for (const { key, value } of contents.items) {
       const option = options.find((one) => one.key === textOf(key));
       if (!option) throw this.#fault(key.range[0], unknown(textOf(key), options));
-      found.set(option, this.#parse(option, this.#valuesOf(option, value ?? key)));
+      found.set(option, this.#parse(option, this.#valuesOf(option, key, value)));
     }
     return found;
   }
@@ -69,6 +69,7 @@ export class ConfigFile {
     let parsed: unknown = option.isList ? [] : undefined;
     for (const { text, at } of values) {
       try {
+        if (/^[“”‘’„]|[“”‘’]$/.test(text)) throw new Error('Replace the curly quotes with ".');
         parsed = parse(text, parsed);
       } catch (error) {
         throw this.#fault(at, `${option.key}: ${errorMessage(error)}`);
@@ -78,14 +79,32 @@ export class ConfigFile {
   }
 
   /** `{gpu: [a, b]}` stands for `[gpu=a, gpu=b]`. */
-  #valuesOf(option: DaemonOption, node: ParsedNode): Value[] {
-    if (!option.isPair || !isMap(node)) return this.#texts(option, node);
-    return node.items.flatMap(({ key, value }) =>
-      this.#texts(option, value ?? key).map(({ text, at }) => ({
-        text: `${textOf(key)}=${text}`,
-        at,
-      })),
-    );
+  #valuesOf(option: DaemonOption, name: ParsedNode, node: ParsedNode | null): Value[] {
+    if (!node) throw this.#withoutValue(name);
+    // Nothing is left of a list whose items are all commented out.
+    if (option.isList && isNull(node)) return [];
+    if (!option.isPair) return this.#texts(option, node);
+    if (!isMap(node)) return this.#pairs(option, node);
+    return node.items.flatMap(({ key, value }) => {
+      if (!value) throw this.#withoutValue(key);
+      const values = this.#texts(option, value);
+      return values.map(({ text, at }) => ({ text: `${textOf(key)}=${text}`, at }));
+    });
+  }
+
+  /** Unquoted, `a=1,b=2` may be two pairs or one whose value has a comma. */
+  #pairs(option: DaemonOption, node: ParsedNode): Value[] {
+    if (isScalar(node) && node.type === 'PLAIN' && /=.*[,\s][\w.-]+=/.test(textOf(node))) {
+      const remedy = 'write [a=1, b=2] for several, or quote a single one';
+      throw this.#fault(node.range[0], `${option.key} looks like several pairs: ${remedy}`);
+    }
+    return this.#texts(option, node);
+  }
+
+  /** YAML reads `{rack:a12}` as a key without a value. */
+  #withoutValue(key: ParsedNode): SwarmError {
+    const remedy = 'write "name: value", with a space after the colon';
+    return this.#fault(key.range[0], `"${textOf(key)}" has no value: ${remedy}`);
   }
 
   #texts(option: DaemonOption, node: ParsedNode): Value[] {
@@ -105,6 +124,10 @@ export class ConfigFile {
 
 function textOf(node: ParsedNode): string {
   return isScalar(node) ? String(node.value) : '';
+}
+
+function isNull(node: ParsedNode): boolean {
+  return isScalar(node) && node.type === 'PLAIN' && /^(|~|null)$/i.test(textOf(node));
 }
 
 function unknown(name: string, options: readonly DaemonOption[]): string {

@@ -4,7 +4,7 @@ import { VERSION } from '../../common/version.ts';
 import { OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
-import { DaemonOption } from './daemon-option.ts';
+import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
 export interface DaemonOptions {
@@ -60,6 +60,7 @@ export const daemonOptions: readonly DaemonOption[] = [
       '(default: the sockets passed by systemd, otherwise swarmd.sock in --run-dir)',
     {
       isList: true,
+      separator: /[\s,]+(?=\w+:\/\/)/,
       check: checkHost,
       example: '[unix:///run/swarm/swarmd.sock, "tcp://127.0.0.1:2375"]',
     },
@@ -93,6 +94,8 @@ export const daemonOptions: readonly DaemonOption[] = [
     {
       isList: true,
       isLive: true,
+      separator: LIST_SEPARATOR,
+      normalize: (text) => text.toLowerCase().replace(/^https?:\/\/|\/$/g, ''),
       check: checkRegistry,
       example: '["registry.example:5000", 10.1.0.0/16]',
     },
@@ -156,6 +159,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption('--log-level <level>', `log level: ${LEVELS.join(', ')}`, {
     value: 'info',
     isLive: true,
+    normalize: (text) => text.trim().toLowerCase().replace('warning', 'warn'),
     check: checkLevel,
   }),
 ];
@@ -178,7 +182,7 @@ function checkLabel(value: string): void {
 }
 
 function checkRegistry(value: string): void {
-  if (/^[^/\s]+$/.test(value) || ipaddr.isValidCIDR(value)) return;
+  if (/^[\w.:[\]%-]+$/.test(value) || ipaddr.isValidCIDR(value)) return;
   throw new Error('Expected host[:port] or a CIDR.');
 }
 

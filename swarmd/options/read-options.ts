@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { errorCode } from '../../common/system-errors.ts';
-import { readTextFile } from '../../common/text-file.ts';
+import { readTextFile, YAML } from '../../common/text-file.ts';
 import { ConfigFile } from './config-file.ts';
 import { createDaemonCommand, type DaemonOptions, DEFAULT_FILE, daemonOptions } from './options.ts';
 
@@ -55,7 +55,7 @@ export function planReload(before: DaemonOptions, wanted: DaemonOptions): Reload
 
 function readText(path: string, { isNeeded }: { isNeeded: boolean }): string {
   try {
-    return readTextFile(path, CONFIG_FILE_LIMITS.daemonFile);
+    return readTextFile(path, CONFIG_FILE_LIMITS.daemonFile, YAML);
   } catch (error) {
     if (!isNeeded && errorCode(error) === 'ENOENT') return '';
     throw new SwarmError('SWM_INVALID_ARGUMENT', `cannot read ${path}: ${errorMessage(error)}`);

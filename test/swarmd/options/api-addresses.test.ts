@@ -103,9 +103,10 @@ test('files that are not what their flag says are refused', async (t) => {
   }
 });
 
-test('metrics need a host, and take a port of their own', () => {
+test('metrics have a default port, and listen everywhere without a host', () => {
   assert.deepEqual(metricsAddress('10.0.0.1'), { kind: 'tcp', host: '10.0.0.1', port: 9323 });
-  assert.throws(() => metricsAddress(':9323'), { code: 'SWM_INVALID_ARGUMENT' });
+  assert.deepEqual(metricsAddress(':9324'), { kind: 'tcp', host: '', port: 9324 });
+  assert.throws(() => metricsAddress(''), { code: 'SWM_INVALID_ARGUMENT' });
 });
 
 test('the sockets that systemd passes are served, unless others are named', () => {

@@ -40,6 +40,13 @@ const FAULTS: readonly [text: string, message: RegExp][] = [
   ['config: other.yaml', /^swarmd.yaml:1:1: unknown option "config"/],
   ['log-level: info\ngossip-port: 99999', /^swarmd.yaml:2:14: gossip-port: Expected a port from 1/],
   ['log-level: loud', /:1:12: log-level: Expected one of trace, debug, info, warn, error/],
+  ['label: {rack:a12}', /:1:9: "rack:a12" has no value: .* a space after the colon/],
+  ['label: rack=a12, disk=ssd', /:1:8: label looks like several pairs/],
+  ['label: {rack: “a12”}', /:1:15: label: Replace the curly quotes/],
+  ['state-dir: ~/swarm', /:1:12: state-dir: "~" and variables are not expanded/],
+  ['tlskey: $HOME/key.pem', /:1:9: tlskey: "~" and variables are not expanded/],
+  ['insecure-registry: a:5000;b:5000', /:1:20: insecure-registry: Expected host/],
+  ['cluster-api: nope', /:1:14: cluster-api: Expected true or false/],
   ['balancer: haproxy', /:1:11: balancer: Expected nftables or ipvs/],
   ['log-level: [info]', /:1:12: log-level must be one value, as in "log-level: info"$/],
   ['log-level:', /: log-level must be one value/],
@@ -61,3 +68,28 @@ for (const [text, message] of FAULTS) {
     assert.throws(() => read(text), { code: 'SWM_INVALID_ARGUMENT', message });
   });
 }
+
+test('values are read as people type them', () => {
+  const text = `
+cluster-api: False
+image-exchange: no
+log-level: WARNING
+balancer: IPVS
+metrics-addr: :9323
+insecure-registry: a:5000,b:5000, HTTP://C:5000/
+host: unix:///a b.sock, tcp://127.0.0.1:2375
+label:
+#  - rack=a12
+`;
+  assert.deepEqual(read(text), {
+    'cluster-api': 'false',
+    'image-exchange': 'false',
+    'log-level': 'warn',
+    balancer: 'ipvs',
+    'metrics-addr': ':9323',
+    'insecure-registry': ['a:5000', 'b:5000', 'c:5000'],
+    host: ['unix:///a b.sock', 'tcp://127.0.0.1:2375'],
+    label: [],
+  });
+  assert.deepEqual(read('label: "dn=ou=a,dc=b"'), { label: ['dn=ou=a,dc=b'] });
+});

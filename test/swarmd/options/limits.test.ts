@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { readLines } from '../../../swarmctl/options/environment.ts';
+import { readEntries } from '../../../swarmctl/options/environment.ts';
 import { readOptions } from '../../../swarmd/options/read-options.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'swarm-limits-'));
@@ -43,5 +43,8 @@ test('an option may have as many values as the limit says', () => {
 
 test('an env file over the limit is refused', () => {
   const path = fileOf('A=1\n'.repeat(2 ** 20 + 1));
-  assert.throws(() => readLines(path, '--env-file'), /--env-file .* is over the limit of 4194304 /);
+  assert.throws(
+    () => readEntries(path, '--env-file', { err: process.stderr }),
+    /--env-file .* is over the limit of 4194304 /,
+  );
 });
