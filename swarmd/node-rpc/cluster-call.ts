@@ -56,6 +56,7 @@ export class ClusterCall {
   readonly nodes: readonly ClusterNode[];
   /** The manager that received the request. */
   readonly own: ClusterNode;
+  readonly isRemoval: boolean;
   readonly #components: ClusterComponents;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #version: string;
@@ -67,6 +68,7 @@ export class ClusterCall {
     this.nodes = this.manager.readLocal(clusterNodes);
     const [own] = nodesNamed(components.node.state().nodeId, this.nodes);
     this.own = own;
+    this.isRemoval = request.method === 'DELETE';
     this.#headers = { [CALLER_HEADER]: callerOf(request.raw) };
     this.#version = /^\/v\d+\.\d+(?=\/)/.exec(request.originalUrl)?.[0] ?? '';
   }

@@ -26,7 +26,7 @@ export class Locator {
     const found = answers.filter(({ status }) => status === 200).map(foundIn);
     const one = choose('container', name, found);
     if (one) return this.#remember(one);
-    throw notFoundOnNodes(`No such container: ${text}`, { answers, unreachable });
+    throw notFoundOnNodes(call, `No such container: ${text}`, { answers, unreachable });
   }
 
   async exec(call: ClusterCall, id: string): Promise<Found> {
@@ -51,17 +51,26 @@ export class Locator {
 }
 
 /**
- * The error for an object that no node returned, naming the unreachable nodes that may have it. If no
- * node responded it is not "not found", which `rm --force` would treat as success.
+ * The error for an object that no node returned, naming the unreachable nodes that may have it. It is not
+ * "not found" if no node responded, nor for a removal, where `rm --force` would treat that as success.
  */
 export function notFoundOnNodes(
+  { isRemoval }: ClusterCall,
   message: string,
   { answers, unreachable }: NodeResponses,
 ): SwarmError {
   const reasons = unreachable.map(({ reason }) => reason).join('; ');
   if (answers.length === 0) return new SwarmError('SWM_UNAVAILABLE', reasons);
   const unknown = unreachable.map(({ node, reason }) => `${node.name}, ${reason}`).join('; ');
-  return notFound(unreachable.length > 0 ? `${message} (not searched: ${unknown})` : message);
+  if (unreachable.length === 0) return notFound(message);
+  if (!isRemoval) return notFound(`${message} (not searched: ${unknown})`);
+  return new SwarmError(
+    'SWM_UNAVAILABLE',
+    `nothing was removed: no reachable node has it, and ${reasons}`,
+    {
+      hint: 'Try again when that node is back, or remove the node if it is gone for good.',
+    },
+  );
 }
 
 function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found {

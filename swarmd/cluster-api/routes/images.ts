@@ -164,5 +164,5 @@ async function holders(
   const { answers, unreachable } = await call.askAll({ path: `/images/${name}/json` });
   const [first, ...others] = answers.filter(({ status }) => status === 200);
   if (first) return [first, ...others];
-  throw notFoundOnNodes(`No such image: ${name}`, { answers, unreachable });
+  throw notFoundOnNodes(call, `No such image: ${name}`, { answers, unreachable });
 }

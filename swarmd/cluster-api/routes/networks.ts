@@ -137,7 +137,7 @@ async function holdersOf(
     .filter(({ status }) => status === 200)
     .sort((a, b) => Number(b.node === call.own) - Number(a.node === call.own));
   const [first, ...others] = found;
-  if (!first) throw notFoundOnNodes(`network ${text} not found`, { answers, unreachable });
+  if (!first) throw notFoundOnNodes(call, `network ${text} not found`, { answers, unreachable });
   const { Id } = first.json as Network;
   const ids = new Set(found.map(({ json }) => (json as Network).Id));
   if (ids.size > 1 && !PREDEFINED.includes(name)) {

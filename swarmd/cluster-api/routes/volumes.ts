@@ -113,5 +113,5 @@ async function find(call: ClusterCall, text: string): Promise<Found> {
     .map(({ node }) => ({ node, name, id: name }));
   const one = choose('volume', name, found);
   if (one) return one;
-  throw notFoundOnNodes(`get ${text}: no such volume`, { answers, unreachable });
+  throw notFoundOnNodes(call, `get ${text}: no such volume`, { answers, unreachable });
 }

@@ -218,6 +218,11 @@ test('objects on an unreachable node are not reported as missing, and a pull nam
     const { json, status } = await call(cluster, 'DELETE', `/${path}`);
     assert.deepEqual([status, json.message], [503, 'node host2 is unreachable: the cable is out']);
   }
+  for (const path of ['containers/x?force=1', 'volumes/x?force=1', 'networks/x', 'images/x']) {
+    const { json, status } = await call(cluster, 'DELETE', `/${path}`);
+    assert.equal(status, 503, path);
+    assert.match(json.message, /^nothing was removed: .* node host2 is unreachable/);
+  }
   const pull = async (query: string) =>
     (await call(cluster, 'POST', `/images/create?fromImage=redis&tag=1${query}`)).text;
   assert.match(await pull(''), /Failed on host2: .*the cable is out/);
