@@ -1,5 +1,7 @@
+import { candidatesHint } from '../../common/candidates.ts';
 import { SwarmError } from '../../common/errors.ts';
-import type { Node } from '../../proto/gen/swarm/objects.ts';
+import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from './errors.ts';
 import type { AnyObject } from './kinds.ts';
 import { taskName } from './task-name.ts';
@@ -36,10 +38,21 @@ function nodeNames(node: Node): (string | undefined)[] {
   return [node.description?.hostname, node.spec?.annotations?.name];
 }
 
-function single<T>(kind: Kind, ref: string, found: readonly T[], by: string): T {
+function single<T extends AnyObject>(kind: Kind, ref: string, found: readonly T[], by: string): T {
   const [first] = found;
   if (first === undefined) throw notFound(kind, ref);
   if (found.length === 1) return first;
   const matches = `${found.length} matches found${kind === 'network' ? ` based on ${by}` : ''}`;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `${kind} ${ref} is ambiguous (${matches})`);
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `${kind} ${ref} is ambiguous (${matches})`, {
+    hint: candidatesHint(found.map((object) => describe(kind, object))),
+  });
+}
+
+/** Nodes with one host name differ in their address and state. */
+function describe(kind: Kind, object: AnyObject): string {
+  if (kind === 'task') return taskName(object as Task);
+  if (kind !== 'node') return `${object.id} (${(object as Service).spec?.annotations?.name})`;
+  const { description, status } = object as Node;
+  const state = NodeState[status?.state ?? NodeState.UNKNOWN].toLowerCase();
+  return `${object.id} (${[description?.hostname, status?.addr, state].filter(Boolean).join(' ')})`;
 }

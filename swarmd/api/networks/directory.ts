@@ -1,8 +1,10 @@
+import { candidatesHint } from '../../../common/candidates.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import { PREDEFINED_LABEL, type ReadTx } from '../../../manager/index.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import { localNetworkToApi, presentNetworkToApi } from '../convert/local-network.ts';
 import { networkToApi } from '../convert/network.ts';
-import { badRequest, notFound } from '../http/errors.ts';
+import { notFound } from '../http/errors.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 
 export interface ListedNetwork {
@@ -55,8 +57,10 @@ export function findNetwork(networks: readonly ListedNetwork[], ref: string): Li
   if (!match || ref === '') throw notFound(`network ${ref} not found`);
   if (matches.length > 1) {
     const basis = named.length > 0 ? 'name' : 'ID prefix';
-    throw badRequest(
+    throw new SwarmError(
+      'SWM_INVALID_ARGUMENT',
       `network ${ref} is ambiguous (${matches.length} matches found based on ${basis})`,
+      { hint: candidatesHint(matches.map(({ id, name }) => `${id} (${name})`)) },
     );
   }
   return match;

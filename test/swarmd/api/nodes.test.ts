@@ -35,7 +35,11 @@ test('nodes: two of one name are ambiguous', async () => {
   const bench = await apiBench();
   for (const id of ['bbb', 'ccc']) await addNode(bench.control, id, 'twin', NodeRole.WORKER);
   const { status, json } = await bench.call('GET', '/nodes/twin');
-  assert.deepEqual([status, json.message], [400, 'node twin is ambiguous (2 matches found)']);
+  assert.equal(status, 400);
+  assert.match(
+    json.message,
+    /^node twin is ambiguous \(2 matches found\)\nUse one of: \w+ \(twin.*\), \w+ \(twin/,
+  );
 });
 
 test('nodes: update and removal', async () => {

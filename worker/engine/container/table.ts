@@ -1,3 +1,4 @@
+import { candidatesHint } from '../../../common/candidates.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { EngineDatabase } from '../database.ts';
@@ -49,6 +50,11 @@ export class ContainerTable {
       throw new SwarmError(
         'SWM_INVALID_ARGUMENT',
         `Multiple IDs found with provided prefix: ${name}`,
+        {
+          hint: candidatesHint(
+            matches.map(({ id, record }) => `${id.slice(0, 12)} (${record.name})`),
+          ),
+        },
       );
     }
     throw new SwarmError('SWM_NOT_FOUND', `No such container: ${ref}`);

@@ -1,3 +1,4 @@
+import { candidatesHint } from '../../../common/candidates.ts';
 import { canonicalName } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import {
@@ -90,7 +91,9 @@ export class ImageStore {
       const matches = (await this.list()).filter(({ id }) => id.startsWith(prefix));
       if (matches.length === 1) return matches[0] as NamedImage;
       if (matches.length > 1) {
-        throw new SwarmError('SWM_INVALID_ARGUMENT', `image ID prefix ${text} is ambiguous`);
+        throw new SwarmError('SWM_INVALID_ARGUMENT', `image ID prefix ${text} is ambiguous`, {
+          hint: candidatesHint(matches.map(({ id }) => id.slice(7, 19))),
+        });
       }
     }
     throw noSuchImage(text);
