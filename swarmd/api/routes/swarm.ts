@@ -42,7 +42,7 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
   });
 
   app.post('/swarm/unlock', async (request, reply) => {
-    const key = (await readJson(request)).string('UnlockKey');
+    const key = unwrapped((await readJson(request)).string('UnlockKey'));
     await unlock(node, key);
     return reply.send();
   });
@@ -96,9 +96,9 @@ function initFromApi(json: JsonReader): InitRequest {
   const merged: ClusterSpec = spec ? clusterSpecFromApi(spec) : defaultClusterSpec;
   const autoLock = merged.encryptionConfig?.autoLockManagers || json.boolean('AutoLockManagers');
   return {
-    listenAddr: json.string('ListenAddr'),
-    advertiseAddr: json.string('AdvertiseAddr'),
-    dataPathAddr: json.string('DataPathAddr'),
+    listenAddr: json.string('ListenAddr').trim(),
+    advertiseAddr: json.string('AdvertiseAddr').trim(),
+    dataPathAddr: json.string('DataPathAddr').trim(),
     dataPathPort: json.count('DataPathPort'),
     forceNewCluster: json.boolean('ForceNewCluster'),
     spec: { ...merged, encryptionConfig: { autoLockManagers: autoLock } },
@@ -110,11 +110,16 @@ function initFromApi(json: JsonReader): InitRequest {
 
 function joinFromApi(json: JsonReader): JoinRequest {
   return {
-    listenAddr: json.string('ListenAddr'),
-    advertiseAddr: json.string('AdvertiseAddr'),
-    dataPathAddr: json.string('DataPathAddr'),
-    remoteAddrs: json.strings('RemoteAddrs'),
-    joinToken: json.string('JoinToken'),
+    listenAddr: json.string('ListenAddr').trim(),
+    advertiseAddr: json.string('AdvertiseAddr').trim(),
+    dataPathAddr: json.string('DataPathAddr').trim(),
+    remoteAddrs: json.strings('RemoteAddrs').map((address) => address.trim()),
+    joinToken: unwrapped(json.string('JoinToken')),
     availability: availabilities.fromField(json, 'Availability', Availability.ACTIVE),
   };
+}
+
+/** Pasting adds spaces, line breaks and zero-width characters, none of which a token or key contains. */
+function unwrapped(pasted: string): string {
+  return pasted.replace(/[\s\p{Cf}]/gu, '');
 }

@@ -122,6 +122,16 @@ test('join passes its request on, and needs an address', async () => {
   assert.equal(nowhere.json.message, 'at least 1 RemoteAddr is required to join');
 });
 
+test('a pasted join token and address may carry whitespace', async () => {
+  const { call, node } = await apiBench({ swarm: false });
+  await call('POST', '/swarm/join', {
+    RemoteAddrs: [' a:1\r'],
+    JoinToken: '\u00a0SWMTKN-1-\n a\r',
+  });
+  const { remoteAddrs, joinToken } = (node.calls[0]?.[1] ?? {}) as Record<string, unknown>;
+  assert.deepEqual([remoteAddrs, joinToken], [['a:1'], 'SWMTKN-1-a']);
+});
+
 test('a node without a manager says why', async () => {
   const { call, node } = await apiBench({ swarm: false });
   const message = async () => {
