@@ -1,7 +1,10 @@
 import { Command, type Help, type Option } from 'commander';
+import { booleanOf } from '../common/boolean.ts';
 
-/** Commander's command, with Docker's `--flag=true` and `--flag=false` for options without value. */
+/** Commander's command, with Docker's `--flag=true` and `--flag=false` for boolean options. */
 export class CliCommand extends Command {
+  #endsAtOperand = false;
+
   override createCommand(name?: string): CliCommand {
     return new CliCommand(name);
   }
@@ -15,33 +18,43 @@ export class CliCommand extends Command {
     return help;
   }
 
+  override passThroughOptions(passThrough = true): this {
+    this.#endsAtOperand = passThrough;
+    return super.passThroughOptions(passThrough);
+  }
+
   override parseOptions(argv: string[]): ReturnType<Command['parseOptions']> {
-    return super.parseOptions(plainFlags(this.options, argv));
+    const plain: string[] = [];
+    const switchedOff = new Set<Option>();
+    let i = 0;
+    for (; i < argv.length && !this.#endsOptions(argv[i] as string); i += 1) {
+      const arg = argv[i] as string;
+      const [, flag = arg, word] = /^(-[^=]+)=(.*)$/s.exec(arg) ?? [];
+      const option = find(this.options, flag);
+      if (!option || option.required || option.optional) {
+        plain.push(arg, ...(takesNext(this.options, arg) ? argv.slice(++i, i + 1) : []));
+      } else if (word === undefined || this.#booleanOf(option, word)) {
+        switchedOff.delete(option);
+        plain.push(flag);
+      } else switchedOff.add(option);
+    }
+    const parsed = super.parseOptions([...plain, ...argv.slice(i)]);
+    for (const option of switchedOff) {
+      this.setOptionValueWithSource(option.attributeName(), option.negate, 'cli');
+    }
+    return parsed;
   }
-}
 
-/** What follows the first argument is left alone: it may belong to a container's command. */
-function plainFlags(options: readonly Option[], argv: readonly string[]): string[] {
-  const end = firstOperand(options, argv);
-  const flags = argv.slice(0, end).flatMap((arg) => {
-    const [, flag = '', value = ''] = /^(--[^=]+)=(true|false)$/.exec(arg) ?? [];
-    const option = find(options, flag);
-    if (!option?.isBoolean() || option.negate) return [arg];
-    if (value === 'true') return [flag];
-    const off = flag.replace('--', '--no-');
-    return find(options, off) ? [off] : [];
-  });
-  return [...flags, ...argv.slice(end)];
-}
-
-function firstOperand(options: readonly Option[], argv: readonly string[]): number {
-  let i = 0;
-  while (i < argv.length) {
-    const arg = argv[i] as string;
-    if (arg === '--' || !arg.startsWith('-') || arg === '-') return i;
-    i += takesNext(options, arg) ? 2 : 1;
+  /** What follows belongs to a sub-command, or to a container's command. */
+  #endsOptions(arg: string): boolean {
+    const isOperand = !arg.startsWith('-') || arg === '-';
+    return arg === '--' || (isOperand && (this.#endsAtOperand || this.commands.length > 0));
   }
-  return i;
+
+  #booleanOf({ flags }: Option, word: string): boolean {
+    const message = `error: option '${flags}' argument '${word}' is invalid. Use true or false.`;
+    return booleanOf(word) ?? this.error(message, { code: 'commander.invalidArgument' });
+  }
 }
 
 /** `--name x`, `-n x`, and the last of a group of short options: `-itn x`. */

@@ -1,15 +1,28 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { errorMessage } from '../common/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../common/limits/config-file.ts';
 import { readTextFile } from '../common/text-file.ts';
 import { CliError } from './cli-error.ts';
+import type { Context } from './context.ts';
+import { parseJsonObject } from './options/json.ts';
 
 /** Where the `docker` command keeps its logins, contexts and certificates. */
 export function dockerConfigDirectory(env: NodeJS.ProcessEnv): string {
   return env['DOCKER_CONFIG'] || join(homedir(), '.docker');
 }
 
-/** The object in a JSON file; undefined when there is no such file. Throws CliError. */
+/** Docker's `config.json`. Like `docker`, warns about a broken one and goes on without it. */
+export function readDockerConfig<T>(caller: Pick<Context, 'env' | 'err'>): Partial<T> {
+  try {
+    return readJsonFile<T>(join(dockerConfigDirectory(caller.env), 'config.json')) ?? {};
+  } catch (error) {
+    caller.err.write(`WARNING: ignoring Docker's configuration: ${errorMessage(error)}\n`);
+    return {};
+  }
+}
+
+/** The object in a JSON file; undefined when the file is missing or empty. Throws CliError. */
 export function readJsonFile<T>(path: string): T | undefined {
   let json: string;
   try {
@@ -19,9 +32,5 @@ export function readJsonFile<T>(path: string): T | undefined {
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
     throw new CliError(`cannot read ${path}: ${message}`);
   }
-  try {
-    return JSON.parse(json) as T;
-  } catch (error) {
-    throw new CliError(`${path} is not valid JSON: ${(error as Error).message}`);
-  }
+  return json.trim() === '' ? undefined : parseJsonObject<T>(json, path);
 }

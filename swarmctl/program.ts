@@ -23,7 +23,7 @@ export type ProgramInit = Omit<Context, 'api' | 'exit'>;
 /** Runs one command line and resolves with its exit code. */
 export async function runCommandLine(argv: readonly string[], init: ProgramInit): Promise<number> {
   try {
-    const { target, rest } = await findTarget(argv, init.env);
+    const { target, rest } = await findTarget(argv, init);
     const node = new ApiClient(target.host, target);
     const own = { api: target.ofCluster ? await node.ofCluster() : node, exit: { code: 0 } };
     // Not spread: that would ask for the streams that `init` opens on demand.

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
-import { dockerConfigDirectory, readJsonFile } from './docker-config.ts';
+import { dockerConfigDirectory, readDockerConfig, readJsonFile } from './docker-config.ts';
+import type { Caller } from './options/environment.ts';
 
 /** The API that commands go to. */
 export interface Target extends TlsFlags {
@@ -29,8 +30,9 @@ const FLAGS: Readonly<Record<string, keyof Endpoint>> = {
  */
 export async function findTarget(
   argv: readonly string[],
-  env: NodeJS.ProcessEnv,
+  caller: Caller,
 ): Promise<{ target: Target; rest: readonly string[] }> {
+  const { env } = caller;
   const given: { -readonly [K in keyof Endpoint]?: string } = {};
   let ofCluster = false;
   let rest = argv;
@@ -48,9 +50,9 @@ export async function findTarget(
     given[name] = value;
     rest = rest.slice(joined === undefined ? 2 : 1);
   }
-  const host = given.host || env['SWARM_HOST'] || env['DOCKER_HOST'];
-  const target = host ? { ...filesOf(env), host } : await contextOf(env);
-  return { target: { ...target, ...given, ofCluster }, rest };
+  const host = (given.host || env['SWARM_HOST'] || env['DOCKER_HOST'])?.trim();
+  const target = host ? { ...filesOf(env), host } : await contextOf(caller);
+  return { target: { ...target, ...given, host: target.host, ofCluster }, rest };
 }
 
 function filesOf(env: NodeJS.ProcessEnv): TlsFlags {
@@ -74,10 +76,11 @@ interface ContextFile {
 }
 
 /** What `docker context use` chose, or $DOCKER_CONTEXT. */
-async function contextOf(env: NodeJS.ProcessEnv): Promise<Endpoint> {
+async function contextOf(caller: Caller): Promise<Endpoint> {
+  const { env } = caller;
   const folder = dockerConfigDirectory(env);
-  const config = () => readJsonFile<{ currentContext?: string }>(join(folder, 'config.json'));
-  const name = env['DOCKER_CONTEXT'] || config()?.currentContext || 'default';
+  const config = () => readDockerConfig<{ currentContext: string }>(caller);
+  const name = env['DOCKER_CONTEXT'] || config().currentContext || 'default';
   if (name === 'default') return { ...filesOf(env), host: DEFAULT_HOST };
   // Loaded for those who need it: most commands go to the socket of this machine.
   const { createHash } = await import('node:crypto');

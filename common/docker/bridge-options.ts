@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { booleanOf } from '../boolean.ts';
 import { SwarmError } from '../errors.ts';
 import { isUnspecifiedAddress } from '../net/unspecified-address.ts';
 
@@ -17,12 +18,12 @@ const sourceOption = (family: Family) => `com.docker.network.host_ipv${family}`;
 const FAMILIES = [4, 6] as const;
 type Family = (typeof FAMILIES)[number];
 
-/** The boolean spellings that Docker accepts. */
-const TRUE_VALUES = ['1', 't', 'T', 'true', 'True', 'TRUE'];
-const FALSE_VALUES = ['0', 'f', 'F', 'false', 'False', 'FALSE'];
-
 export function isSwitchedOff(options: Options, name: string): boolean {
-  return FALSE_VALUES.includes(options[name] ?? '');
+  return booleanOf(options[name] ?? '') === false;
+}
+
+function isSwitchedOn(options: Options, name: string): boolean {
+  return booleanOf(options[name] ?? '') === true;
 }
 
 /** The host address that is the source of a bridge's egress traffic, if one is configured. */
@@ -36,7 +37,7 @@ export function sourceAddressOf(options: Options, family: Family): string | unde
 export function bridgeOptionWarnings(options: Options, driver: string): string[] {
   const differs = (name: string, ...defaults: string[]) =>
     !['', ...defaults].includes(options[name] ?? '');
-  const inhibit = [INHIBIT_OPTION].filter((name) => differs(name, ...FALSE_VALUES));
+  const inhibit = [INHIBIT_OPTION].filter((name) => differs(name) && !isSwitchedOff(options, name));
   const routing = [
     ...FAMILIES.map(modeOption).filter((name) => differs(name, 'nat')),
     ...[TRUSTED_OPTION].filter((name) => differs(name)),
@@ -52,9 +53,9 @@ export function bridgeOptionWarnings(options: Options, driver: string): string[]
       ),
     ];
   }
-  const icc = [ICC_OPTION].filter((name) => differs(name, ...TRUE_VALUES));
+  const icc = [ICC_OPTION].filter((name) => differs(name) && !isSwitchedOn(options, name));
   const others = [
-    ...[MASQUERADE_OPTION].filter((name) => differs(name, ...TRUE_VALUES)),
+    ...[MASQUERADE_OPTION].filter((name) => differs(name) && !isSwitchedOn(options, name)),
     ...[HOST_BINDING_OPTION, ...FAMILIES.map(sourceOption)].filter((name) =>
       differs(name, '0.0.0.0'),
     ),
@@ -80,7 +81,7 @@ export function checkBridgeOptions(options: Options): void {
     );
   };
   for (const name of [ICC_OPTION, MASQUERADE_OPTION, INHIBIT_OPTION]) {
-    check(name, 'true or false', (value) => [...TRUE_VALUES, ...FALSE_VALUES].includes(value));
+    check(name, 'true or false', (value) => booleanOf(value) !== undefined);
   }
   check(HOST_BINDING_OPTION, 'an IP address', (value) => isIP(value) !== 0);
   for (const family of FAMILIES) {

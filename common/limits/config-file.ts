@@ -21,8 +21,7 @@ export const CONFIG_FILE_LIMITS = {
     max: Number.MAX_SAFE_INTEGER,
   },
   clientFile: {
-    subject:
-      "env file, label file, seccomp profile, PEM file or Docker's `config.json` that `swarmctl` reads",
+    subject: "env file, label file, seccomp profile, PEM file or Docker's `config.json`",
     max: 4 * MIB,
     unit: 'bytes',
   },

@@ -1,5 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
+import { CONFIG_FILE_LIMITS } from '../limits/config-file.ts';
+import { PEM, readTextFile } from '../text-file.ts';
 
 /** The paths given by `--tlscacert`, `--tlscert` and `--tlskey`, for the daemon or the client. */
 export interface TlsFlags {
@@ -50,7 +52,7 @@ export function withTls(command: string, flags: TlsFlags = {}): string {
 function read(flags: TlsFlags, flag: Flag): string {
   const path = flags[flag] as string;
   try {
-    return readFileSync(path, 'utf8');
+    return readTextFile(path, CONFIG_FILE_LIMITS.clientFile, PEM);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     throw flagError(flags, flag, code === 'ENOENT' ? 'there is no such file' : message);

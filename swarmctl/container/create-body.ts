@@ -3,7 +3,7 @@ import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';
 import { securityOption } from '../options/container-values.ts';
 import { definedOnly } from '../options/defined.ts';
-import { environment, readLines } from '../options/environment.ts';
+import { type Caller, environment, readEntries } from '../options/environment.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import type { CreateFlags } from './flags.ts';
@@ -14,17 +14,17 @@ export interface CreateInput {
   readonly image: string;
   readonly command: readonly string[];
   readonly flags: CreateFlags;
-  /** The caller's environment, for `--env NAME`. */
-  readonly env: NodeJS.ProcessEnv;
+  /** Its environment is for `--env NAME`. */
+  readonly caller: Caller;
   /** The streams that the caller attaches to. */
   readonly attach: ReadonlySet<string>;
 }
 
 /** The body of POST /containers/create. What was not asked for is left out. */
-export function createBody({ image, command, flags, env, attach }: CreateInput): object {
+export function createBody({ image, command, flags, caller, attach }: CreateInput): object {
   const interactive = flags.interactive ?? false;
   const endpoints = endpointsOf(flags.network, flags);
-  const labels = [...flags.labelFile.flatMap((path) => readLines(path, '--label-file'))];
+  const labels = flags.labelFile.flatMap((path) => readEntries(path, '--label-file', caller));
   return {
     Image: image,
     AttachStdin: attach.has('stdin'),
@@ -33,7 +33,7 @@ export function createBody({ image, command, flags, env, attach }: CreateInput):
     Tty: flags.tty ?? false,
     OpenStdin: interactive,
     StdinOnce: interactive && attach.has('stdin'),
-    Env: environment(flags.envFile, flags.env, env),
+    Env: environment(flags.envFile, flags.env, caller),
     Cmd: command.length > 0 ? command : null,
     Labels: toMap([...labels, ...flags.label]),
     ExposedPorts: exposedPorts(flags),

@@ -22,7 +22,7 @@ export interface CreateRequest {
 /** Creates a container, having pulled its image if need be, and returns its id. */
 export async function createContainer(context: Context, request: CreateRequest): Promise<string> {
   const { flags, image } = request;
-  const body = createBody({ ...request, env: context.env });
+  const body = createBody({ ...request, caller: context });
   const idFile = flags.cidfile === undefined ? undefined : await newFile(flags.cidfile);
   try {
     if (flags.pull === 'always') await pull(context, request);

@@ -3,7 +3,6 @@ import { type NetworkOption, parseContainerNetwork } from '../options/container-
 import { type PortMapping, parseExpose, parseMapping } from '../options/container-ports.ts';
 import {
   type Device,
-  parseBoolean,
   parseDevice,
   parseHost,
   parseRestart,
@@ -16,6 +15,7 @@ import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
   collect,
   collectParsed,
+  parseBoolean,
   parseBytes,
   parseCount,
   parseCpus,

@@ -3,6 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
+import { parseJsonObject } from './json.ts';
 
 export interface RestartPolicy {
   readonly Name: string;
@@ -66,7 +67,8 @@ export function securityOption(text: string): string {
   const [, profile] = /^seccomp[=:](.+)$/.exec(text) ?? [];
   if (profile === undefined || ['unconfined', 'builtin'].includes(profile)) return text;
   try {
-    return `seccomp=${JSON.stringify(JSON.parse(readTextFile(profile, CONFIG_FILE_LIMITS.clientFile)))}`;
+    const json = readTextFile(profile, CONFIG_FILE_LIMITS.clientFile);
+    return `seccomp=${JSON.stringify(parseJsonObject(json, 'the file'))}`;
   } catch (error) {
     const reason = (error as Error).message;
     throw new CliError(`opening seccomp profile (${profile}) failed: ${reason}`, 125);
@@ -78,10 +80,4 @@ const STREAMS = ['stdin', 'stdout', 'stderr'];
 export function parseStream(text: string): string {
   if (STREAMS.includes(text.toLowerCase())) return text.toLowerCase();
   throw new InvalidArgumentError('Valid streams are STDIN, STDOUT and STDERR.');
-}
-
-export function parseBoolean(text: string): boolean {
-  if (['1', 't', 'true'].includes(text.toLowerCase())) return true;
-  if (['0', 'f', 'false'].includes(text.toLowerCase())) return false;
-  throw new InvalidArgumentError(`"${text}" is not true or false.`);
 }

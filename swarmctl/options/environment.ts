@@ -1,6 +1,10 @@
+import { errorMessage } from '../../common/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readTextFile } from '../../common/text-file.ts';
+import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
+import type { Context } from '../context.ts';
+
+export type Caller = Pick<Context, 'env' | 'err'>;
 
 /**
  * `--env-file` and `--env` as a container's environment, later ones over earlier ones. A name
@@ -9,29 +13,54 @@ import { CliError } from '../cli-error.ts';
 export function environment(
   files: readonly string[],
   entries: readonly string[],
-  env: NodeJS.ProcessEnv,
+  caller: Caller,
 ): string[] {
   const variables = new Map<string, string>();
-  const all = [...files.flatMap((path) => readLines(path, '--env-file')), ...entries];
-  for (const entry of all) {
+  const fromFiles = files.flatMap((path) => readEntries(path, '--env-file', caller));
+  for (const entry of [...fromFiles, ...entries]) {
     const name = entry.split('=', 1)[0] as string;
-    if (name === '' || /\s/.test(name)) {
-      throw new CliError(`invalid environment variable: ${entry}`, 125);
-    }
-    const value = entry.includes('=') ? entry.slice(name.length + 1) : env[name];
+    if (name === '') throw new CliError('invalid environment variable: the name is missing', 125);
+    const value = entry.includes('=') ? entry.slice(name.length + 1) : caller.env[name];
     if (value !== undefined) variables.set(name, `${name}=${value}`);
   }
   return [...variables.values()];
 }
 
-/** Lines of a file of variables or labels: without blank ones and comments. */
-export function readLines(path: string, option: string): string[] {
+/** The `NAME[=VALUE]` lines of an env or label file. Any line may hold a secret, so none is ever quoted. */
+export function readEntries(path: string, option: string, caller: Pick<Caller, 'err'>): string[] {
   let text: string;
   try {
-    text = readTextFile(path, CONFIG_FILE_LIMITS.clientFile).replace(/^\uFEFF/, '');
+    text = readTextFile(path, CONFIG_FILE_LIMITS.clientFile, LINE_COMMENTS);
   } catch (error) {
-    throw new CliError(`cannot read ${option} ${path}: ${(error as Error).message}`, 125);
+    throw new CliError(`cannot read ${option} ${path}: ${errorMessage(error)}`, 125);
   }
-  const lines = text.split(/\r?\n/).map((line) => line.trimStart());
-  return lines.filter((line) => line !== '' && !line.startsWith('#'));
+  return text.split('\n').flatMap((whole, index) => {
+    const line = whole.includes('=') ? whole.trimStart() : whole.trim();
+    if (line === '' || line.startsWith('#')) return [];
+    const place = `${option} ${path}: line ${index + 1}`;
+    const fault = faultOf(line);
+    if (fault) throw new CliError(`invalid ${place} ${fault}`, 125);
+    const surprise = surpriseIn(line);
+    if (surprise) caller.err.write(`WARNING: ${place}: ${surprise}\n`);
+    return [line];
+  });
+}
+
+function faultOf(line: string): string | undefined {
+  const name = line.split('=', 1)[0] as string;
+  if (name === '') return 'has no name before "="';
+  if (/^export\s/.test(name)) return 'starts with "export": remove it, as this is no shell script';
+  if (name === line && !/^[\w./-]+$/.test(name)) {
+    return 'has no "=": write NAME=VALUE, with each value on one line';
+  }
+  if (/\s/.test(name)) return 'has whitespace in the name: write NAME=VALUE without spaces';
+  if (/\p{C}/u.test(name)) return 'has an invisible character in the name: retype it';
+  return undefined;
+}
+
+/** Values are literal, as in Docker, although shells and Compose would read these differently. */
+function surpriseIn(line: string): string | undefined {
+  if (/^[^=]*=(["']).*\1\s*$/.test(line)) return 'the quotes are part of the value';
+  if (/^[^=]*=\s|\s$/.test(line)) return 'the whitespace around the value is part of it';
+  return undefined;
 }

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander';
+import { booleanOf } from '../../common/boolean.ts';
 import { parseDurationNs } from '../../common/docker/duration.ts';
 
 /** For options that may be given several times. */
@@ -25,9 +26,23 @@ export function parseCount(value: string): number {
 }
 
 export function parseBoolean(value: string): boolean {
-  if (['true', '1', 'yes', 'on'].includes(value.toLowerCase())) return true;
-  if (['false', '0', 'no', 'off'].includes(value.toLowerCase())) return false;
+  const parsed = booleanOf(value);
+  if (parsed !== undefined) return parsed;
   throw new InvalidArgumentError(`"${value}" is not true or false.`);
+}
+
+/** A field such as `readonly` in `--mount`, which is true without a value. */
+export function parseBooleanField(key: string, value: string): boolean {
+  const parsed = value === '' || booleanOf(value);
+  if (parsed !== undefined) return parsed;
+  throw new InvalidArgumentError(`invalid value for ${key}: "${value}" is not true or false.`);
+}
+
+/** File permission bits: 644, 0644 or 0o644. */
+export function parseFileMode(value: string): number {
+  const [, digits] = /^(?:0o|0)?([0-7]{1,4})$/.exec(value.trim()) ?? [];
+  if (digits) return Number.parseInt(digits, 8);
+  throw new InvalidArgumentError(`mode "${value}" is not octal, such as 0440.`);
 }
 
 export function parseDecimal(value: string): number {

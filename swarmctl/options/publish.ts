@@ -26,6 +26,16 @@ export function parsePublish(text: string): PortConfig[] {
   return text.includes('=') ? parseLong(text) : parseShort(text);
 }
 
+/** What `--publish-rm` names. An absent field matches any value. */
+export type PortRemoval = Omit<PortConfig, 'PublishMode'> & { readonly PublishMode?: string };
+
+export function parsePortRemoval(text: string): PortRemoval[] {
+  const hasMode = parseFields(text).some(([key]) => key === 'mode');
+  return parsePublish(text).map(({ PublishMode, ...port }) =>
+    hasMode ? { ...port, PublishMode } : port,
+  );
+}
+
 function parseLong(text: string): PortConfig[] {
   let inside: string | undefined;
   let outside: string | undefined;

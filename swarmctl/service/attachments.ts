@@ -3,7 +3,13 @@ import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
-import { parseBytes, parseFields, splitPair } from '../options/parse.ts';
+import {
+  parseBooleanField,
+  parseBytes,
+  parseFields,
+  parseFileMode,
+  splitPair,
+} from '../options/parse.ts';
 
 export interface NetworkFlag {
   readonly Target: string;
@@ -40,20 +46,20 @@ export function parseMount(text: string): Record<string, unknown> {
     return mount[name] as Record<string, unknown>;
   };
   for (const [key, value] of parseFields(text)) {
-    const flag = value === '' || value === 'true' || value === '1';
     if (key === 'type') mount['Type'] = value;
     else if (key === 'source' || key === 'src') mount['Source'] = value;
     else if (key === 'target' || key === 'dst' || key === 'destination') mount['Target'] = value;
-    else if (key === 'readonly' || key === 'ro') mount['ReadOnly'] = flag;
+    else if (key === 'readonly' || key === 'ro') mount['ReadOnly'] = parseBooleanField(key, value);
     else if (key === 'consistency') mount['Consistency'] = value;
     else if (key === 'bind-propagation') group('BindOptions')['Propagation'] = value;
-    else if (key === 'volume-nocopy') group('VolumeOptions')['NoCopy'] = flag;
+    else if (key === 'volume-nocopy')
+      group('VolumeOptions')['NoCopy'] = parseBooleanField(key, value);
     else if (key === 'volume-subpath') group('VolumeOptions')['Subpath'] = value;
     else if (key === 'volume-label') addPair(group('VolumeOptions'), 'Labels', value);
     else if (key === 'volume-driver') driverConfig(group('VolumeOptions'))['Name'] = value;
     else if (key === 'volume-opt') addPair(driverConfig(group('VolumeOptions')), 'Options', value);
     else if (key === 'tmpfs-size') group('TmpfsOptions')['SizeBytes'] = parseBytes(value);
-    else if (key === 'tmpfs-mode') group('TmpfsOptions')['Mode'] = Number.parseInt(value, 8);
+    else if (key === 'tmpfs-mode') group('TmpfsOptions')['Mode'] = parseFileMode(value);
     else throw new InvalidArgumentError(`"${text}": unexpected key '${key}'.`);
   }
   if (!mount['Target']) throw new InvalidArgumentError(`"${text}": target is required.`);
@@ -83,11 +89,12 @@ const DEFAULT_MODE = 0o444;
 /** `--secret` and `--config`: a name, or source=…,target=…,uid=…,gid=…,mode=…. */
 export function parseFile(text: string): FileFlag {
   const fields = text.includes('=') ? Object.fromEntries(parseFields(text)) : { source: text };
-  const { source, src, target = source ?? src, uid = '0', gid = '0', mode } = fields;
+  const { source, src, target = source ?? src, uid = '0', gid = '0', mode, ...rest } = fields;
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined) throw new InvalidArgumentError(`"${text}": unknown field ${unknown}.`);
   const name = source ?? src;
   if (!name || !target) throw new InvalidArgumentError(`"${text}": source is required.`);
-  const bits = mode === undefined ? DEFAULT_MODE : Number.parseInt(mode, 8);
-  if (Number.isNaN(bits)) throw new InvalidArgumentError(`"${text}": mode is not octal.`);
+  const bits = mode === undefined ? DEFAULT_MODE : parseFileMode(mode);
   return { source: name, target, uid, gid, mode: bits };
 }
 

@@ -1,5 +1,7 @@
 import type { EndpointPort } from '../../common/docker/api-types.ts';
-import type { PortConfig } from '../options/publish.ts';
+import { groupBy } from '../../common/group-by.ts';
+import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
+import type { PortRemoval } from '../options/publish.ts';
 
 /** `--X-add` and `--X-rm` of a list of values: no value twice. */
 export function changeList(
@@ -32,22 +34,55 @@ export function changeKeyed<T>(
   return [...(before ?? []).filter((item) => !replaced.has(key(item))), ...add];
 }
 
-/** `--publish-rm` names a port as `--publish` does, with or without the published port. */
+/** `a == b` and `a==b` are one constraint. */
+export function constraintKey(expression: string): string {
+  return expression.trim().replace(/\s*([=!]=)\s*/, '$1');
+}
+
+/** `--host-rm HOST[:IP]` on the spec's `IP HOST [ALIAS…]` lines. */
+export function removeHosts(lines: readonly string[], remove: readonly string[]): string[] {
+  return lines.flatMap((line) => {
+    const [ip, ...names] = line.trim().split(/\s+/);
+    const kept = names.filter((name) =>
+      [name, `${name}:${ip}`, `${name}=${ip}`].every((text) => !remove.includes(text)),
+    );
+    if (kept.length === names.length) return [line];
+    return kept.length > 0 ? [[ip, ...kept].join(' ')] : [];
+  });
+}
+
+/** A removal with addresses takes only those off a port, and the port with its last one. */
 export function removePorts(
   ports: readonly EndpointPort[],
-  remove: readonly PortConfig[],
+  remove: readonly PortRemoval[],
 ): EndpointPort[] {
-  const named = new Set(remove.map(portKey));
-  return ports.filter(
-    (port) =>
-      !named.has(portKey(port)) && !named.has(portKey({ ...port, PublishedPort: undefined })),
+  const byTarget = groupBy(remove, targetOf);
+  return ports.flatMap((port) => {
+    const removals = (byTarget.get(targetOf(port)) ?? []).filter((one) => removes(one, port));
+    if (removals.length === 0) return [port];
+    const kept = (port.HostAddresses ?? []).filter((address) =>
+      removals.every((removal) => !namesAddress(removal, address)),
+    );
+    return kept.length > 0 ? [{ ...port, HostAddresses: kept }] : [];
+  });
+}
+
+export function targetOf(port: Pick<EndpointPort, 'TargetPort' | 'Protocol'>): string {
+  return `${port.TargetPort}/${port.Protocol}`;
+}
+
+/** For a removal and a port of the same target. */
+export function removes(removal: PortRemoval, port: EndpointPort): boolean {
+  return (
+    [undefined, port.PublishedPort].includes(removal.PublishedPort) &&
+    [undefined, port.PublishMode ?? 'ingress'].includes(removal.PublishMode) &&
+    [undefined, port.Name].includes(removal.Name) &&
+    (!removal.HostAddresses ||
+      (port.HostAddresses ?? []).some((address) => namesAddress(removal, address)))
   );
 }
 
-function portKey(port: {
-  readonly Protocol?: string;
-  readonly TargetPort?: number;
-  readonly PublishedPort?: number | undefined;
-}): string {
-  return `${port.PublishedPort}:${port.TargetPort}/${port.Protocol}`;
+function namesAddress({ HostAddresses }: PortRemoval, address: string): boolean {
+  const canonical = (text: string) => (text.includes(':') ? canonicalIpv6(text) : text);
+  return HostAddresses?.some((named) => canonical(named) === canonical(address)) ?? true;
 }

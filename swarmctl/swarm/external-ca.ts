@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExternalCa } from '../../common/docker/api-types.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { readTextFile } from '../../common/text-file.ts';
+import { PEM, readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
 import { collectParsed, parseFields } from '../options/parse.ts';
 
@@ -55,7 +55,7 @@ function parseExternalCa(text: string): ExternalCaFlag {
 export function readPem(file: string): string {
   let text: string;
   try {
-    text = readTextFile(file, CONFIG_FILE_LIMITS.clientFile);
+    text = readTextFile(file, CONFIG_FILE_LIMITS.clientFile, PEM);
   } catch (error) {
     throw new CliError(`cannot read ${file}: ${(error as Error).message}`);
   }

@@ -16,7 +16,7 @@ test('the cluster is beside the API of the node that is named', async () => {
   for (const [host, cluster] of Object.entries(places)) assert.equal(clusterHost(host), cluster);
   assert.throws(() => clusterHost('http://10.0.0.1:2375'), /does not serve the cluster API/);
   const line = ['--cluster', '-H', 'tcp://a:2376', 'ps', '--all'];
-  const { rest, target } = await findTarget(line, {});
+  const { rest, target } = await findTarget(line, { env: {}, err: process.stderr });
   const cluster = await new ApiClient(target.host, target).ofCluster();
   assert.deepEqual([target.ofCluster, rest], [true, ['ps', '--all']]);
   assert.equal(cluster.host, 'tcp://a:3376');

@@ -266,7 +266,7 @@ describe('what is refused, with 125 and a reason', () => {
     [['--no-healthcheck', '--health-cmd', 'x'], /--no-healthcheck conflicts/],
     [['--log-driver', 'none', '--log-opt', 'a=b'], /invalid logging opts for driver none/],
     [['--env-file', '/nonexistent'], /cannot read --env-file \/nonexistent/],
-    [['--env-file', join(dir, 'bad env')], /invalid environment variable: TWO WORDS/],
+    [['--env-file', join(dir, 'bad env')], /bad env: line 1 has whitespace in the name/],
     [['--security-opt', 'seccomp=/nonexistent'], /opening seccomp profile/],
     [['--bogus'], /unknown option '--bogus'[\s\S]*Usage: {2}swarmctl run \[options\] <image>/],
   ];

@@ -182,7 +182,7 @@ describe('service update', () => {
   test('ports and networks', async () => {
     const body = await updated(
       '--publish-rm',
-      'published=8080-8081,target=80-81',
+      'published=8080,target=80',
       '--publish-add',
       '9090:90',
       '--network-add',

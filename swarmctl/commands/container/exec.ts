@@ -76,7 +76,7 @@ async function exec(
       Tty: tty,
       Detach: flags.detach ?? false,
       DetachKeys: flags.detachKeys ?? '',
-      Env: environment(flags.envFile, flags.env, context.env),
+      Env: environment(flags.envFile, flags.env, context),
       Privileged: flags.privileged ?? false,
       User: flags.user ?? '',
       WorkingDir: flags.workdir ?? '',

@@ -63,7 +63,7 @@ async function build(context: Context, directory: string, flags: BuildFlags): Pr
   const query = {
     t: flags.tag,
     dockerfile,
-    buildargs: JSON.stringify(toMap(environment([], flags.buildArg, context.env))),
+    buildargs: JSON.stringify(toMap(environment([], flags.buildArg, context))),
     labels: JSON.stringify(toMap(flags.label)),
     target: flags.target,
     cachefrom: flags.cacheFrom.length > 0 ? JSON.stringify(flags.cacheFrom) : undefined,

@@ -1,9 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
-import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
-import { readTextFile } from '../../../common/text-file.ts';
-import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { environment } from '../../options/environment.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import type { PortConfig } from '../../options/publish.ts';
 import {
@@ -170,7 +168,7 @@ async function bareSpec(
         Image: image,
         Labels: toMap(flags.containerLabel),
         ...(args.length > 0 ? { Args: [...args] } : {}),
-        Env: environment(flags),
+        Env: environment(flags.envFile, flags.env, context),
         Groups: flags.group,
         Mounts: flags.mount,
         Secrets: secrets,
@@ -201,26 +199,4 @@ function modeOf(mode: string): ServiceMode {
   if (mode === 'replicated-job')
     return { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } };
   return { Replicated: { Replicas: 1 } };
-}
-
-function environment(flags: CreateFlags): string[] {
-  const fromFiles = flags.envFile.flatMap(readEnvFile);
-  return [...fromFiles, ...flags.env].flatMap(withOwnValue);
-}
-
-/** `KEY` without a value takes its value from the caller's environment, if set. */
-export function withOwnValue(entry: string): string[] {
-  if (entry.includes('=')) return [entry];
-  const value = process.env[entry];
-  return value === undefined ? [] : [`${entry}=${value}`];
-}
-
-function readEnvFile(path: string): string[] {
-  let text: string;
-  try {
-    text = readTextFile(path, CONFIG_FILE_LIMITS.clientFile);
-  } catch (error) {
-    throw new CliError(`cannot read --env-file ${path}: ${(error as Error).message}`);
-  }
-  return text.split(/\r?\n/).filter((line) => line.trim() !== '' && !line.startsWith('#'));
 }

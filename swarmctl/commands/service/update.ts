@@ -7,8 +7,9 @@ import type {
 } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { environment } from '../../options/environment.ts';
 import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
-import type { PortConfig } from '../../options/publish.ts';
+import { type PortConfig, type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -25,13 +26,20 @@ import {
   collectPublish,
   splitCommand,
 } from '../../service/flags.ts';
-import { changeKeyed, changeList, changeMap, removePorts } from '../../service/list-changes.ts';
+import {
+  changeKeyed,
+  changeList,
+  changeMap,
+  constraintKey,
+  removeHosts,
+  removePorts,
+} from '../../service/list-changes.ts';
+import { missingRemovals } from '../../service/missing-removals.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
-import { withOwnValue } from './create.ts';
 
 type Preference = { Spread: { SpreadDescriptor: string } };
 type Ulimit = { Name: string; Soft: number; Hard: number };
@@ -47,7 +55,7 @@ interface UpdateFlags extends CommonFlags {
   placementPrefAdd: Preference[];
   placementPrefRm: Preference[];
   publishAdd: PortConfig[];
-  publishRm: PortConfig[];
+  publishRm: PortRemoval[];
   secretAdd: FileFlag[];
   ulimitAdd: Ulimit[];
   /** capAdd, capDrop, constraintAdd, constraintRm, envAdd, envRm, … as they are given. */
@@ -105,8 +113,8 @@ export function register(service: Command, context: Context): void {
     )
     .option(
       '--publish-rm <port>',
-      'unpublish a port: TARGET[/PROTOCOL], or the syntax of --publish-add',
-      collectPublish,
+      'unpublish a port: TARGET[/PROTOCOL], or the syntax of --publish-add; ip= and iface= remove only that address',
+      (text: string, before: PortRemoval[]) => [...before, ...parsePortRemoval(text)],
       [],
     )
     .option('--secret-add <secret>', 'add a secret', collectParsed(parseFile), [])
@@ -132,6 +140,7 @@ export function register(service: Command, context: Context): void {
 async function update(context: Context, name: string, flags: UpdateFlags): Promise<void> {
   if (flags.rollback) return rollback(context, name, flags);
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
+  printWarnings(context, { Warnings: missingRemovals(service.Spec, flags) });
   const changed = applyCommonFlags(await applyLists(context, service.Spec, flags), flags);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
@@ -196,10 +205,11 @@ async function changeTask(
     ContainerSpec: await changeContainer(context, container, flags),
     Placement: {
       ...placement,
-      Constraints: changeList(
+      Constraints: changeKeyed(
         placement?.Constraints,
-        strings(flags, 'constraintAdd'),
-        strings(flags, 'constraintRm'),
+        [...new Set(strings(flags, 'constraintAdd'))],
+        strings(flags, 'constraintRm').map(constraintKey),
+        constraintKey,
       ),
       Preferences: changeKeyed(
         placement?.Preferences,
@@ -243,20 +253,20 @@ async function changeContainer(
     changeList(before, strings(flags, `${name}Add`), strings(flags, `${name}Rm`));
   const map = (before: Record<string, string> | undefined, name: string) =>
     changeMap(before, toMap(strings(flags, `${name}Add`)), strings(flags, `${name}Rm`));
-  const environment = strings(flags, 'envAdd').flatMap(withOwnValue);
+  const variables = environment([], strings(flags, 'envAdd'), context);
   const dns = container.DNSConfig;
   return {
     ...container,
     ...(flags.image === undefined ? {} : { Image: flags.image }),
     ...(flags.args === undefined ? {} : { Args: splitCommand(flags.args) }),
-    Env: changeKeyed(container.Env, environment, strings(flags, 'envRm'), (e) => splitPair(e)[0]),
+    Env: changeKeyed(container.Env, variables, strings(flags, 'envRm'), (e) => splitPair(e)[0]),
     Labels: map(container.Labels, 'containerLabel'),
     Sysctls: map(container.Sysctls, 'sysctl'),
     Groups: list(container.Groups, 'group'),
     Hosts: changeList(
-      container.Hosts,
+      removeHosts(container.Hosts ?? [], strings(flags, 'hostRm')),
       strings(flags, 'hostAdd').map(hostLine),
-      strings(flags, 'hostRm').map(hostLine),
+      [],
     ),
     DNSConfig: {
       Nameservers: list(dns?.Nameservers, 'dns'),

@@ -1,3 +1,4 @@
+import { booleanOf } from '../../../common/boolean.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
@@ -67,10 +68,11 @@ export function familiesFromApi(json: JsonReader): { ipv4: boolean; ipv6: boolea
   const options = json.stringMap('Options');
   const familyOf = (field: string, option: string, otherwise: boolean) => {
     const text = options[option] ?? '';
-    if (!['', 'true', 'false'].includes(text)) {
+    const value = text === '' ? otherwise : booleanOf(text);
+    if (value === undefined) {
       throw badRequest(`invalid option ${option}=${text}: must be true or false`);
     }
-    return json.optionalBoolean(field) ?? (text ? text === 'true' : otherwise);
+    return json.optionalBoolean(field) ?? value;
   };
   return {
     ipv4: familyOf('EnableIPv4', 'com.docker.network.enable_ipv4', true),

@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import { booleanOf } from '../../../common/boolean.ts';
 import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
@@ -88,9 +89,9 @@ export class Filters {
   /** `undefined` when the filter is not given. */
   boolean(key: string): boolean | undefined {
     if (!this.has(key)) return undefined;
-    const words = this.values(key).map((value) => value.toLowerCase());
-    const yes = words.some((word) => word === 'true' || word === '1');
-    const no = words.some((word) => word === 'false' || word === '0');
+    const words = this.values(key).map(booleanOf);
+    const yes = words.includes(true);
+    const no = words.includes(false);
     if (yes === no) throw badRequest(`invalid filter '${key}=${this.values(key).join(',')}'`);
     return yes;
   }

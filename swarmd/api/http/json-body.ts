@@ -3,10 +3,10 @@ import type { FastifyRequest } from 'fastify';
 import { nextTurn } from '../../../common/async/yield-turn.ts';
 import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { findJsonFault } from '../../../common/docker/json-syntax.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
 import { badRequest } from './errors.ts';
-import { findJsonFault } from './json-syntax.ts';
 import { upgradeBody } from './upgrade.ts';
 
 const { bodyBytes } = REQUEST_LIMITS;

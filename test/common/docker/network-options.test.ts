@@ -54,7 +54,7 @@ test('bridge options without effect are accepted with a warning, and defaults wi
     assert.match(check(option, 'overlay'), /is ignored/);
   }
   for (const option of [
-    'bridge.enable_icc=no',
+    'bridge.enable_icc=nope',
     'host_ipv4=fd00::1',
     'bridge.host_binding_ipv4=lo',
     'bridge.name=a/b',

@@ -2,22 +2,24 @@
 // (TestContainerInvalidJSON), and the messages of `JSON.parse` differ between Node.js versions.
 
 /** What is wrong with a text that `JSON.parse` refused. */
-export type JsonFault =
+export type JsonFault = { readonly at: number } & (
   | { readonly kind: 'empty' }
   | { readonly kind: 'trailing' } // a whole value, and something after it
-  | { readonly kind: 'syntax'; readonly reason: string };
+  | { readonly kind: 'syntax'; readonly reason: string }
+);
 
 /** Finds the first fault. The reasons are worded as Docker's clients know them. */
 export function findJsonFault(text: string): JsonFault {
   const scanner = new Scanner(text);
-  if (scanner.atEnd()) return { kind: 'empty' };
+  if (scanner.atEnd()) return { kind: 'empty', at: 0 };
   try {
     scanner.value();
   } catch (error) {
-    if (error instanceof Fault) return { kind: 'syntax', reason: error.message };
+    if (error instanceof Fault) return { kind: 'syntax', reason: error.message, at: scanner.at };
     throw error;
   }
-  return { kind: 'trailing' };
+  scanner.atEnd();
+  return { kind: 'trailing', at: scanner.at };
 }
 
 class Fault extends Error {}
@@ -34,6 +36,10 @@ class Scanner {
 
   constructor(text: string) {
     this.#text = text;
+  }
+
+  get at(): number {
+    return this.#at;
   }
 
   atEnd(): boolean {
