@@ -61,6 +61,7 @@ function faultOf(line: string): string | undefined {
 /** Values are literal, as in Docker, although shells and Compose would read these differently. */
 function surpriseIn(line: string): string | undefined {
   if (/^[^=]*=(["']).*\1\s*$/.test(line)) return 'the quotes are part of the value';
+  if (/\s#\s/.test(line)) return 'the "#" and what follows it are part of the value, not a comment';
   if (/^[^=]*=\s|\s$/.test(line)) return 'the whitespace around the value is part of it';
   return undefined;
 }

@@ -110,6 +110,7 @@ describe('env files', () => {
     const { container, stderr } = await create('--env-file', file('quoted', 'A="canary"\n'));
     assert.deepEqual(container?.Env, ['A="canary"']);
     assert.match(stderr, /^WARNING: .*line 1: the quotes are part of the value\n$/);
+    assert.match((await create('--env-file', file('noted', 'A=1 # b\n'))).stderr, /not a comment/);
   });
 });
 
