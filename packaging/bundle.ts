@@ -62,7 +62,10 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
     await build({
       ...MODULE,
       absWorkingDir: root,
-      entryPoints: { swarmd: 'swarmd/main.ts' },
+      entryPoints: {
+        swarmd: 'swarmd/main.ts',
+        'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+      },
       outdir: folder,
       outExtension: { '.js': '.mjs' },
       chunkNames: '[name]-[hash]',

@@ -1,3 +1,5 @@
+import { unlessAborted } from './abort.ts';
+
 /** Runs at most `size` actions concurrently; the others wait in FIFO order. */
 export class Semaphore {
   readonly #waiting: (() => void)[] = [];
@@ -16,6 +18,19 @@ export class Semaphore {
       const next = this.#waiting.shift();
       if (next) next();
       else this.#free++;
+    }
+  }
+
+  /** Takes a slot and resolves with the function that frees it. `signal` cancels the wait. */
+  async acquire(signal: AbortSignal): Promise<() => void> {
+    const turn = new Promise<() => void>((resolve) => {
+      void this.run(() => new Promise<void>((release) => resolve(release)));
+    });
+    try {
+      return await unlessAborted(turn, signal);
+    } catch (error) {
+      void turn.then((release) => release());
+      throw error;
     }
   }
 }

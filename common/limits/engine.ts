@@ -45,6 +45,10 @@ export const ENGINE_LIMITS = {
   accountLines: { subject: 'lines of such a file', max: 100_000 },
 
   mounts: { subject: 'mounts of a container, inherited ones included', max: 2_048 },
+  fsHelpers: {
+    subject: 'concurrent operations on one NFS, CIFS or FUSE mount; further ones wait',
+    max: 4,
+  },
   devices: { subject: 'devices of a container, and I/O limits of one kind', max: 1_024 },
   volumesFrom: { subject: 'containers in `--volumes-from`', max: 64 },
   path: { subject: 'path of a mount or of the working directory', max: 4_095, unit: 'bytes' },

@@ -24,6 +24,7 @@ import { EngineDatabase } from './database.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import { EventBus } from './events.ts';
 import { Execs } from './exec/execs.ts';
+import { FsHelper } from './fs-helper/fs-helper.ts';
 import { Images } from './image/images.ts';
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
@@ -72,7 +73,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const table = new ContainerTable({ ...components, database });
   const reserve = new DiskReserve(components, { dir: stateDir });
   const ociRuntimes = init.ociRuntimes ?? new OciRuntimes();
-  const base = { ...components, runtime, ociRuntimes, database, events, table, reserve };
+  const fsHelper = new FsHelper(components);
+  const base = { ...components, runtime, ociRuntimes, database, events, table, reserve, fsHelper };
   const volumes = new Volumes(
     { ...base, users: (name) => table.usersOfVolume(name) },
     { dir: join(stateDir, 'volumes') },
@@ -108,6 +110,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     runtime,
     database,
     reserve,
+    fsHelper,
     events,
     table,
     volumes,

@@ -83,6 +83,7 @@ export class Engine implements EngineApi {
   }
 
   async stop(): Promise<void> {
+    this.#parts.fsHelper.stop();
     this.#parts.health.stopAll();
     this.#parts.exits.stop();
     for (const entry of this.#parts.table.all()) {
@@ -121,8 +122,8 @@ export class Engine implements EngineApi {
     return this.#parts.creator.create(body, options);
   }
 
-  async startContainer(ref: string): Promise<boolean> {
-    return this.#parts.lifecycle.start(this.#entry(ref));
+  async startContainer(ref: string, signal?: AbortSignal): Promise<boolean> {
+    return this.#parts.lifecycle.start(this.#entry(ref), signal);
   }
 
   serves(ref: string): Promise<void> {
@@ -161,6 +162,11 @@ export class Engine implements EngineApi {
   }
 
   async remove(ref: string, options: { force: boolean; volumes: boolean }): Promise<void> {
+    const { creator, table } = this.#parts;
+    const name = ref.replace(/^\//, '');
+    const creation = options.force ? creator.cancel(name) : undefined;
+    if (creation) await creation;
+    if (creation && !table.hasName(name)) return;
     await this.#parts.lifecycle.remove(this.#entry(ref), options);
   }
 
@@ -266,19 +272,23 @@ export class Engine implements EngineApi {
     });
   }
 
-  async archiveStat(ref: string, path: string): Promise<PathStat> {
-    return this.#parts.archives.stat(this.#entry(ref), path);
+  async archiveStat(ref: string, path: string, signal?: AbortSignal): Promise<PathStat> {
+    return this.#parts.archives.stat(this.#entry(ref), path, signal);
   }
 
-  async archiveGet(ref: string, path: string): Promise<AsyncIterable<Buffer>> {
-    return this.#parts.archives.read(this.#entry(ref), path);
+  async archiveGet(
+    ref: string,
+    path: string,
+    signal?: AbortSignal,
+  ): Promise<AsyncIterable<Buffer>> {
+    return this.#parts.archives.read(this.#entry(ref), path, signal);
   }
 
   async archivePut(
     ref: string,
     path: string,
     tar: AsyncIterable<Buffer>,
-    options: { noOverwriteDirNonDir: boolean },
+    options: Parameters<EngineApi['archivePut']>[3],
   ): Promise<void> {
     await this.#parts.archives.write(this.#entry(ref), path, tar, options);
   }

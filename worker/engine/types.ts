@@ -261,10 +261,15 @@ export interface EngineApi {
 
   create(
     body: ContainerCreateBody,
-    options: { name?: string; platform?: string; task?: TaskContainerOptions },
+    options: {
+      name?: string;
+      platform?: string;
+      task?: TaskContainerOptions;
+      signal?: AbortSignal;
+    },
   ): Promise<{ id: string; warnings: string[] }>;
-  /** False when it ran already. */
-  startContainer(ref: string): Promise<boolean>;
+  /** False when it ran already. As everywhere here, `signal` ends a wait for a remote mount. */
+  startContainer(ref: string, signal?: AbortSignal): Promise<boolean>;
   /**
    * Resolves when the services' traffic was let in to a container without a health check: its server
    * listens, or was not waited for any longer. At once where nobody waits.
@@ -318,13 +323,14 @@ export interface EngineApi {
   archiveStat(
     ref: string,
     path: string,
+    signal?: AbortSignal,
   ): Promise<{ name: string; size: number; mode: number; mtime: string; linkTarget: string }>;
-  archiveGet(ref: string, path: string): Promise<AsyncIterable<Buffer>>;
+  archiveGet(ref: string, path: string, signal?: AbortSignal): Promise<AsyncIterable<Buffer>>;
   archivePut(
     ref: string,
     path: string,
     tar: AsyncIterable<Buffer>,
-    options: { noOverwriteDirNonDir: boolean },
+    options: { noOverwriteDirNonDir: boolean; copyUidGid?: boolean; signal?: AbortSignal },
   ): Promise<void>;
 
   /** GET export: the whole file system as a tar, without volumes. */

@@ -1,5 +1,5 @@
-import { closeSync, constants, fstatSync, openSync, type Stats } from 'node:fs';
-import { type FileHandle, open, readdir } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, openSync, readlinkSync, type Stats } from 'node:fs';
+import { type FileHandle, open, opendir, readdir } from 'node:fs/promises';
 import { ARCHIVE_LIMITS } from '../../common/limits/image.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { O_PATH, readLink, systemError } from './libc.ts';
@@ -35,6 +35,11 @@ export class HeldFile {
     return this.#fd;
   }
 
+  /** Like `path`, but valid in other processes too. */
+  get sharedPath(): string {
+    return `/proc/${readlinkSync('/proc/self')}/fd/${this.#fd}`;
+  }
+
   close(): void {
     closeSync(this.#fd);
   }
@@ -51,6 +56,11 @@ export class HeldFile {
   /** The names in a directory, in order: bytes that need not be text. */
   async names(): Promise<Buffer[]> {
     return (await readdir(this.path, { encoding: 'buffer' })).sort(Buffer.compare);
+  }
+
+  async isEmpty(): Promise<boolean> {
+    for await (const _ of await opendir(this.path)) return false;
+    return true;
   }
 
   /** Where a child is, for calls that do not follow links. */

@@ -3,7 +3,7 @@ import { SwarmError } from '../../common/errors.ts';
 
 /**
  * The few system calls that Node does not offer. A call takes microseconds where a spawned program
- * takes milliseconds, and none of these waits for a device.
+ * takes milliseconds. All are synchronous: on a remote mount, call them only in a helper process.
  */
 
 export const MountFlag = {
@@ -21,13 +21,29 @@ export const MountFlag = {
   relativeAccessTimes: 1 << 21,
 } as const;
 
+/** The flags that restrict a mount. A bind remount clears those that it does not repeat. */
+export const RESTRICTIONS = {
+  ro: MountFlag.readOnly,
+  nosuid: MountFlag.noSuid,
+  nodev: MountFlag.noDev,
+  noexec: MountFlag.noExec,
+} as const;
+
 const UMOUNT_DETACH = 2;
+const PR_SET_PDEATHSIG = 1;
+const SIGKILL = 9;
+/** `struct statvfs` on 64-bit architectures. Its flags have the values of `RESTRICTIONS`. */
+const STATVFS = { bytes: 112, flagsAt: 72 };
+const AT_EMPTY_PATH = 0x1000;
+const AT_RECURSIVE = 0x8000;
+const MOUNT_ATTR_BYTES = 32;
 const F_SETPIPE_SZ = 1031;
 /** The same on every architecture. */
 const SYS_OPENAT2 = 437;
+const SYS_MOUNT_SETATTR = 442;
 const OPEN_HOW_BYTES = 24;
 const RESOLVE_NO_MAGICLINKS = 0x02;
-const RESOLVE_IN_ROOT = 0x10;
+const RESOLVE = { inRoot: 0x10, beneath: 0x08 };
 /** Any rename on the machine can disturb a path with ".." in it. */
 const OPEN_TRIES = 100;
 const LINK_BYTES_MAX = 4096;
@@ -56,6 +72,8 @@ const setxattrCall = program.func(
 );
 const syscall = program.func('long syscall(long number, ...)');
 const fcntlCall = program.func('int fcntl(int fd, int command, ...)');
+const fstatvfsCall = program.func('int fstatvfs(int fd, void *result)');
+const prctlCall = program.func('int prctl(int option, ...)');
 
 export function mkfifo(path: string | Buffer, mode: number): void {
   if (mkfifoCall(terminated(path), mode) !== 0) throw systemError(errnoName(), `mkfifo ${path}`);
@@ -69,6 +87,28 @@ export function mount(
   data: string,
 ): void {
   check('mount', target, mountCall(source, target, type, flags, data));
+}
+
+/** The `RESTRICTIONS` of the mount that `fd` is on; none if the filesystem does not tell. */
+export function mountFlags(fd: number): number {
+  const result = Buffer.alloc(STATVFS.bytes);
+  if (fstatvfsCall(fd, result) !== 0) return 0;
+  const flags = result.readUInt32LE(STATVFS.flagsAt);
+  return Object.values(RESTRICTIONS).reduce((sum: number, flag) => sum | (flags & flag), 0);
+}
+
+/** Makes the mount at `fd` and its submounts read-only. Returns false before Linux 5.12. */
+export function makeTreeReadOnly(fd: number): boolean {
+  const attributes = Buffer.alloc(MOUNT_ATTR_BYTES);
+  attributes.writeBigUInt64LE(BigInt(MountFlag.readOnly), 0);
+  const where = ['int', fd, 'str', '', 'int', AT_EMPTY_PATH | AT_RECURSIVE];
+  const what = ['void *', attributes, 'size_t', MOUNT_ATTR_BYTES];
+  return Number(syscall(SYS_MOUNT_SETATTR, ...where, ...what)) === 0;
+}
+
+/** Has the kernel kill this process when its parent exits, even while it is blocked. */
+export function dieWithParent(): void {
+  prctlCall(PR_SET_PDEATHSIG, 'unsigned long', SIGKILL);
 }
 
 export function mknod(
@@ -86,12 +126,18 @@ export function mknod(
 /**
  * Holds `path` below the directory `root` as if that were the root of the file system: neither links
  * nor ".." lead out of it, whoever changes them meanwhile (openat2 with RESOLVE_IN_ROOT, Linux 5.6).
+ * With `beneath`, a path that would leave `root` fails with EXDEV instead.
  * Throws an error with a `code` such as ENOENT.
  */
-export function openInRoot(root: number, path: string, flags: number): number {
+export function openInRoot(
+  root: number,
+  path: string,
+  flags: number,
+  resolve: keyof typeof RESOLVE = 'inRoot',
+): number {
   const how = Buffer.alloc(OPEN_HOW_BYTES);
   how.writeBigUInt64LE(BigInt(flags | O_PATH | O_CLOEXEC), 0);
-  how.writeBigUInt64LE(BigInt(RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS), 16);
+  how.writeBigUInt64LE(BigInt(RESOLVE[resolve] | RESOLVE_NO_MAGICLINKS), 16);
   const size = ['size_t', OPEN_HOW_BYTES];
   for (let tries = 1; ; tries++) {
     const fd = Number(syscall(SYS_OPENAT2, 'int', root, 'str', path, 'void *', how, ...size));

@@ -26,6 +26,11 @@ export class RootedFs {
     return new RootedFs(HeldFile.at(path));
   }
 
+  /** A host path of the root directory, valid in any process until `close`. */
+  get sharedPath(): string {
+    return this.#root.sharedPath;
+  }
+
   close(): void {
     this.#root.close();
   }
@@ -38,6 +43,11 @@ export class RootedFs {
   /** What `path` leads to, links followed. */
   follow(path: string): HeldFile {
     return this.#open(path, 0);
+  }
+
+  /** Follows the relative `path`. Throws EXDEV for a symlink that is absolute or leaves the root. */
+  beneath(path: string): HeldFile {
+    return new HeldFile(openInRoot(this.#root.fd, path || '.', 0, 'beneath'));
   }
 
   /** A directory, links followed. */

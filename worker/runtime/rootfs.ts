@@ -4,7 +4,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
 import { HeldFile } from './held-file.ts';
-import { MountFlag, mount, unmount } from './libc.ts';
+import { MountFlag, makeTreeReadOnly, mount, unmount } from './libc.ts';
 import { mountedPaths } from './mount-table.ts';
 import type { AccountFiles } from './oci/user.ts';
 import { RootedFs } from './rooted-fs.ts';
@@ -82,20 +82,20 @@ export function unmountRootfs(target: string): void {
 }
 
 /**
- * Shows `source` at `target` too, with all that is mounted below it. `mounted` finds the new mount
+ * Bind-mounts `source` at `target`, by default with its submounts. `mounted` finds the new mount
  * by its name. Were it not private, what is unmounted there would be unmounted at `source` as well.
  */
 export function bindMount(
   source: string,
   target: string,
   mounted: () => HeldFile,
-  init: { readOnly: boolean } = { readOnly: false },
+  { readOnly = false, recursive = true } = {},
 ): void {
-  mount(source, target, '', MountFlag.bind | MountFlag.recursive, '');
+  mount(source, target, '', MountFlag.bind | (recursive ? MountFlag.recursive : 0), '');
   const top = mounted();
   try {
     mount('', top.path, '', MountFlag.private | MountFlag.recursive, '');
-    if (init.readOnly) makeReadOnly(top);
+    if (readOnly && !makeTreeReadOnly(top.fd)) makeReadOnly(top);
   } finally {
     top.close();
   }

@@ -2,7 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { RouteGroup } from '../components.ts';
 import { badRequest } from '../http/errors.ts';
 import { Query } from '../http/query.ts';
-import { streamReply, TAR } from '../http/stream-reply.ts';
+import { clientSignal, streamReply, TAR } from '../http/stream-reply.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import type { ByName } from './containers.ts';
 
@@ -17,13 +17,20 @@ export const archiveRoutes: RouteGroup = (app, { node }) => {
 
   app.get<ByName>(url, async (request, reply) => {
     await addStat(node, request, reply);
-    const tar = await node.engine.archiveGet(request.params.name, pathOf(request));
+    const tar = await node.engine.archiveGet(
+      request.params.name,
+      pathOf(request),
+      clientSignal(reply),
+    );
     await streamReply(reply, TAR, tar);
   });
 
   app.put<ByName>(url, async (request, reply) => {
+    const query = new Query(request);
     await node.engine.archivePut(request.params.name, pathOf(request), request.raw, {
-      noOverwriteDirNonDir: new Query(request).flag('noOverwriteDirNonDir'),
+      noOverwriteDirNonDir: query.flag('noOverwriteDirNonDir'),
+      copyUidGid: query.flag('copyUIDGID'),
+      signal: clientSignal(reply),
     });
     return reply.send();
   });
@@ -34,7 +41,11 @@ async function addStat(
   request: FastifyRequest<ByName>,
   reply: FastifyReply,
 ): Promise<void> {
-  const stat = await node.engine.archiveStat(request.params.name, pathOf(request));
+  const stat = await node.engine.archiveStat(
+    request.params.name,
+    pathOf(request),
+    clientSignal(reply),
+  );
   const encoded = Buffer.from(JSON.stringify(stat)).toString('base64');
   reply.header('x-docker-container-path-stat', encoded);
 }

@@ -9,7 +9,7 @@ import { badRequest, notFound } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
-import { streamReply, TAR } from '../http/stream-reply.ts';
+import { clientSignal, streamReply, TAR } from '../http/stream-reply.ts';
 import { keepsLabels, PRUNE_FILTERS, untilOf } from '../networks/prune.ts';
 
 export interface ByName {
@@ -46,6 +46,7 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
     const { id, warnings } = await engine.create(body, {
       ...(name ? { name } : {}),
       ...(platform ? { platform } : {}),
+      signal: clientSignal(reply),
     });
     return reply.code(201).send({ Id: id, Warnings: warnings });
   });

@@ -95,7 +95,7 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     await mkdir(join(mountpoint, 'real'));
     assert.equal(await engine.volumes.isBlank('parts'), false);
     await writeFile(join(mountpoint, 'real', 'file'), 'of the volume');
-    await symlink('/real', join(mountpoint, 'inner'));
+    await symlink('real', join(mountpoint, 'inner'));
     await symlink(join(host, 'sub'), join(mountpoint, 'outer'));
     const of = (Subpath: string) => ({
       HostConfig: {
@@ -105,7 +105,8 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
       },
     });
     await assert.rejects(create(of('../parts')), /must be a relative path within the volume/);
-    await assert.rejects(create(of('outer')), /subpath outer of volume parts does not exist/);
+    await assert.rejects(create(of('outer')), /escapes the base directory/);
+    await assert.rejects(create(of('none')), /subpath none of volume parts does not exist/);
     assert.equal(await output('cat /part/file', of('inner')), 'of the volume');
     assert.equal(await output('cat /part', of('real/file')), 'of the volume');
 
@@ -127,8 +128,8 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     await lab.restartEngine();
     assert.equal(await sh(id, 'cat /part/*'), 'of the volume');
     await lab.engine.stopContainer(id);
-    await assert.rejects(lab.engine.startContainer(id), /volume source .* does not exist/);
-    await assert.rejects(lab.engine.archiveStat(id, '/part/canary'), { code: 'SWM_NOT_FOUND' });
+    await assert.rejects(lab.engine.startContainer(id), /escapes the base directory/);
+    await assert.rejects(lab.engine.archiveStat(id, '/part/canary'), /escapes the base directory/);
     await remove(id);
     await lab.engine.volumes.remove('parts', false);
   });

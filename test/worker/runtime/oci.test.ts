@@ -276,9 +276,9 @@ describe('read-only binds', () => {
     ).map(({ options }) => options[1]);
 
   it('are so with what is mounted below them, unless told otherwise', () => {
-    assert.deepEqual(words(), ['rro', 'ro', 'rw']);
-    assert.deepEqual(words({ ReadOnlyNonRecursive: true }), ['ro', 'ro', 'rw']);
-    assert.deepEqual(words({}, false), ['ro', 'ro', 'rw']);
+    assert.deepEqual(words(), ['rro', 'ro', 'rprivate']);
+    assert.deepEqual(words({ ReadOnlyNonRecursive: true }), ['ro', 'ro', 'rprivate']);
+    assert.deepEqual(words({}, false), ['ro', 'ro', 'rprivate']);
     assert.throws(
       () => words({ ReadOnlyForceRecursive: true }, false),
       /cannot be made recursively read-only/,

@@ -63,6 +63,7 @@ export class ContainerController implements Controller {
       engine.create(body, {
         name: taskName(this.#task),
         task: { taskId: this.#task.id, endpoints, files },
+        signal,
       }),
     );
   }
@@ -72,7 +73,13 @@ export class ContainerController implements Controller {
     const container = this.#require();
     const localOnlyImageBytes = this.#localOnlyBytes();
     // One that ran and ended is left to `wait`, which tells how.
-    if (container.state.status === 'created') await retryable(engine.startContainer(container.id));
+    if (container.state.status === 'created') {
+      await retryable(engine.startContainer(container.id, signal)).catch((error: unknown) => {
+        // A start that was cancelled has not failed.
+        signal.throwIfAborted();
+        throw error;
+      });
+    }
     this.#localOnlyImageBytes = await localOnlyImageBytes;
     if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
     else await unlessAborted(engine.serves(container.id), signal);

@@ -7,26 +7,20 @@ import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import { errorCode } from '../../../common/system-errors.ts';
-import { unlessMissing } from '../../runtime/held-file.ts';
-import { RootedFs } from '../../runtime/rooted-fs.ts';
-import {
-  bindMount,
-  makeReadOnly,
-  mountRootfs,
-  openRootfs,
-  processRoot,
-  readOnlyMounts,
-  unmountRootfs,
-} from '../../runtime/rootfs.ts';
+import { resolveUser } from '../../runtime/oci/user.ts';
+import { RemoteMounts } from '../../runtime/remote-mounts.ts';
+import { mountRootfs, openRootfs, readOnlyMounts, unmountRootfs } from '../../runtime/rootfs.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { ContainerEntry } from '../container/container.ts';
-import { volumesOf } from '../container/record.ts';
+import { type ContainerRoot, runningRoot } from '../container/container-root.ts';
+import { type ContainerRecord, volumesOf } from '../container/record.ts';
 import type { EventBus } from '../events.ts';
+import type { FsHelper, RunOptions } from '../fs-helper/fs-helper.ts';
 import { etcFiles } from '../network/etc-files.ts';
-import type { MountPoint } from '../types.ts';
+import type { EngineApi } from '../types.ts';
 import type { Volumes } from '../volume/volumes.ts';
-import { type PathStat, readTree, readWhole, statPath } from './read.ts';
-import { writeTree } from './write.ts';
+import type { SourceBind } from './bind-sources.ts';
+import { type PathStat, readWhole } from './read.ts';
 
 export interface ArchivesComponents {
   readonly logger: Logger;
@@ -34,6 +28,7 @@ export interface ArchivesComponents {
   readonly events: EventBus;
   readonly random: Random;
   readonly volumes: Volumes;
+  readonly fsHelper: FsHelper;
 }
 
 /** Copies files into and out of containers, running or not. */
@@ -46,13 +41,19 @@ export class Archives {
     this.#dir = init.dir;
   }
 
-  async stat(entry: ContainerEntry, path: string): Promise<PathStat> {
-    return this.#use(entry, path, async (root) => statPath(root, path));
+  async stat(entry: ContainerEntry, path: string, cancel?: AbortSignal): Promise<PathStat> {
+    return this.#use(entry, path, cancel, (root, options) =>
+      this.#parts.fsHelper.run('statPath', { root, path }, options),
+    );
   }
 
   /** Fails before the first byte if `path` does not exist. The caller must consume the result. */
-  async read(entry: ContainerEntry, path: string): Promise<AsyncIterable<Buffer>> {
-    const tar = Readable.from(this.#read(entry, path), { objectMode: false });
+  async read(
+    entry: ContainerEntry,
+    path: string,
+    cancel?: AbortSignal,
+  ): Promise<AsyncIterable<Buffer>> {
+    const tar = Readable.from(this.#read(entry, path, cancel), { objectMode: false });
     // The reader gets the error too; without a reader, the error only says that it has closed.
     tar.on('error', () => {});
     await once(tar, 'readable').catch((error) => {
@@ -66,10 +67,17 @@ export class Archives {
     entry: ContainerEntry,
     path: string,
     tar: AsyncIterable<Buffer>,
-    options: { noOverwriteDirNonDir: boolean },
+    { copyUidGid, noOverwriteDirNonDir, signal }: Parameters<EngineApi['archivePut']>[3],
   ): Promise<void> {
-    await this.#use(entry, path, async (root) => {
-      await writeTree(root, path, tar, options);
+    const { fsHelper } = this.#parts;
+    // As in Docker, the archive's owners stay if the container has no user.
+    const user = copyUidGid && entry.record.config.User;
+    await this.#use(entry, path, signal, async (root, options) => {
+      const owner = user
+        ? resolveUser(user, [], await fsHelper.run('readAccounts', { root }, options))
+        : undefined;
+      const args = { root, path, noOverwriteDirNonDir, owner };
+      await fsHelper.run('writeTree', args, { ...options, input: tar });
     });
     this.#parts.events.container('extract-to-dir', entry.record);
   }
@@ -88,124 +96,93 @@ export class Archives {
     }
   }
 
-  async *#read(entry: ContainerEntry, path: string): AsyncGenerator<Buffer> {
-    const { root, close } = await this.#open(entry);
+  async *#read(entry: ContainerEntry, path: string, cancel?: AbortSignal): AsyncGenerator<Buffer> {
+    const { end, signal } = entry.fileAccesses.begin(cancel);
+    let opened: ContainerRoot | undefined;
     try {
-      yield* readTree(root, path);
+      opened = await this.#open(entry, signal);
+      const { remote, root } = opened;
+      yield* this.#parts.fsHelper.readTree({ root, path }, { remote, signal });
     } finally {
-      await close();
+      end();
+      await opened?.close();
     }
   }
 
-  async #use<T>(
+  #use<T>(
     entry: ContainerEntry,
     path: string,
-    action: (root: RootedFs) => Promise<T>,
+    cancel: AbortSignal | undefined,
+    action: (root: string, options: RunOptions) => Promise<T>,
   ): Promise<T> {
-    const { root, close } = await this.#open(entry);
-    try {
-      return await action(root);
-    } catch (error) {
-      throw pathError(error, entry, path);
-    } finally {
-      await close();
-    }
-  }
-
-  /** Opens a running container's mount namespace view, or mounts a stopped container's rootfs. */
-  #open(entry: ContainerEntry): Promise<OpenRoot> {
-    return entry.active ? this.#running(entry) : this.#mount(entry);
-  }
-
-  async #running({ id, record }: ContainerEntry): Promise<OpenRoot> {
-    const root = await processRoot(record.state.pid, id);
-    return { root, close: async () => root.close() };
-  }
-
-  /** Holds the container's lock until closed: mounting the rootfs twice could corrupt it. */
-  #mount(entry: ContainerEntry): Promise<OpenRoot> {
-    return new Promise((resolve, reject) => {
-      const held = entry.lock.run(async () => {
-        if (entry.active) return resolve(await this.#running(entry));
-        await this.#whileMounted(entry, (root) => {
-          return new Promise((release) => {
-            const close = async () => {
-              release();
-              await held;
-            };
-            resolve({ root, close });
-          });
-        });
-      });
-      held.catch(reject);
-    });
-  }
-
-  async #whileMounted(
-    { id, record }: ContainerEntry,
-    action: (root: RootedFs) => Promise<void>,
-  ): Promise<void> {
-    const { logger, runtime, volumes } = this.#parts;
-    const undo = new UndoStack({ logger });
-    try {
-      const names = volumesOf(record);
-      await volumes.acquire(names, id);
-      undo.push(() => volumes.release(names, id));
-      const target = join(this.#dir, id, 'mount');
-      mountRootfs(await runtime.snapshots.mounts(id), target);
-      undo.push(() => unmountRootfs(target));
-      const root = RootedFs.at(target);
-      undo.push(() => root.close());
-      const etc = etcFiles(join(this.#dir, id)).map((file) => ({ ...file, readWrite: true }));
-      const kept = record.mounts.filter(({ type }) => type !== 'tmpfs');
-      for (const one of parentsFirst([...etc, ...kept])) this.#show(root, one);
-      // These files have no content before the first start.
-      for (const { destination } of etc) root.ensure(destination, 'file').close();
-      if (record.hostConfig.ReadonlyRootfs) closeForWriting(root);
-      await action(root);
-    } finally {
-      await undo.unwind();
-    }
-  }
-
-  /** Exposes a host file or directory at the path where the running container would see it. */
-  #show(root: RootedFs, { destination, readWrite, source }: Shown): void {
-    const from = unlessMissing(() => this.#parts.volumes.hold(source));
-    if (!from) return;
-    try {
-      const isDirectory = from.stats().isDirectory();
-      const place = root.ensure(destination, isDirectory ? 'directory' : 'file');
+    return entry.fileAccesses.run(async (signal) => {
+      const { close, remote, root } = await this.#open(entry, signal);
       try {
-        if (place.stats().isDirectory() !== isDirectory) return;
-        bindMount(from.path, place.path, () => root.follow(destination), { readOnly: !readWrite });
+        return await action(root, { remote, signal });
+      } catch (error) {
+        throw pathError(error, entry, path);
       } finally {
-        place.close();
+        await close();
       }
-    } finally {
-      from.close();
+    }, cancel);
+  }
+
+  /**
+   * Opens a running container's mount namespace view, or mounts a stopped container's rootfs. The
+   * latter holds the container's lock until closed: mounting the rootfs twice could corrupt it.
+   */
+  async #open(entry: ContainerEntry, signal: AbortSignal): Promise<ContainerRoot> {
+    if (entry.active) return runningRoot(entry.record);
+    const undo = new UndoStack(this.#parts);
+    undo.push(await entry.lock.acquire(signal));
+    try {
+      if (!entry.active) return await this.#mount(entry.record, signal, undo);
+    } catch (error) {
+      await undo.unwind();
+      throw error;
     }
+    await undo.unwind();
+    return runningRoot(entry.record);
   }
-}
 
-/** Makes the rootfs read-only, as in the running container. Its mounts may still be writable. */
-function closeForWriting(root: RootedFs): void {
-  const top = root.directory('/');
-  try {
-    makeReadOnly(top);
-  } finally {
-    top.close();
+  async #mount(
+    record: ContainerRecord,
+    signal: AbortSignal,
+    undo: UndoStack,
+  ): Promise<ContainerRoot> {
+    const { fsHelper, runtime, volumes } = this.#parts;
+    const { hostConfig, id } = record;
+    const names = volumesOf(record);
+    await volumes.acquire(names, id, signal);
+    undo.push(() => volumes.release(names, id));
+    const root = join(this.#dir, id, 'mount');
+    mountRootfs(await runtime.snapshots.mounts(id), root);
+    undo.push(() => unmountRootfs(root));
+    const etc = etcFiles(join(this.#dir, id));
+    const binds: SourceBind[] = [
+      ...etc.map(({ destination, source }) => ({
+        source: { path: source },
+        destination,
+        readOnly: false,
+        recursive: true,
+      })),
+      ...record.mounts
+        .filter(({ type }) => type !== 'tmpfs')
+        .map((point) => ({
+          source: volumes.sourceOf(point),
+          destination: point.destination,
+          readOnly: !point.readWrite,
+          recursive: !point.nonRecursive,
+        })),
+    ];
+    const remotes = new RemoteMounts();
+    const isRemote = binds.some(({ source }) => remotes.alongOrBelow(source.base ?? source.path));
+    const remote = isRemote ? `container ${id}` : undefined;
+    const placeholders = etc.map(({ destination }) => destination);
+    const args = { root, binds, placeholders, readOnly: hostConfig.ReadonlyRootfs ?? false };
+    await fsHelper.run('bindSources', args, { remote, signal });
+    return { root, remote, close: () => undo.unwind() };
   }
-}
-
-interface OpenRoot {
-  readonly root: RootedFs;
-  close(): Promise<void>;
-}
-
-type Shown = Pick<MountPoint, 'destination' | 'readWrite' | 'source'>;
-
-function parentsFirst(points: readonly Shown[]): Shown[] {
-  return [...points].sort((a, b) => a.destination.length - b.destination.length);
 }
 
 function readOnlyPart({ record }: ContainerEntry, path: string): string {

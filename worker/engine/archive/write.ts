@@ -19,6 +19,8 @@ const DIRECTORY_OVERHEAD = 64;
 
 export interface WriteTreeOptions {
   readonly noOverwriteDirNonDir: boolean;
+  /** Replaces the owner of every entry. */
+  readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
 /** The extraction directory and its path, from which symlinks under it are resolved. */
@@ -80,7 +82,7 @@ async function writeEntry(
     try {
       if (sparse) await writeSparse(file.path, bytes, sparse);
       else if (isRegular(header)) await writeFile(file.path, bytes, { flag: 'r+' });
-      await applyMetadata(file, header);
+      await applyMetadata(file, { ...header, ...options.owner });
       for (const { name: key, value } of attributes) setAttribute(file.path, key, value);
     } finally {
       file.close();

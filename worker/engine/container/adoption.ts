@@ -82,7 +82,7 @@ async function resume(
   spec: OciSpec,
 ): Promise<void> {
   const { exits, health, starter, table, volumes } = components;
-  await volumes.acquire(volumesOf(entry.record), entry.id);
+  volumes.adopt(volumesOf(entry.record), entry.id);
   const io = starter.io(entry.record);
   const log = starter.openLog(entry.record);
   starter.connect(entry, io, log, { fresh: false });

@@ -10,6 +10,7 @@ import { networksOf } from '../network/view.ts';
 import type { Container } from '../types.ts';
 import { shownMounts } from '../volume/mounts.ts';
 import { type ContainerRecord, isActive } from './record.ts';
+import { Waits } from './waits.ts';
 
 /** One run of a container's process, from its start to the end of its cleanup. */
 export interface Run {
@@ -35,6 +36,10 @@ export class ContainerEntry {
    * unpause, which in turn would wait for the start.
    */
   readonly execStarts = new Mutex();
+  /** Starts can wait for a remote mount while they hold the lock; a stop or removal cancels them. */
+  readonly starts = new Waits();
+  /** The same for copies and user lookups, which only a forced removal cancels. */
+  readonly fileAccesses = new Waits();
   /** Attached clients, which may attach before the process starts. */
   readonly output = new OutputHub();
   record: ContainerRecord;

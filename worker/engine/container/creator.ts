@@ -14,6 +14,7 @@ import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { containerSecurity } from '../../runtime/oci/security.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { EventBus } from '../events.ts';
+import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
@@ -31,6 +32,7 @@ import { type ContainerRecord, newState } from './record.ts';
 import { withIds } from './shared-namespaces.ts';
 import type { ContainerTable } from './table.ts';
 import { validate } from './validate.ts';
+import { Waits } from './waits.ts';
 
 export interface CreatorComponents {
   readonly clock: Clock;
@@ -40,6 +42,7 @@ export interface CreatorComponents {
   readonly ociRuntimes: OciRuntimes;
   readonly table: ContainerTable;
   readonly volumes: Volumes;
+  readonly fsHelper: FsHelper;
   readonly files: InjectedFiles;
   readonly events: EventBus;
 }
@@ -53,12 +56,22 @@ export interface CreatorInit {
 
 type CreateOptions = Parameters<EngineApi['create']>[1];
 
+interface Creation {
+  readonly id: string;
+  readonly name: string;
+  readonly body: ContainerCreateBody;
+  readonly options: CreateOptions;
+  readonly signal: AbortSignal;
+}
+
 /** Creates containers, resolving everything that can be decided before the start. */
 export class Creator {
   readonly #parts: CreatorComponents;
   readonly #dir: string;
   readonly #cpus: number;
   readonly #labels: Readonly<Record<string, string>>;
+  /** The creations in progress, by container name. */
+  readonly #pending = new Map<string, { waits: Waits; done: Promise<unknown> }>();
 
   constructor(components: CreatorComponents, init: CreatorInit) {
     this.#parts = components;
@@ -71,12 +84,39 @@ export class Creator {
     body: ContainerCreateBody,
     options: CreateOptions,
   ): Promise<{ id: string; warnings: string[] }> {
-    const { events, logger, random, runtime, table } = this.#parts;
+    const { random, table } = this.#parts;
     checkRequestLimits(body);
     const id = newHexId(random);
     const name = options.name?.replace(/^\//, '') || generateName(random, (n) => table.hasName(n));
     checkName(name);
     table.reserve(name, id);
+    const waits = new Waits();
+    const created = waits.run(
+      (signal) => this.#create({ id, name, body, options, signal }),
+      options.signal,
+    );
+    const pending = { waits, done: created.catch(() => {}) };
+    this.#pending.set(name, pending);
+    try {
+      return await created;
+    } finally {
+      if (this.#pending.get(name) === pending) this.#pending.delete(name);
+    }
+  }
+
+  /**
+   * Cancels the creation of the container `name` if it waits for a remote mount. Resolves when the
+   * creation has ended either way; undefined if there is none.
+   */
+  cancel(name: string): Promise<unknown> | undefined {
+    const pending = this.#pending.get(name);
+    pending?.waits.cancel(name, 'removed');
+    return pending?.done;
+  }
+
+  async #create(wanted: Creation): Promise<{ id: string; warnings: string[] }> {
+    const { events, logger, runtime, table } = this.#parts;
+    const { body, id, name, options } = wanted;
     const undo = new UndoStack({ logger });
     undo.push(() => table.release(name));
     try {
@@ -86,7 +126,7 @@ export class Creator {
         runtime.features.blockIo,
       );
       const possible = { ...body, HostConfig: host };
-      const record = await this.#prepare({ id, name, body: possible, image, options }, undo);
+      const record = await this.#prepare({ ...wanted, body: possible, image }, undo);
       await table.add(new ContainerEntry(record, { isUntried: true }));
       events.container('create', record);
       warnings.push(...ignoredOptionWarnings(body), ...this.#warnings(image, options.platform));
@@ -98,17 +138,11 @@ export class Creator {
   }
 
   async #prepare(
-    wanted: {
-      id: string;
-      name: string;
-      body: ContainerCreateBody;
-      image: StoredImage;
-      options: CreateOptions;
-    },
+    wanted: Creation & { image: StoredImage },
     undo: UndoStack,
   ): Promise<ContainerRecord> {
-    const { clock, files, runtime, volumes } = this.#parts;
-    const { id, name, body, image, options } = wanted;
+    const { clock, files, runtime } = this.#parts;
+    const { id, name, body, image, options, signal } = wanted;
     const { HostConfig: givenHost, NetworkingConfig, ...own } = body;
     const hostConfig: HostConfig = {
       ...givenHost,
@@ -139,8 +173,8 @@ export class Creator {
       now: clock.now(),
       labels: this.#labels,
     });
-    const mounts = await makeMountPoints(requests, volumes, undo);
-    await this.#prepareVolumes(id, requests, mounts, rootfs);
+    const mounts = await makeMountPoints(requests, { ...this.#parts, signal }, undo);
+    await this.#prepareVolumes(wanted, requests, mounts, rootfs);
     undo.push(() => files.remove(id));
     const injected = await files.write(id, task?.files ?? []);
     return {
@@ -174,17 +208,17 @@ export class Creator {
 
   /** Mounts volumes that have a device for the duration of the call. */
   async #prepareVolumes(
-    id: string,
+    { id, signal }: Creation,
     requests: readonly MountRequest[],
     mounts: readonly MountPoint[],
     rootfs: readonly Mount[],
   ): Promise<void> {
-    const { volumes } = this.#parts;
+    const { fsHelper, volumes } = this.#parts;
     const names = mounts.flatMap(({ name, type }) => (type === 'volume' ? [name] : []));
-    await volumes.acquire(names, id);
+    await volumes.acquire(names, id, signal);
     try {
       const mountDir = join(this.#dir, id, 'mount');
-      await prepareVolumes(requests, mounts, { rootfs, volumes, mountDir });
+      await prepareVolumes(requests, mounts, { fsHelper, mountDir, rootfs, signal, volumes });
     } finally {
       await volumes.release(names, id);
     }

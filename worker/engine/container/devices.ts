@@ -2,6 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
 import type { OciDevice } from '../../runtime/oci/types.ts';
+import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { HostConfig } from '../types.ts';
 
 /** Entries of /dev that each container has its own instance of. */
@@ -42,14 +43,15 @@ async function devicesAt(hostPath: string, path: string): Promise<OciDevice[]> {
 
 async function devicesBelow(top: string, skipped: readonly string[] = []): Promise<OciDevice[]> {
   const found: OciDevice[] = [];
+  const remotes = new RemoteMounts();
   const pending = [top];
   for (let dir = pending.pop(); dir !== undefined; dir = pending.pop()) {
     for (const entry of await readdir(dir, { withFileTypes: true }).catch(() => [])) {
       const path = join(dir, entry.name);
-      if (skipped.includes(path)) continue;
+      if (skipped.includes(path) || remotes.along(path)) continue;
       if (entry.isDirectory()) pending.push(path);
       else if (entry.isCharacterDevice() || entry.isBlockDevice()) {
-        const device = await deviceAt(path, path);
+        const device = await statDevice(path, path);
         if (device) found.push(device);
       }
     }
@@ -57,8 +59,18 @@ async function devicesBelow(top: string, skipped: readonly string[] = []): Promi
   return found;
 }
 
-/** Maps the device `hostPath` to `path` in the container; undefined if it is not a device. */
+/**
+ * Maps the device `hostPath` to `path` in the container; undefined if it is not a device. Throws
+ * SWM_INVALID_ARGUMENT for a path on a remote mount, where stat(2) could block a pool thread.
+ */
 export async function deviceAt(hostPath: string, path: string): Promise<OciDevice | undefined> {
+  const remote = new RemoteMounts().along(hostPath);
+  if (!remote) return statDevice(hostPath, path);
+  const message = `device "${hostPath}" is on the network or FUSE mount ${remote}`;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint: 'Use its path under /dev.' });
+}
+
+async function statDevice(hostPath: string, path: string): Promise<OciDevice | undefined> {
   const stats = await stat(hostPath).catch(() => undefined);
   if (!stats || !(stats.isCharacterDevice() || stats.isBlockDevice())) return undefined;
   // The kernel's encoding of device numbers in 64 bits, for majors and minors below 2^12 and 2^20.

@@ -67,9 +67,9 @@ export class Lifecycle {
     this.#init = init;
   }
 
-  /** Returns false if the container was already running. */
-  start(entry: ContainerEntry): Promise<boolean> {
-    return entry.lock.run(async () => {
+  /** Returns false if the container was already running. `cancel` ends a wait for a remote mount. */
+  start(entry: ContainerEntry, cancel?: AbortSignal): Promise<boolean> {
+    return starting(entry, cancel, async (signal) => {
       const { status } = entry.record.state;
       this.#mustExist(entry);
       if (status === 'running') return false;
@@ -86,15 +86,16 @@ export class Lifecycle {
       if (restartCount > 0 || stoppedByUser) {
         await this.#parts.table.update(entry, { restartCount: 0, stoppedByUser: false });
       }
-      await this.#start(entry);
+      await this.#start(entry, signal);
       return true;
     });
   }
 
   /** Restarts a container after an exit or at boot, once the restart delay has passed. */
   async startAgain(entry: ContainerEntry): Promise<void> {
-    await entry.lock.run(async () => {
-      if (!entry.removed && entry.record.state.status === 'restarting') await this.#start(entry);
+    await starting(entry, undefined, async (signal) => {
+      if (entry.removed || entry.record.state.status !== 'restarting') return;
+      await this.#start(entry, signal);
     });
   }
 
@@ -109,6 +110,7 @@ export class Lifecycle {
   /** Returns false if the container was not running. */
   stop(entry: ContainerEntry, options: StopOptions = {}): Promise<boolean> {
     entry.stopAttaching();
+    entry.starts.cancel(entry.id, 'stopped');
     return entry.lock.run(async () => {
       this.#mustExist(entry);
       return this.#stop(entry, options);
@@ -117,7 +119,7 @@ export class Lifecycle {
 
   restart(entry: ContainerEntry, options: StopOptions = {}): Promise<void> {
     entry.stopAttaching();
-    return entry.lock.run(async () => {
+    return starting(entry, undefined, async (signal) => {
       this.#mustExist(entry);
       entry.restartsAtOnce = true;
       await this.#stop(entry, options).finally(() => {
@@ -125,7 +127,7 @@ export class Lifecycle {
       });
       entry.restartDelayMs = 0;
       await this.#parts.table.update(entry, { stoppedByUser: false });
-      await this.#start(entry);
+      await this.#start(entry, signal);
       this.#parts.events.container('restart', entry.record);
     });
   }
@@ -155,6 +157,9 @@ export class Lifecycle {
     options: { force: boolean; volumes: boolean },
   ): Promise<void> {
     entry.stopAttaching();
+    if (options.force) {
+      for (const waits of [entry.starts, entry.fileAccesses]) waits.cancel(entry.id, 'removed');
+    }
     await entry.lock.run(async () => {
       this.#mustExist(entry);
       const { state, name } = entry.record;
@@ -186,11 +191,11 @@ export class Lifecycle {
     });
   }
 
-  async #start(entry: ContainerEntry): Promise<void> {
+  async #start(entry: ContainerEntry, signal: AbortSignal): Promise<void> {
     const { events, table } = this.#parts;
     let started: Started;
     try {
-      started = await this.#parts.starter.start(entry);
+      started = await this.#parts.starter.start(entry, signal);
     } catch (error) {
       await this.#startFailed(entry, error);
       throw error;
@@ -362,6 +367,15 @@ export class Lifecycle {
   #mustExist(entry: ContainerEntry): void {
     if (entry.removed) throw new SwarmError('SWM_NOT_FOUND', `No such container: ${entry.id}`);
   }
+}
+
+/** Takes the lock for a start, which can be cancelled from now on. */
+function starting<T>(
+  entry: ContainerEntry,
+  cancel: AbortSignal | undefined,
+  action: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  return entry.starts.run((signal) => entry.lock.run(() => action(signal)), cancel);
 }
 
 function stopSignalOf(entry: ContainerEntry): string {

@@ -1,11 +1,12 @@
 import { access } from 'node:fs/promises';
 import { SwarmError } from '../../../common/errors.ts';
+import { RESTRICTIONS } from '../../runtime/libc.ts';
 import { bindMount, tmpfsMount } from '../../runtime/oci/mounts.ts';
 import { type HostFeatures, INIT_PATH, type SpecInput } from '../../runtime/oci/spec.ts';
 import type { OciMount } from '../../runtime/oci/types.ts';
 import { type AccountFiles, resolveUser } from '../../runtime/oci/user.ts';
 import { etcFiles } from '../network/etc-files.ts';
-import type { MountPoint } from '../types.ts';
+import type { CheckedMountPoint } from '../volume/held-sources.ts';
 import { blockLimits } from './block-limits.ts';
 import { devicesOf } from './devices.ts';
 import type { ContainerRecord } from './record.ts';
@@ -19,9 +20,11 @@ const INIT_PROGRAMS = [
   '/sbin/tini-static',
 ];
 
+type CheckedRecord = Omit<ContainerRecord, 'mounts'> & { mounts: readonly CheckedMountPoint[] };
+
 /** Gathers from the host everything that a container's OCI spec needs. */
 export async function specInput(
-  record: ContainerRecord,
+  record: CheckedRecord,
   world: {
     readonly accounts: AccountFiles;
     readonly hostname: string;
@@ -53,11 +56,11 @@ export async function specInput(
   };
 }
 
-async function mountsOf(record: ContainerRecord, filesDir: string): Promise<OciMount[]> {
+async function mountsOf(record: CheckedRecord, filesDir: string): Promise<OciMount[]> {
   const etc = etcFiles(filesDir).map(({ source, destination }) =>
     bindMount(source, destination, { readOnly: false }),
   );
-  const user = await Promise.all(record.mounts.map(mountOf));
+  const user = record.mounts.map(mountOf);
   const injected = record.injected.map(({ source, target }) =>
     bindMount(source, target, { readOnly: true }),
   );
@@ -69,13 +72,14 @@ async function mountsOf(record: ContainerRecord, filesDir: string): Promise<OciM
   return [...init, ...etc, ...user, ...injected];
 }
 
-async function mountOf(point: MountPoint): Promise<OciMount> {
+function mountOf(point: CheckedMountPoint): OciMount {
   if (point.type === 'tmpfs') return tmpfsMount(point.destination, point.tmpfsOptions);
-  await mustExist(point.source, `${point.type} source`);
+  const inherited = Object.entries(RESTRICTIONS).filter(([, flag]) => point.sourceFlags & flag);
   return bindMount(point.source, point.destination, {
     readOnly: !point.readWrite,
     propagation: point.propagation,
     recursive: !point.nonRecursive,
+    restrictions: inherited.map(([word]) => word),
   });
 }
 

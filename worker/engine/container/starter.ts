@@ -12,6 +12,7 @@ import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { buildSpec } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import { logSettings } from '../logs/drivers.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import { HeldSources } from '../volume/held-sources.ts';
@@ -34,6 +35,7 @@ export interface StarterComponents {
   readonly sharedMemory: SharedMemory;
   readonly table: ContainerTable;
   readonly volumes: Volumes;
+  readonly fsHelper: FsHelper;
 }
 
 export interface StarterInit {
@@ -82,12 +84,12 @@ export class Starter {
     this.#parts.sharedMemory.close(record);
   }
 
-  /** On failure, rolls everything back and throws with Docker's wording. */
-  async start(entry: ContainerEntry): Promise<Started> {
+  /** On failure, rolls everything back and throws with Docker's wording. `signal` cancels mounts. */
+  async start(entry: ContainerEntry, signal: AbortSignal): Promise<Started> {
     try {
-      return await this.#start(entry).catch((error: unknown) => {
+      return await this.#start(entry, signal).catch((error: unknown) => {
         // containerd or the shim died during the start, which is not the container's fault: retry.
-        if (isInterrupted(error)) return this.#start(entry);
+        if (isInterrupted(error)) return this.#start(entry, signal);
         throw error;
       });
     } catch (error) {
@@ -95,7 +97,7 @@ export class Starter {
     }
   }
 
-  async #start(entry: ContainerEntry): Promise<Started> {
+  async #start(entry: ContainerEntry, signal: AbortSignal): Promise<Started> {
     const { record } = entry;
     const { runtime, logger, sandboxes, sharedMemory, table, volumes } = this.#parts;
     const { recordOf } = table;
@@ -113,14 +115,15 @@ export class Starter {
       );
       undo.push(() => sandboxes.close(entry));
       undo.push(() => volumes.release(volumesOf(record), record.id));
-      await volumes.acquire(volumesOf(record), record.id);
+      await volumes.acquire(volumesOf(record), record.id, signal);
       const filesDir = join(this.#init.containersDir, record.id);
-      const sources = new HeldSources(record.mounts, { volumes, dir: filesDir });
+      const sources = new HeldSources(this.#parts, { dir: filesDir });
       undo.push(() => sources.release());
+      const mounts = await sources.hold(record.mounts, signal);
       undo.push(() => sharedMemory.close(record));
       const Env = [...linkVariables(record, recordOf), ...(record.config.Env ?? [])];
       const input = await specInput(
-        { ...record, config: { ...record.config, Env }, mounts: sources.points },
+        { ...record, config: { ...record.config, Env }, mounts },
         {
           accounts: await this.#accounts.read(rootfs, join(filesDir, 'rootfs')),
           hostname: sandboxes.hostnameOf(record),

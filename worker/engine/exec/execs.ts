@@ -10,13 +10,14 @@ import { ProcessIo } from '../../runtime/io/process-io.ts';
 import { buildExecProcess } from '../../runtime/oci/spec.ts';
 import type { OciProcess } from '../../runtime/oci/types.ts';
 import { resolveUser } from '../../runtime/oci/user.ts';
-import { accountFiles, processRoot } from '../../runtime/rootfs.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { checkExecLimits, checkTerminalSize } from '../container/check-limits.ts';
 import type { ContainerEntry, Run } from '../container/container.ts';
+import { runningRoot } from '../container/container-root.ts';
 import { startFailureCode } from '../container/exit-code.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { EventBus } from '../events.ts';
+import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ExecConfig, ExecInspect } from '../types.ts';
 import { AttachStream } from './attach-stream.ts';
 import { parseDetachKeys } from './detach-keys.ts';
@@ -48,6 +49,7 @@ export interface ExecsComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly runtime: Runtime;
+  readonly fsHelper: FsHelper;
   readonly table: ContainerTable;
   readonly events: EventBus;
 }
@@ -251,13 +253,12 @@ export class Execs {
     });
   }
 
-  async #user({ id, record }: ContainerEntry, user: string) {
-    const root = await processRoot(record.state.pid, id);
-    try {
-      return resolveUser(user, record.hostConfig.GroupAdd ?? [], await accountFiles(root));
-    } finally {
-      root.close();
-    }
+  async #user({ fileAccesses, record }: ContainerEntry, user: string) {
+    const { close, remote, root } = await runningRoot(record);
+    const accounts = await fileAccesses
+      .run((signal) => this.#parts.fsHelper.run('readAccounts', { root }, { remote, signal }))
+      .finally(close);
+    return resolveUser(user, record.hostConfig.GroupAdd ?? [], accounts);
   }
 
   #add(entry: ContainerEntry, config: ExecConfig, detachKeys: readonly number[]): Exec {

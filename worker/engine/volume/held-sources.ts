@@ -1,63 +1,87 @@
-import { mkdirSync, mkdtempSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
-import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import { errorCode } from '../../../common/system-errors.ts';
+import { unlessMissing } from '../../runtime/held-file.ts';
 import { unmount } from '../../runtime/libc.ts';
-import { bindMount } from '../../runtime/rootfs.ts';
+import { RemoteMounts } from '../../runtime/remote-mounts.ts';
+import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { MountPoint } from '../types.ts';
+import { remoteMountOf } from './source.ts';
 import type { Volumes } from './volumes.ts';
 
+/** A mount point whose source exists. `sourceFlags` are the `MountFlag`s of the source's mount. */
+export type CheckedMountPoint = MountPoint & { readonly sourceFlags: number };
+
 /**
- * Pins mount sources against path swaps. runc resolves a source by path, and under a volume another
- * container could redirect that path after it was checked. The checked file is therefore
- * bind-mounted in `dir` until the container has mounted it and `release` is called.
+ * Checks mount sources and pins them against path swaps. runc resolves a source by path, and under
+ * a volume another container could redirect that path after it was checked. The checked file is
+ * therefore bind-mounted in `dir` until the container has mounted it and `release` is called.
  */
 export class HeldSources {
-  readonly points: readonly MountPoint[];
-  readonly #places: { path: string; isDirectory: boolean }[] = [];
+  readonly #volumes: Volumes;
+  readonly #fsHelper: FsHelper;
+  readonly #dir: string;
+  readonly #pins: string[] = [];
 
-  constructor(points: readonly MountPoint[], init: { volumes: Volumes; dir: string }) {
-    try {
-      this.points = points.map((point) => {
-        if (!init.volumes.contains(point.source)) return point;
-        return { ...point, source: this.#hold(point, init.volumes, init.dir) };
-      });
-    } catch (error) {
-      this.release();
-      throw error;
+  constructor(components: { volumes: Volumes; fsHelper: FsHelper }, init: { dir: string }) {
+    this.#volumes = components.volumes;
+    this.#fsHelper = components.fsHelper;
+    this.#dir = init.dir;
+  }
+
+  /** Call `release` also if this fails. */
+  async hold(points: readonly MountPoint[], signal: AbortSignal): Promise<CheckedMountPoint[]> {
+    if (points.length === 0) return [];
+    const remotes = new RemoteMounts();
+    const checked: CheckedMountPoint[] = [];
+    for (const point of points) {
+      const hasSource = point.type !== 'tmpfs';
+      checked.push(
+        hasSource ? await this.#hold(point, remotes, signal) : { ...point, sourceFlags: 0 },
+      );
     }
+    return checked;
   }
 
   release(): void {
-    for (const { isDirectory, path } of this.#places.splice(0)) {
+    for (const path of this.#pins.splice(0)) {
       try {
         unmount(path);
       } catch {
         // The mount itself had failed.
       }
-      // Never recursive: if it is still mounted, the contents are the volume's.
-      if (isDirectory) rmdirSync(path);
-      else unlinkSync(path);
+      unlessMissing(() => removePin(path));
       rmdirSync(dirname(path));
     }
   }
 
-  #hold({ source, type }: MountPoint, volumes: Volumes, dir: string): string {
-    const file = unlessMissing(() => volumes.hold(source));
-    if (!file) {
-      const message = `error while creating mount source path: ${type} source ${source} does not exist`;
+  async #hold(
+    point: MountPoint,
+    remotes: RemoteMounts,
+    signal: AbortSignal,
+  ): Promise<CheckedMountPoint> {
+    const source = this.#volumes.sourceOf(point);
+    const options = { remote: remoteMountOf(source, remotes), signal };
+    const found = await this.#fsHelper.run('probeSource', source, options);
+    if (!found) {
+      const message = `error while creating mount source path: ${point.type} source ${source.path} does not exist`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
-    try {
-      const path = join(mkdtempSync(join(dir, 'source-')), 'place');
-      const isDirectory = file.stats().isDirectory();
-      if (isDirectory) mkdirSync(path);
-      else writeFileSync(path, '');
-      this.#places.push({ path, isDirectory });
-      bindMount(file.path, path, () => HeldFile.at(path));
-      return path;
-    } finally {
-      file.close();
-    }
+    if (source.base === undefined) return { ...point, sourceFlags: found.flags };
+    const target = join(mkdtempSync(join(this.#dir, 'source-')), 'place');
+    this.#pins.push(target);
+    await this.#fsHelper.run('pinSource', { source, target }, options);
+    return { ...point, source: target, sourceFlags: found.flags };
+  }
+}
+
+/** Never recursive: if the pin is still mounted, the contents are the volume's. */
+function removePin(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch (error) {
+    if (errorCode(error) !== 'EISDIR') throw error;
+    rmdirSync(path);
   }
 }

@@ -148,6 +148,9 @@ function fromMount(mount: MountConfig): MountRequest {
       NonRecursive = false,
       CreateMountpoint = false,
     } = mount.BindOptions ?? {};
+    if (Propagation && !PROPAGATIONS.includes(Propagation)) {
+      throw invalidMount(`invalid propagation mode: ${Propagation}`);
+    }
     return request({
       ...common,
       propagation: Propagation,

@@ -1,14 +1,17 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { SwarmError } from '../../../common/errors.ts';
-import { MountFlag, mount, unmount } from '../../runtime/libc.ts';
-import { isMounted } from '../../runtime/mount-table.ts';
+import { errorCode } from '../../../common/system-errors.ts';
+import { MountFlag, mount, mountFlags, unmount } from '../../runtime/libc.ts';
+import { holdSource, type Source } from './source.ts';
 
 /** The mount(2) arguments for a local volume's `type`, `device` and `o` options. */
 export interface VolumeMount {
   readonly type: string;
   readonly device: string;
   readonly flags: number;
+  /** The restrictions of a bind's source that the options lift. */
+  readonly lifted: number;
   readonly data: string;
 }
 
@@ -35,6 +38,13 @@ const FLAGS: Readonly<Record<string, number>> = {
   rbind: MountFlag.bind | MountFlag.recursive,
 };
 
+const LIFTS: Readonly<Record<string, number>> = {
+  rw: MountFlag.readOnly,
+  suid: MountFlag.noSuid,
+  dev: MountFlag.noDev,
+  exec: MountFlag.noExec,
+};
+
 /** Undefined for a plain directory. Throws SWM_INVALID_ARGUMENT. */
 export function volumeMount(
   name: string,
@@ -44,7 +54,8 @@ export function volumeMount(
   if (unknown) throw invalid(name, `invalid option: "${unknown}"`);
   const { type = '', device = '', o = '' } = options;
   if (!type && !device && !o) return undefined;
-  const words = o.split(',').filter(Boolean);
+  // CIFS takes two commas in a password for one.
+  const words = o.match(/pass(word)?2?=([^,]|,,)*|[^,]+/g) ?? ([] as string[]);
   const isBind = words.some((word) => word === 'bind' || word === 'rbind');
   if (!type && !isBind) throw invalid(name, 'missing required option: "type"');
   if (!device) throw invalid(name, 'missing required option: "device"');
@@ -52,37 +63,63 @@ export function volumeMount(
     type,
     device,
     flags: words.reduce((sum, word) => sum | (FLAGS[word] ?? 0), 0),
+    lifted: words.reduce((sum, word) => sum | (LIFTS[word] ?? 0), 0),
     data: words.filter((word) => !(word in FLAGS)).join(','),
   };
 }
 
-/** Resolves the server's hostname: network filesystems require a numeric address. */
-export async function mountVolume(wanted: VolumeMount, target: string): Promise<void> {
-  const { device, flags, type } = wanted;
-  mount(device, target, type, flags, await withNumericAddress(wanted.data));
+/** `device` is set if the device is a host path to bind or to confine. Can block: see `FsHelper`. */
+export async function mountVolume(args: {
+  wanted: VolumeMount;
+  device: Source | undefined;
+  target: string;
+}): Promise<void> {
+  const { target } = args;
+  const { data, device, flags, lifted, type } = await withServerAddress(args.wanted, resolveHost);
   const { bind, recursive, remount } = MountFlag;
-  // A new bind mount ignores other flags, so they need a remount.
-  const others = flags & ~(bind | recursive);
-  if (!(flags & bind) || others === 0) return;
+  const file = args.device && holdSource(args.device);
   try {
-    mount('', target, '', bind | remount | others, '');
-  } catch (error) {
-    unmount(target);
-    throw error;
+    const inherited = file && flags & bind ? mountFlags(file.fd) & ~lifted : 0;
+    mount(file?.path ?? device, target, type, flags, data);
+    // A new bind mount ignores other flags, so they need a remount.
+    const others = flags & ~(bind | recursive);
+    if (flags & bind && others !== 0)
+      mount('', target, '', bind | remount | others | inherited, '');
+  } finally {
+    file?.close();
   }
 }
 
-export function unmountVolume(target: string): void {
-  if (isMounted(target)) unmount(target);
+export function unmountPath({ target }: { target: string }): void {
+  unmount(target);
 }
 
-async function withNumericAddress(data: string): Promise<string> {
-  const words = data.split(',');
-  const index = words.findIndex((word) => word.startsWith('addr='));
-  const host = words[index]?.slice('addr='.length) ?? '';
-  if (index < 0 || isIP(host)) return data;
-  const { address } = await lookup(host);
-  return words.with(index, `addr=${address}`).join(',');
+/**
+ * Adds the server's IP address, because the kernel resolves no host names. A CIFS device keeps its
+ * name, which Kerberos and DFS need.
+ */
+export async function withServerAddress(
+  wanted: VolumeMount,
+  resolve: (host: string) => Promise<string>,
+): Promise<VolumeMount> {
+  const words = wanted.data.split(',');
+  const isCifs = wanted.type === 'cifs' || wanted.type === 'smb3';
+  const index = words.findIndex((word) => (isCifs ? /^(addr|ip)=/ : /^addr=/).test(word));
+  const [, server = ''] = (isCifs && /^[/\\]{2}([^/\\]+)/.exec(wanted.device)) || [];
+  const [key, host = ''] = words[index]?.split('=') ?? ['ip', server];
+  if (host === '' || isIP(host)) return wanted;
+  const option = `${key}=${await resolve(host)}`;
+  const data = index < 0 ? [option, wanted.data].filter(Boolean) : words.with(index, option);
+  return { ...wanted, data: data.join(',') };
+}
+
+async function resolveHost(host: string): Promise<string> {
+  try {
+    return (await lookup(host)).address;
+  } catch (error) {
+    const message = `error resolving passed in network volume address ${host}: ${errorCode(error)}`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { cause: error });
+  }
 }
 
 function invalid(name: string, why: string): SwarmError {

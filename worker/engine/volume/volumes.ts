@@ -1,23 +1,25 @@
 import { mkdirSync } from 'node:fs';
 import { mkdir, opendir } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { checkConfigSize } from '../../../common/docker/config-size.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
-import { isMounted } from '../../runtime/mount-table.ts';
-import { RootedFs } from '../../runtime/rooted-fs.ts';
+import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { EngineDatabase } from '../database.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import { diskUsage } from '../disk-usage.ts';
 import type { EventBus } from '../events.ts';
+import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import { checkVolumeName } from '../names.ts';
 import { removeTree } from '../remove-tree.ts';
-import type { VolumeInfo, VolumesApi } from '../types.ts';
-import { mountVolume, unmountVolume, volumeMount } from './volume-mount.ts';
+import type { MountPoint, VolumeInfo, VolumesApi } from '../types.ts';
+import { DeviceMounts } from './device-mounts.ts';
+import type { Source } from './source.ts';
+import { volumeMount } from './volume-mount.ts';
 
 /** Set on anonymous volumes; by default, prune removes only these. */
 const ANONYMOUS_LABEL = 'com.docker.volume.anonymous';
@@ -28,6 +30,7 @@ export interface VolumesComponents {
   readonly database: EngineDatabase;
   readonly events: EventBus;
   readonly reserve: DiskReserve;
+  readonly fsHelper: FsHelper;
   /** Ids of the containers that mount a volume. */
   readonly users: (name: string) => readonly string[];
 }
@@ -39,13 +42,13 @@ export class Volumes implements VolumesApi {
   readonly #components: VolumesComponents;
   readonly #dir: string;
   readonly #volumes = new Map<string, VolumeInfo>();
-  readonly #mountedBy = new Map<string, Set<string>>();
-  readonly #mounting = new Mutex();
+  readonly #devices: DeviceMounts;
   readonly #filling = new Map<string, Mutex>();
 
   constructor(components: VolumesComponents, init: { dir: string }) {
     this.#components = components;
     this.#dir = init.dir;
+    this.#devices = new DeviceMounts({ ...components, locate: (path) => this.#locate(path) });
   }
 
   async load(): Promise<void> {
@@ -101,7 +104,7 @@ export class Volumes implements VolumesApi {
     await this.#components.reserve.freeSpace({ spared: 0 });
     if (force && !this.#volumes.has(name)) return;
     const volume = this.inspect(name);
-    const { driver, mountpoint } = volume;
+    const { driver } = volume;
     const users = this.users(name);
     if (users.length > 0) {
       const message = `remove ${name}: volume is in use - [${users.join(', ')}]`;
@@ -114,25 +117,25 @@ export class Volumes implements VolumesApi {
       throw error;
     });
     // Otherwise the removal would delete the mounted filesystem's contents.
-    unmountVolume(mountpoint);
+    await this.#devices.clear(volume);
     const volumes = HeldFile.at(this.#dir);
     await removeTree(volumes, name).finally(() => volumes.close());
     this.#components.events.emit('volume', 'destroy', name, { driver });
   }
 
   users(name: string): readonly string[] {
-    return this.#components.users(name);
+    return [...new Set([...this.#components.users(name), ...this.#devices.users(name)])];
   }
 
   async size(name: string): Promise<number> {
-    const { mountpoint, options } = this.inspect(name);
-    return Object.keys(options).length > 0 ? -1 : diskUsage(mountpoint);
+    const volume = this.inspect(name);
+    return isPlainDirectory(volume) ? diskUsage(volume.mountpoint) : -1;
   }
 
   async isBlank(name: string): Promise<boolean> {
-    const { mountpoint, options } = this.inspect(name);
-    if (Object.keys(options).length > 0 || this.users(name).length > 0) return false;
-    for await (const _ of await opendir(mountpoint)) return false;
+    const volume = this.inspect(name);
+    if (!isPlainDirectory(volume) || this.users(name).length > 0) return false;
+    for await (const _ of await opendir(volume.mountpoint)) return false;
     return true;
   }
 
@@ -143,10 +146,10 @@ export class Volumes implements VolumesApi {
     const deleted: string[] = [];
     let reclaimed = 0;
     for (const volume of this.list()) {
-      const { labels, mountpoint, name } = volume;
+      const { labels, name } = volume;
       if (!all && !(ANONYMOUS_LABEL in labels)) continue;
       if (!selects(volume) || this.users(name).length > 0) continue;
-      const size = await diskUsage(mountpoint);
+      const size = isPlainDirectory(volume) ? await diskUsage(volume.mountpoint) : 0;
       // A container may have started using it in the meantime.
       if (this.users(name).length > 0) continue;
       await this.remove(name, true);
@@ -160,86 +163,51 @@ export class Volumes implements VolumesApi {
    * Acquires volumes for a container, mounting each that has a device on first use. Rolls back if
    * one fails.
    */
-  async acquire(names: readonly string[], user: string): Promise<void> {
-    const taken: string[] = [];
+  async acquire(names: readonly string[], user: string, signal: AbortSignal): Promise<void> {
     try {
-      for (const name of names) {
-        await this.#mounting.run(() => this.#mount(this.inspect(name), user));
-        taken.push(name);
-      }
+      for (const name of names) await this.#devices.acquire(this.inspect(name), user, signal);
     } catch (error) {
-      await this.release(taken, user);
+      await this.release(names, user);
       throw error;
     }
+  }
+
+  /** Acquires the volumes of a container that a previous daemon started. */
+  adopt(names: readonly string[], user: string): void {
+    for (const name of names) this.#devices.adopt(this.inspect(name), user);
   }
 
   /** Unmounts a volume when its last user releases it. Idempotent. */
   async release(names: readonly string[], user: string): Promise<void> {
     for (const name of names) {
-      await this.#mounting.run(async () => {
-        const users = this.#mountedBy.get(name);
-        if (!users?.delete(user) || users.size > 0) return;
-        this.#mountedBy.delete(name);
-        unmountVolume(this.inspect(name).mountpoint);
-      });
+      const volume = this.#volumes.get(name);
+      if (volume) await this.#devices.release(volume, user);
     }
   }
 
-  async #mount({ name, mountpoint, options }: VolumeInfo, user: string): Promise<void> {
-    const wanted = volumeMount(name, options);
-    if (!wanted) return;
-    // A previous daemon run may have mounted it for a container that is still running.
-    if (!isMounted(mountpoint)) {
-      let device: HeldFile | undefined;
-      try {
-        if (this.contains(wanted.device)) device = this.hold(wanted.device);
-        await mountVolume({ ...wanted, device: device?.path ?? wanted.device }, mountpoint);
-      } catch (error) {
-        const message = `error while mounting volume '${mountpoint}': ${errorMessage(error)}`;
-        throw new SwarmError('SWM_INTERNAL', `failed to mount local volume: ${message}`);
-      } finally {
-        device?.close();
-      }
-    }
-    const users = this.#mountedBy.get(name) ?? new Set();
-    this.#mountedBy.set(name, users.add(user));
+  /** Serializes the calls that populate a volume. */
+  async whileFilling(name: string, signal: AbortSignal, fill: () => Promise<void>): Promise<void> {
+    const lock = this.#filling.get(name) ?? new Mutex();
+    this.#filling.set(name, lock);
+    const unlock = await lock.acquire(signal);
+    await fill().finally(unlock);
   }
 
-  /** Runs `action` to populate a volume if it is empty. Calls are serialized. */
-  async fill(name: string, action: (volume: HeldFile) => Promise<void>): Promise<void> {
-    const turn = this.#filling.get(name) ?? new Mutex();
-    this.#filling.set(name, turn);
-    await turn.run(async () => {
-      const volume = HeldFile.at(this.inspect(name).mountpoint);
-      try {
-        if ((await volume.names()).length === 0) await action(volume);
-      } finally {
-        volume.close();
-      }
-    });
+  sourceOf({ source, type }: Pick<MountPoint, 'source' | 'type'>): Source {
+    return { ...this.#locate(source), isSubpath: type === 'volume' };
   }
 
-  /** Whether containers can modify a component of the host path `path`. */
-  contains(path: string): boolean {
-    return this.#around(path) !== undefined;
-  }
-
-  /** Opens the host path `path`. Symlinks inside a volume cannot escape it. */
-  hold(path: string): HeldFile {
-    const volume = this.#around(path);
-    if (!volume) return HeldFile.at(path);
-    const root = RootedFs.at(volume.mountpoint);
-    try {
-      return root.follow(relative(volume.mountpoint, path));
-    } finally {
-      root.close();
-    }
-  }
-
-  #around(path: string): VolumeInfo | undefined {
+  /** Confines a host path to the volume that it lies in: containers can modify its components. */
+  #locate(path: string): Source {
     const clean = resolve(path);
-    return this.list().find(({ mountpoint }) => clean.startsWith(`${mountpoint}/`));
+    const volume = this.list().find(({ mountpoint }) => clean.startsWith(`${mountpoint}/`));
+    return volume ? { path, base: volume.mountpoint } : { path };
   }
+}
+
+/** Whether all of the volume's files are on the node's own disk, and so safe to walk. */
+function isPlainDirectory({ mountpoint, options }: VolumeInfo): boolean {
+  return Object.keys(options).length === 0 && !new RemoteMounts().alongOrBelow(mountpoint);
 }
 
 function checkSpec(name: string, driver: string, options: Record<string, string>): void {

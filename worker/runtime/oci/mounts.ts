@@ -42,11 +42,15 @@ export function shmOptions(bytes: number): string[] {
   return ['mode=1777', `size=${bytes > 0 ? bytes : DEFAULT_SHM_BYTES}`];
 }
 
-/** `path` becomes visible at `destination`. */
+/**
+ * A bind mount keeps the restrictions of its source (ro, nosuid, nodev, noexec) unless runc remounts
+ * it, which any flag option causes: since runc 1.2 even `rw`. So a writable mount has no flag, and a
+ * read-only one repeats the source's `restrictions`.
+ */
 export function bindMount(
   source: string,
   destination: string,
-  init: { readOnly?: boolean; propagation?: string; recursive?: boolean },
+  init: { readOnly?: boolean; propagation?: string; recursive?: boolean; restrictions?: string[] },
 ): OciMount {
   return {
     destination,
@@ -54,7 +58,7 @@ export function bindMount(
     source,
     options: [
       init.recursive === false ? 'bind' : 'rbind',
-      init.readOnly ? 'ro' : 'rw',
+      ...(init.readOnly ? new Set(['ro', ...(init.restrictions ?? [])]) : []),
       init.propagation || 'rprivate',
     ],
   };
@@ -62,11 +66,13 @@ export function bindMount(
 
 /** `options` as mount(8) takes them, in one word: size=64m,mode=1770. */
 export function tmpfsMount(destination: string, options: string): OciMount {
+  // runc would pass `defaults` on to the kernel, which refuses it.
+  const words = options.split(',').filter((word) => word !== '' && word !== 'defaults');
   return {
     destination,
     type: 'tmpfs',
     source: 'tmpfs',
-    options: ['nosuid', 'nodev', 'noexec', ...options.split(',').filter(Boolean)],
+    options: ['nosuid', 'nodev', 'noexec', ...words],
   };
 }
 

@@ -194,6 +194,6 @@ function propagationOf(mounts: readonly OciMount[]): { rootfsPropagation?: strin
   const has = (kind: string) =>
     mounts.some(({ options }) => options.includes(kind) || options.includes(`r${kind}`));
   if (has('shared')) return { rootfsPropagation: 'shared' };
-  if (has('slave')) return { rootfsPropagation: 'slave' };
+  if (has('slave')) return { rootfsPropagation: 'rslave' };
   return {};
 }
