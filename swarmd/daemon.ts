@@ -18,14 +18,13 @@ import {
   type ListenAddress,
   Listener,
   type SwarmNodeState,
-  type SystemInfo,
 } from './api/index.ts';
 import { type ClusterApi, createClusterApi, type WantedImage } from './cluster-api/index.ts';
 import { ImageCopies } from './image-copies/image-copies.ts';
 import { hasDiskSpaceFor } from './machine/disk-space.ts';
 import { imageMembers } from './machine/image-members.ts';
 import { claimState } from './machine/state-format.ts';
-import { hasStartedBefore, readSystemInfo } from './machine/system-info.ts';
+import { hasStartedBefore, type MachineInfo, readSystemInfo } from './machine/system-info.ts';
 import {
   EventLoopWatch,
   Metrics,
@@ -63,7 +62,7 @@ export class Daemon implements Startable {
   readonly #components: DaemonComponents;
   readonly #logger: Logger;
   #options: DaemonOptions;
-  #systemInfo: SystemInfo | undefined;
+  #systemInfo: MachineInfo | undefined;
   #engine: Engine | undefined;
   #netdriver: NetDriver | undefined;
   #node: SwarmNode | undefined;
@@ -146,7 +145,7 @@ export class Daemon implements Startable {
         logger: log('node'),
         engine,
         netdriver,
-        systemInfo: () => this.#systemInfo as SystemInfo,
+        systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
         onProposed: (ms) => this.#metrics.proposed(ms),
       },
       { stateDir, gossipPort },
@@ -226,7 +225,7 @@ export class Daemon implements Startable {
   }
 }
 
-function systemInfoWith(options: DaemonOptions): Promise<SystemInfo> {
+function systemInfoWith(options: DaemonOptions): Promise<MachineInfo> {
   return readSystemInfo({
     stateDir: options.stateDir,
     labels: options.label,

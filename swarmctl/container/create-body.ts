@@ -18,10 +18,12 @@ export interface CreateInput {
   readonly caller: Caller;
   /** The streams that the caller attaches to. */
   readonly attach: ReadonlySet<string>;
+  readonly consoleSize?: readonly number[] | undefined;
 }
 
 /** The body of POST /containers/create. What was not asked for is left out. */
-export function createBody({ image, command, flags, caller, attach }: CreateInput): object {
+export function createBody(input: CreateInput): object {
+  const { image, command, flags, caller, attach, consoleSize } = input;
   const interactive = flags.interactive ?? false;
   const endpoints = endpointsOf(flags.network, flags);
   const labels = flags.labelFile.flatMap((path) => readEntries(path, '--label-file', caller));
@@ -48,7 +50,10 @@ export function createBody({ image, command, flags, caller, attach }: CreateInpu
       StopTimeout: flags.stopTimeout,
       Healthcheck: healthcheckOf(flags, { exitCode: 125 }),
     }),
-    HostConfig: hostConfig(flags),
+    HostConfig: {
+      ...hostConfig(flags),
+      ...(flags.tty && consoleSize ? { ConsoleSize: consoleSize } : {}),
+    },
     NetworkingConfig: { EndpointsConfig: endpoints },
   };
 }

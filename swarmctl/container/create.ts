@@ -8,6 +8,7 @@ import { parseImage } from '../images/reference.ts';
 import { progressTarget } from '../output/json-progress.ts';
 import { createBody } from './create-body.ts';
 import type { CreateFlags } from './flags.ts';
+import { consoleSize } from './session.ts';
 
 /** Docker's exit code for what went wrong before the container's own command ran. */
 export const EXIT_NOT_RUN = 125;
@@ -22,7 +23,7 @@ export interface CreateRequest {
 /** Creates a container, having pulled its image if need be, and returns its id. */
 export async function createContainer(context: Context, request: CreateRequest): Promise<string> {
   const { flags, image } = request;
-  const body = createBody({ ...request, caller: context });
+  const body = createBody({ ...request, caller: context, consoleSize: consoleSize(context) });
   const idFile = flags.cidfile === undefined ? undefined : await newFile(flags.cidfile);
   try {
     if (flags.pull === 'always') await pull(context, request);

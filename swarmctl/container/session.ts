@@ -55,6 +55,11 @@ export interface TerminalSize {
   readonly w: number;
 }
 
+/** The API's `ConsoleSize`, so that a command has the caller's terminal size from its first instruction. */
+export function consoleSize({ out, isTerminal }: Context): [number, number] | undefined {
+  return isTerminal && out.rows && out.columns ? [out.rows, out.columns] : undefined;
+}
+
 /**
  * Tells the server the size of the caller's terminal, now and whenever it changes. With `redraw`
  * it changes once at the beginning, so that a program that has long been running draws itself anew.

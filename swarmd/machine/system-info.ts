@@ -1,9 +1,7 @@
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { arch, cpus, hostname, release, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { newId } from '../../common/ids.ts';
 import { systemRandom } from '../../common/random.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
@@ -13,6 +11,9 @@ import type { SystemInfo } from '../api/node-api.ts';
 import { parseGenericResources } from './generic-resources.ts';
 
 const UNIFIED = '/sys/fs/cgroup/cgroup.controllers';
+
+/** What the runtime does not report. */
+export type MachineInfo = Omit<SystemInfo, 'containerdVersion' | 'runcVersion' | 'cgroupDriver'>;
 
 /** True when an earlier daemon has started here. */
 export function hasStartedBefore(stateDir: string): boolean {
@@ -30,12 +31,8 @@ export async function readSystemInfo(init: {
   /** `kind=value` */
   genericResources: readonly string[];
   insecureRegistries: readonly string[];
-}): Promise<SystemInfo> {
+}): Promise<MachineInfo> {
   const os = osRelease();
-  const [containerd, runc] = await Promise.all([
-    firstLine('containerd', ['--version']),
-    firstLine('runc', ['--version']),
-  ]);
   return {
     id: await daemonId(init.stateDir),
     hostname: hostname(),
@@ -48,11 +45,8 @@ export async function readSystemInfo(init: {
     rootDir: init.stateDir,
     storageDriver: 'overlayfs',
     loggingDriver: 'json-file',
-    cgroupDriver: 'cgroupfs',
     cgroupVersion: existsSync(UNIFIED) ? '2' : '1',
     securityOptions: securityOptions(),
-    containerdVersion: versionIn(containerd),
-    runcVersion: versionIn(runc),
     version: VERSION,
     gitCommit: '',
     buildTime: '',
@@ -84,15 +78,6 @@ function osRelease(): ReadonlyMap<string, string> {
   const text = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
   const pairs = text.split('\n').map((line) => line.split('=') as [string, string?]);
   return new Map(pairs.map(([key, value]) => [key, (value ?? '').replace(/^"|"$/g, '')]));
-}
-
-async function firstLine(command: string, args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(command, [...args]).catch(() => ({ stdout: '' }));
-  return stdout.split('\n')[0] ?? '';
-}
-
-function versionIn(line: string): string {
-  return /\d+\.\d+\.\d+\S*/.exec(line)?.[0] ?? '';
 }
 
 /** Names this machine and nothing more: a new one does when it is damaged. */

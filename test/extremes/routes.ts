@@ -66,6 +66,7 @@ function engineRoutes(fixtures: Fixtures): Route[] {
     User: '1',
     WorkingDir: '/tmp',
     DetachKeys: 'ctrl-a',
+    ConsoleSize: [24, 80],
   };
   const build = {
     ...{ dockerfile: 'Dockerfile', t: [`${repo}:1000`], target: 'last', platform: 'linux' },

@@ -74,6 +74,8 @@ describe('exec', () => {
     const running = run(engine, ['exec', '-it', 'web', 'sh'], { terminal });
     await eventually(() => assert.equal(resizes, 3));
     assert.ok(engine.asked.includes('POST /exec/e1/resize?h=10&w=20'));
+    const sent = engine.sent('POST /containers/web/exec') as { ConsoleSize: number[] };
+    assert.deepEqual(sent.ConsoleSize, [10, 20]);
     terminal.type('x');
     assert.deepEqual(await running, { code: 0, stdout: 'typed x', stderr: '' });
     assert.deepEqual(terminal.rawModes, [true, false]);

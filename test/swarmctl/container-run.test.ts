@@ -109,6 +109,10 @@ describe('run in the foreground', () => {
         assert.ok(engine.asked.includes(`POST /containers/${ID}/resize?${size}`), size),
       );
     await resized('h=30&w=100');
+    const sent = engine.sent('POST /containers/create') as {
+      HostConfig: { ConsoleSize: number[] };
+    };
+    assert.deepEqual(sent.HostConfig.ConsoleSize, [30, 100]);
     terminal.resize({ rows: 40, columns: 120 });
     await resized('h=40&w=120');
     terminal.type('ls\r');

@@ -1,10 +1,12 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { endsWithin } from '../../common/async/deadline.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { isSlice } from '../runtime/oci/cgroups-path.ts';
 import { unmountBelow } from '../runtime/rootfs.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Change, containerChanges } from './archive/changes.ts';
@@ -32,6 +34,7 @@ import type {
   EngineEvent,
   ExecConfig,
   ExecInspect,
+  ExecStartOptions,
   HostConfig,
   LogLine,
   LogOptions,
@@ -40,12 +43,18 @@ import type {
 import { readUsage } from './usage.ts';
 import type { Volumes } from './volume/volumes.ts';
 
+/** How long `inspect` waits for the outcome of a start. */
+const LAUNCH_WAIT_MS = 5_000;
+
+type CgroupDriver = 'cgroupfs' | 'systemd';
+
 export class Engine implements EngineApi {
   readonly images: Images;
   readonly builder: Builder;
   readonly volumes: Volumes;
   readonly runtime: Runtime;
   readonly #parts: EngineParts;
+  #cgroupDriver: CgroupDriver = 'cgroupfs';
 
   constructor(components: EngineComponents, init: EngineInit) {
     this.#parts = assemble(components, init);
@@ -69,6 +78,7 @@ export class Engine implements EngineApi {
     ]);
     unmountBelow(dirs.containers);
     await Promise.all([this.runtime.start(), this.#parts.database.open(), this.builder.start()]);
+    this.#cgroupDriver = isSlice(this.#parts.starter.cgroupParent) ? 'systemd' : 'cgroupfs';
     await this.volumes.load();
     const toStart = await adopt(adoption, {
       containersDir: dirs.containers,
@@ -96,6 +106,12 @@ export class Engine implements EngineApi {
     await this.runtime.stop();
     await this.#parts.database.close();
     await this.#parts.reserve.stop();
+  }
+
+  /** For GET /info and /version. */
+  runtimeInfo(): { containerdVersion: string; runcVersion: string; cgroupDriver: CgroupDriver } {
+    const { containerd, runc } = this.runtime.versions;
+    return { containerdVersion: containerd, runcVersion: runc, cgroupDriver: this.#cgroupDriver };
   }
 
   /** From the next pull, push or login on. */
@@ -202,6 +218,8 @@ export class Engine implements EngineApi {
 
   async inspect(ref: string): Promise<Record<string, unknown>> {
     const entry = this.#entry(ref);
+    // cAdvisor inspects a container when its cgroup appears, and ignores it unless it is running.
+    if (entry.launch) await endsWithin(this.#parts.clock, LAUNCH_WAIT_MS, entry.launch);
     return inspectContainer(entry.record, {
       hostname: this.#parts.sandboxes.hostnameOf(entry.record),
       logPath: this.#parts.starter.logPath(entry.id),
@@ -234,10 +252,7 @@ export class Engine implements EngineApi {
     return this.#parts.execs.create(this.#entry(ref), config);
   }
 
-  execStart(
-    execId: string,
-    options: { detach: boolean; tty?: boolean },
-  ): Promise<Duplex | undefined> {
+  execStart(execId: string, options: ExecStartOptions): Promise<Duplex | undefined> {
     return this.#parts.execs.start(execId, options);
   }
 

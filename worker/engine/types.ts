@@ -140,6 +140,15 @@ export interface ExecConfig {
   WorkingDir?: string;
   Privileged?: boolean;
   DetachKeys?: string;
+  /** `[height, width]` of the terminal at the start. */
+  ConsoleSize?: number[];
+}
+
+export interface ExecStartOptions {
+  readonly detach: boolean;
+  readonly tty?: boolean;
+  /** Overrides the exec's `ConsoleSize`. */
+  readonly consoleSize?: number[] | undefined;
 }
 
 /** GET /exec/{id}/json. */
@@ -313,10 +322,7 @@ export interface EngineApi {
   attach(ref: string, options: AttachOptions): Promise<Duplex>;
   execCreate(ref: string, config: ExecConfig): Promise<string>;
   /** Same stream as `attach`; undefined when detached. */
-  execStart(
-    execId: string,
-    options: { detach: boolean; tty?: boolean },
-  ): Promise<Duplex | undefined>;
+  execStart(execId: string, options: ExecStartOptions): Promise<Duplex | undefined>;
   execResize(execId: string, height: number, width: number): Promise<void>;
   execInspect(execId: string): ExecInspect;
   /** tar of a path: GET archive, with its stat header; PUT archive. */

@@ -7,7 +7,7 @@ const NS_PER_US = 1000;
 /** What the kernel says for "no limit". */
 const UNLIMITED = 2 ** 60;
 
-/** One reading of a control group, in the terms of the Docker API. */
+/** One reading of a cgroup, in the terms of the Docker API. */
 export interface CgroupStats {
   readonly cpu: {
     readonly totalNs: number;
@@ -29,16 +29,19 @@ export interface CgroupStats {
   readonly io: readonly { major: number; minor: number; op: string; value: number }[];
 }
 
-/** Reads the groups that process `pid` is in. */
-export async function cgroupStats(pid: number, version: 1 | 2): Promise<CgroupStats> {
-  const groups = parseGroups(await text(`/proc/${pid}/cgroup`));
-  if (version === 2) return unified(join(CGROUP_ROOT, groups.get('') ?? '/'));
+/** Reads the cgroups of a container, which are found through its init process. */
+export async function cgroupStats(
+  container: { readonly id: string; readonly pid: number },
+  version: 1 | 2,
+): Promise<CgroupStats> {
+  const groups = containerCgroups(await text(`/proc/${container.pid}/cgroup`), container.id);
+  if (version === 2) return unified(join(CGROUP_ROOT, groups.get('') ?? '/nonexistent'));
   const dir = (controller: string) =>
     join(CGROUP_ROOT, controller, groups.get(controller) ?? '/nonexistent');
   return separate(dir);
 }
 
-/** What a control group has used so far, and uses now; the part of it that costs little to read. */
+/** What a cgroup has used so far, and uses now; the part of it that costs little to read. */
 export interface CgroupUsage {
   readonly cpuSeconds: number;
   /** Without the file cache that the kernel can drop at any time. */
@@ -159,13 +162,19 @@ async function separate(dir: (controller: string) => string): Promise<CgroupStat
   };
 }
 
-/** `4:memory:/swarm/x` lines, by controller; the unified hierarchy is ''. */
-function parseGroups(content: string): Map<string, string> {
+/**
+ * Parses `4:memory:/swarm/ID` lines by controller; the unified hierarchy is ''. A sub-group is cut
+ * off: systemd and nested engines move the init process into one, and it accounts for only a part.
+ */
+export function containerCgroups(content: string, id: string): Map<string, string> {
   const groups = new Map<string, string>();
   for (const line of content.split('\n')) {
     const [, controllers, path] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
     if (path === undefined) continue;
-    for (const controller of (controllers as string).split(',')) groups.set(controller, path);
+    const names = path.split('/');
+    const own = names.findIndex((name) => name.includes(id));
+    const group = own < 0 ? path : names.slice(0, own + 1).join('/');
+    for (const controller of (controllers as string).split(',')) groups.set(controller, group);
   }
   return groups;
 }

@@ -13,9 +13,11 @@ const KILL_TIMEOUT_MS = 10_000;
 
 /**
  * Kills a cgroup's processes until it and its descendants can be removed, in every hierarchy.
- * `path` starts with a slash. Throws EBUSY after 10 s.
+ * `path` starts with a slash. Throws EBUSY after 10 s. The root and systemd's slices are left alone:
+ * they hold the host's own processes too.
  */
 export async function killCgroup(clock: Clock, path: string): Promise<void> {
+  if (/^\/*$|\.slice\/*$/.test(path)) return;
   for (const root of [CGROUP_ROOT, ...(await hierarchies())]) {
     const group = join(root, path);
     if (existsSync(group)) await endGroup(clock, group);
@@ -72,7 +74,7 @@ async function thaw(group: string): Promise<void> {
 }
 
 /** Returns false if the process has already exited. */
-export function kill(pid: number, signal: number | 'SIGKILL' = 'SIGKILL'): boolean {
+export function kill(pid: number, signal: number | NodeJS.Signals = 'SIGKILL'): boolean {
   try {
     return process.kill(pid, signal);
   } catch {

@@ -9,6 +9,8 @@ import { isKernelAtLeast } from './oci/seccomp-filter.ts';
 import type { BlockIoFeatures, HostFeatures } from './oci/spec.ts';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
+/** The test of sd_booted(3). */
+const SYSTEMD_DIR = '/run/systemd/system';
 const X32_GETPID = 0x40000000 + 39;
 const CPU_SYSFS_DIR = '/sys/devices/system/cpu';
 
@@ -21,6 +23,8 @@ export async function hostFeatures(): Promise<Omit<HostFeatures, 'apparmor'>> {
   return {
     capabilities: capabilitiesIn(BigInt(`0x${own}`)),
     cgroupVersion,
+    cgroupControllers: await cgroupControllers(cgroupVersion),
+    systemd: await exists(SYSTEMD_DIR),
     swapAccounting: await hasSwapAccounting(cgroupVersion),
     cpuset: {
       cpus: await cpuset('cpus', cgroupVersion),
@@ -35,6 +39,12 @@ export async function hostFeatures(): Promise<Omit<HostFeatures, 'apparmor'>> {
     cpuThrottlePaths: await throttlePaths(),
     blockIo: await blockIoFeatures(cgroupVersion),
   };
+}
+
+/** In cgroup v1 each controller is a directory, or a link to a shared one. */
+async function cgroupControllers(cgroupVersion: 1 | 2): Promise<string[]> {
+  if (cgroupVersion === 1) return readdir(CGROUP_ROOT).catch(() => []);
+  return (await textOf(join(CGROUP_ROOT, 'cgroup.controllers'))).trim().split(' ');
 }
 
 /** What runc says that it can do; versions before 1.1 say nothing. */
@@ -60,7 +70,7 @@ function supportsX32(status: string): boolean {
   return Number(syscall(X32_GETPID)) === process.pid;
 }
 
-/** How often a processor was too hot tells what runs on it. */
+/** A CPU's thermal throttling counters leak what runs on it. */
 async function throttlePaths(): Promise<string[]> {
   const names = await readdir(CPU_SYSFS_DIR).catch(() => []);
   const paths = names
@@ -73,8 +83,7 @@ async function throttlePaths(): Promise<string[]> {
 /** The unified hierarchy has no files at its root; what a group lacks there, its start tells. */
 async function blockIoFeatures(cgroupVersion: 1 | 2): Promise<BlockIoFeatures> {
   if (cgroupVersion === 2) {
-    const controllers = await textOf(join(CGROUP_ROOT, 'cgroup.controllers'));
-    const hasIo = controllers.trim().split(' ').includes('io');
+    const hasIo = (await cgroupControllers(cgroupVersion)).includes('io');
     return { weight: hasIo, weightDevice: hasIo, throttle: hasIo };
   }
   const has = (file: string) => exists(join(CGROUP_ROOT, 'blkio', file));
@@ -95,8 +104,10 @@ async function hasSwapAccounting(cgroupVersion: 1 | 2): Promise<boolean> {
   if (cgroupVersion === 1) {
     return exists(join(CGROUP_ROOT, 'memory/memory.memsw.limit_in_bytes'));
   }
-  // The root has no limits; our own group has the file when the kernel counts swap.
+  // The root has no limits, so look at the daemon's cgroup. If that has no memory controller, rely on
+  // swap accounting being the default of a kernel with swap.
   const own = /^0::(.*)$/m.exec(await textOf('/proc/self/cgroup'))?.[1] ?? '/';
+  if (!(await exists(join(CGROUP_ROOT, own, 'memory.max')))) return exists('/proc/swaps');
   return exists(join(CGROUP_ROOT, own, 'memory.swap.max'));
 }
 

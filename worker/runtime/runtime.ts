@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { type Clock, sleep } from '../../common/async/clock.ts';
+import { Mutex } from '../../common/async/semaphore.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { fromServiceError } from '../../common/grpc/errors.ts';
@@ -9,9 +10,11 @@ import type { Random } from '../../common/random.ts';
 import { TaskOOM } from '../../proto/gen/containerd/task_events.ts';
 import { AppArmor } from './apparmor.ts';
 import { kill } from './cgroup.ts';
+import { binaryIdentity, binaryVersion, versionIn } from './containerd/binary.ts';
 import { ContainerdClient } from './containerd/client.ts';
 import { PrivateContainerd } from './containerd/daemon.ts';
 import { isAlreadyExists, isUnavailable } from './containerd/errors.ts';
+import { MobyRecords } from './containerd/moby-records.ts';
 import { isGone, unreapedProcess } from './containerd/unreaped.ts';
 import { Watchdog } from './containerd/watchdog.ts';
 import { Exchange } from './exchange/exchange.ts';
@@ -33,6 +36,7 @@ import { Tasks } from './task.ts';
 const NAMESPACE = 'swarm';
 const RETRY_MS = 100;
 const CONNECT_ATTEMPTS = 10;
+export const UPGRADE_CHECK_MS = 6_000;
 
 export interface RuntimeComponents {
   readonly clock: Clock;
@@ -77,7 +81,12 @@ export class Runtime implements Startable {
   readonly #daemon: PrivateContainerd | undefined;
   readonly #stopping = new AbortController();
   readonly apparmor: AppArmor;
+  /** Of the running containerd and the installed runc; '' if unknown. */
+  readonly versions = { containerd: '', runc: '' };
+  readonly #mobyRecords: MobyRecords | undefined;
+  readonly #upgradeLock = new Mutex();
   #features: Omit<HostFeatures, 'apparmor'> | undefined;
+  #runcBinary: string | undefined;
 
   constructor(components: RuntimeComponents, init: RuntimeInit) {
     this.#components = components;
@@ -119,8 +128,10 @@ export class Runtime implements Startable {
     );
     this.pusher = new Pusher({ ...components, content, images }, this.registries);
     this.snapshots = new Snapshots({ client }, { snapshotter });
+    const { logger } = components;
+    this.#mobyRecords = this.#daemon && new MobyRecords({ client, logger });
     this.tasks = new Tasks(
-      { client, clock, logger: components.logger },
+      { client, clock, logger, mobyRecords: this.#mobyRecords },
       {
         runcRoot: join(init.runDir, 'runc'),
         snapshotter,
@@ -152,10 +163,40 @@ export class Runtime implements Startable {
 
   async start(): Promise<void> {
     this.watchdog.start();
-    const parts = [hostFeatures(), this.apparmor.start(), this.#connect()] as const;
-    const [features] = await Promise.all(parts);
-    this.#features = features;
-    await this.snapshots.check();
+    await Promise.all([this.#readRunc(), this.apparmor.start(), this.#connect()]);
+    await Promise.all([
+      this.snapshots.check(),
+      this.#readContainerdVersion(),
+      this.#mobyRecords?.reconcile(),
+    ]);
+  }
+
+  /** Applies upgrades of containerd and runc. Costs a few stat(2) calls when there is none. */
+  applyUpgrades(): Promise<void> {
+    return this.#upgradeLock.run(async () => {
+      if (this.#stopping.signal.aborted) return;
+      const daemon = this.#daemon;
+      if (daemon && (await daemon.isOutdated())) {
+        await this.client.whilePaused(() => daemon.restart());
+        await this.#readContainerdVersion();
+      }
+      await this.#readRunc();
+    });
+  }
+
+  async #readContainerdVersion(): Promise<void> {
+    const { client } = this;
+    const init = { signal: this.#stopping.signal };
+    const { version } = await client.call(client.version, client.version.version, {}, init);
+    this.versions.containerd = versionIn(version);
+  }
+
+  async #readRunc(): Promise<void> {
+    const binary = await binaryIdentity('runc');
+    if (this.#features && binary === this.#runcBinary) return;
+    const version = binaryVersion('runc').catch(() => '');
+    [this.#features, this.versions.runc] = await Promise.all([hostFeatures(), version]);
+    this.#runcBinary = binary;
   }
 
   /** A private containerd may die in this very moment too: then another one is started. */
@@ -163,6 +204,7 @@ export class Runtime implements Startable {
     const { namespaces } = this.client;
     const namespace = { name: NAMESPACE, labels: {} };
     for (let attempt = 1; ; attempt++) {
+      if (await this.#daemon?.isOutdated()) await this.#daemon?.restart();
       await this.#daemon?.ensure();
       try {
         return void (await this.client.call(namespaces, namespaces.create, { namespace }));
@@ -179,6 +221,7 @@ export class Runtime implements Startable {
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.watchdog.stop();
+    await this.#upgradeLock.run(async () => {}); // Waits for a restart in progress.
     await this.puller.dropUnfinished();
     await this.exchange?.close();
     this.client.close();
@@ -204,14 +247,30 @@ export class Runtime implements Startable {
   }): Promise<void> {
     const { clock, logger } = this.#components;
     const { signal } = this.#stopping;
+    void this.#watchUpgrades();
     while (!signal.aborted) {
       await this.#watchOutOfMemory(listener.outOfMemory);
       try {
         await sleep(clock, RETRY_MS, signal);
         await this.#daemon?.ensure();
+        await this.#readContainerdVersion();
         await listener.returned();
       } catch (error) {
         if (!signal.aborted) logger.error({ err: error }, 'containerd is unavailable');
+      }
+    }
+  }
+
+  async #watchUpgrades(): Promise<void> {
+    const { clock, logger } = this.#components;
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      try {
+        await sleep(clock, UPGRADE_CHECK_MS, signal);
+        // A restart could interrupt a long call, and the next container start checks anyway.
+        if (!this.client.isAwaited) await this.applyUpgrades();
+      } catch (err) {
+        if (!signal.aborted) logger.error({ err }, 'failed to apply a containerd or runc upgrade');
       }
     }
   }

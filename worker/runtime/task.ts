@@ -16,6 +16,7 @@ import type { Mount } from '../../proto/gen/containerd/types.ts';
 import { killCgroup } from './cgroup.ts';
 import { endAbandonedShim } from './containerd/abandoned-shim.ts';
 import type { ContainerdClient, UnaryMethod } from './containerd/client.ts';
+import { BUNDLES_DIR } from './containerd/config.ts';
 import {
   callMessage,
   ignoreNotFound,
@@ -27,7 +28,9 @@ import {
 } from './containerd/errors.ts';
 import { labelFilter } from './containerd/filter.ts';
 import { killRuncIfHung } from './containerd/hung-runc.ts';
+import type { MobyRecords } from './containerd/moby-records.ts';
 import type { FifoPaths } from './io/process-io.ts';
+import { cgroupDirectory, usesSystemd } from './oci/cgroups-path.ts';
 import { type OciRuntime, RUNC_SHIM } from './oci/runtimes.ts';
 import { specJson } from './oci/spec-json.ts';
 import type { OciProcess, OciResources, OciSpec } from './oci/types.ts';
@@ -56,6 +59,7 @@ export interface TasksComponents {
   readonly client: ContainerdClient;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly mobyRecords: MobyRecords | undefined;
 }
 
 export interface TasksInit {
@@ -75,12 +79,14 @@ export class Tasks {
   readonly #client: ContainerdClient;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #mobyRecords: MobyRecords | undefined;
   readonly #init: TasksInit;
 
   constructor(components: TasksComponents, init: TasksInit) {
     this.#client = components.client;
     this.#clock = components.clock;
     this.#logger = components.logger;
+    this.#mobyRecords = components.mobyRecords;
     this.#init = init;
   }
 
@@ -103,7 +109,11 @@ export class Tasks {
     { binary, shim }: OciRuntime,
   ): Promise<void> {
     const { containers } = this.#client;
-    const runcOptions = Options.fromPartial({ root: this.#init.runcRoot, binaryName: binary });
+    const runcOptions = Options.fromPartial({
+      root: this.#init.runcRoot,
+      binaryName: binary,
+      systemdCgroup: usesSystemd(spec.linux.cgroupsPath),
+    });
     const options = {
       typeUrl: RUNC_OPTIONS_TYPE,
       value: Buffer.from(Options.encode(runcOptions).finish()),
@@ -118,15 +128,14 @@ export class Tasks {
       snapshotter: this.#init.snapshotter,
       snapshotKey: id,
     };
-    // Most starts are the first.
-    try {
-      await this.#client.call(containers, containers.create, { container });
-    } catch (error) {
+    const create = () => this.#client.call(containers, containers.create, { container });
+    const defined = create().catch(async (error: unknown) => {
       if (!isAlreadyExists(error)) throw error;
-      // An update cannot change the runtime, whose path may have changed.
-      await this.undefine(id);
-      await this.#client.call(containers, containers.create, { container });
-    }
+      // An update cannot change the runtime and its options.
+      await this.#client.call(containers, containers.delete, { id });
+      await create();
+    });
+    await Promise.all([defined, this.#mobyRecords?.add(container)]);
   }
 
   /** The containers that were defined with all of `labels`. */
@@ -143,7 +152,8 @@ export class Tasks {
 
   async undefine(id: string): Promise<void> {
     const { containers } = this.#client;
-    await ignoreNotFound(this.#client.call(containers, containers.delete, { id }));
+    const removed = ignoreNotFound(this.#client.call(containers, containers.delete, { id }));
+    await Promise.all([removed, this.#mobyRecords?.remove(id)]);
   }
 
   /** Makes the process, which waits for `start`. Resolves with its pid. */
@@ -266,14 +276,15 @@ export class Tasks {
    * if need be, nor what a shim or runc that was killed half-way left on disk. A task of the same
    * name could not be made beside that.
    */
-  async clear(id: string, cgroup: string): Promise<void> {
+  async clear(id: string, cgroupsPath: string): Promise<void> {
+    const cgroup = cgroupDirectory(cgroupsPath);
     const { containerdState, namespace, runcRoot } = this.#init;
     await this.delete(id).catch(async () => {
       await killCgroup(this.#clock, cgroup);
       await this.wait(id);
       await this.delete(id);
     });
-    const bundle = join(containerdState, 'io.containerd.runtime.v2.task', namespace, id);
+    const bundle = join(containerdState, BUNDLES_DIR, namespace, id);
     await endAbandonedShim(this.#clock, { id, bundle });
     await killCgroup(this.#clock, cgroup);
     for (const dir of [bundle, join(runcRoot, namespace, id)].filter(existsSync)) {
@@ -326,7 +337,7 @@ async function whileRunning<T>(id: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer;
   } catch (error) {
-    const hasEnded = /container not running|cannot \w+ a (stopped|deleted) /.test(
+    const hasEnded = /container not running|cannot \w+ (in )?a (stopped|deleted) /.test(
       callMessage(error),
     );
     if (!hasEnded && !isNotFound(error) && !isShimGone(error)) throw error;

@@ -7,6 +7,7 @@ import { DETACH_KEYS } from '../../container/flags.ts';
 import { READ_ESCAPE } from '../../container/foreground.ts';
 import { containerPath } from '../../container/paths.ts';
 import {
+  consoleSize,
   followSize,
   requireTerminal,
   runSession,
@@ -74,6 +75,7 @@ async function exec(
       AttachStdout: !flags.detach,
       AttachStderr: !flags.detach,
       Tty: tty,
+      ConsoleSize: tty ? consoleSize(context) : undefined,
       Detach: flags.detach ?? false,
       DetachKeys: flags.detachKeys ?? '',
       Env: environment(flags.envFile, flags.env, context),

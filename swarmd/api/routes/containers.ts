@@ -5,6 +5,7 @@ import type { RouteGroup } from '../components.ts';
 import { CONTAINER_FILTERS, CONTAINER_WORDS, selectContainers } from '../container-filters.ts';
 import { containerCreateFromApi, hostConfigFromApi } from '../convert/container-create.ts';
 import { containerSummary } from '../convert/container-summary.ts';
+import { isOlderThan } from '../http/api-version.ts';
 import { badRequest, notFound } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
@@ -150,6 +151,8 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.post<ByName>('/containers/:name/update', async (request) => {
     const change = hostConfigFromApi(await readJson(request));
+    // These clients send 0 for a limit that the user did not give.
+    if (isOlderThan('1.40', request) && change.PidsLimit === 0) delete change.PidsLimit;
     const { warnings } = await engine.update(request.params.name, change);
     return { Warnings: warnings };
   });

@@ -1,6 +1,7 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { ExecConfig } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
+import { integers, readFields } from '../convert/json-fields.ts';
 import { badRequest } from '../http/errors.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
 import { MULTIPLEXED_STREAM, RAW_STREAM } from '../http/stream-reply.ts';
@@ -25,7 +26,8 @@ export const execRoutes: RouteGroup = (app, { node }) => {
     const body = await readOptionalJson(request);
     const detach = body?.boolean('Detach') ?? false;
     const tty = body?.boolean('Tty') ?? false;
-    const stream = await engine.execStart(request.params.id, { detach, tty });
+    const consoleSize = body && consoleSizeOf(body).ConsoleSize;
+    const stream = await engine.execStart(request.params.id, { detach, tty, consoleSize });
     if (!stream) return reply.send();
     return splice(hijack(request, reply, tty ? RAW_STREAM : MULTIPLEXED_STREAM), stream);
   });
@@ -57,5 +59,10 @@ function execFromApi(json: JsonReader): ExecConfig {
     Privileged: json.boolean('Privileged'),
     Env: json.strings('Env'),
     ...Object.fromEntries(given),
+    ...consoleSizeOf(json),
   };
+}
+
+function consoleSizeOf(json: JsonReader): Pick<ExecConfig, 'ConsoleSize'> {
+  return readFields<Pick<ExecConfig, 'ConsoleSize'>>(json, { ConsoleSize: integers });
 }

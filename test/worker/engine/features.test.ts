@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { after, before, describe, it, mock } from 'node:test';
 import type { ContainerCreateBody } from '../../../worker/engine/types.ts';
 import { localNetwork } from './fake-netdriver.ts';
@@ -90,6 +91,32 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.ok(!text.includes('0'));
   });
 
+  it('shows cAdvisor a running container as soon as its cgroup exists', async () => {
+    const { client } = lab.engine.runtime;
+    const stubs = async () => {
+      const { containers } = client;
+      const list = await client.call(
+        containers,
+        containers.list,
+        { filters: [] },
+        { namespace: 'moby' },
+      );
+      return list.containers.map((stub) => stub.id);
+    };
+    const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['sleep', '60'] }, {});
+    const started = lab.engine.startContainer(id);
+    const cgroup = `${basename(lab.dir)}/${id}`;
+    await eventually(() =>
+      ['', 'pids'].some((tree) => existsSync(join('/sys/fs/cgroup', tree, cgroup))),
+    );
+    const { State } = (await lab.engine.inspect(id)) as { State: { Running: boolean } };
+    assert.equal(State.Running, true);
+    assert.ok((await stubs()).includes(id));
+    await started;
+    await lab.engine.remove(id, { force: true, volumes: true });
+    assert.ok(!(await stubs()).includes(id));
+  });
+
   it('limits memory, CPUs and processes', async () => {
     const { engine } = lab;
     const { id } = await engine.create(
@@ -116,6 +143,8 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.equal(after.pids_stats.limit, 30);
     const { HostConfig } = (await engine.inspect(id)) as { HostConfig: { NanoCpus: number } };
     assert.equal(HostConfig.NanoCpus, 0.5 * S);
+    await engine.update(id, { PidsLimit: -1 });
+    assert.deepEqual((await stats()).pids_stats, { current: 1 });
     const top = await engine.top(id);
     assert.equal(top.Processes.length, 1);
     assert.equal(top.Processes[0]!.at(-1), 'sleep 60');

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { blockLimits, withoutUnsupported } from '../../../worker/engine/container/block-limits.ts';
+import { blockLimits } from '../../../worker/engine/container/block-limits.ts';
 import { parseLink } from '../../../worker/engine/container/links.ts';
 import { validate } from '../../../worker/engine/container/validate.ts';
 import type { ContainerCreateBody, HostConfig } from '../../../worker/engine/types.ts';
@@ -36,21 +36,6 @@ describe('options that concern other containers', () => {
 });
 
 describe('limits of block devices', () => {
-  it('that the kernel does not have are discarded, with a warning', () => {
-    const features = { weight: false, weightDevice: true, throttle: true };
-    const rates = { BlkioDeviceReadBps: [{ Path: '/dev/x', Rate: 1 }] };
-    const { host, warnings } = withoutUnsupported(
-      { BlkioWeight: 100, Memory: 1, ...rates },
-      features,
-    );
-    assert.deepEqual(host, { Memory: 1, ...rates });
-    assert.match(warnings.join(), /BlkioWeight: it was discarded/);
-    assert.deepEqual(
-      withoutUnsupported({ BlkioWeight: 0, BlkioWeightDevice: [] }, features).warnings,
-      [],
-    );
-  });
-
   it('are for block devices', async () => {
     const BlkioDeviceReadBps = [{ Path: '/dev/null', Rate: 1 }];
     await assert.rejects(blockLimits({ BlkioDeviceReadBps }), /"\/dev\/null": not a block device/);

@@ -111,6 +111,29 @@ describe('attach, exec and logs', { skip: skipReason }, () => {
     await engine.remove(id, { force: true, volumes: true });
   });
 
+  it('gives a terminal its size before the command starts', async () => {
+    const { engine } = lab;
+    const Cmd = ['sh', '-c', 'stty size; sleep 600'];
+    const id = await sleeper({ Cmd, Tty: true, HostConfig: { ConsoleSize: [57, 123] } });
+    const logs = () => logText(engine.logs(id, { stdout: true, stderr: true, follow: false }));
+    await eventually(async () => (await logs()) !== '');
+    assert.equal(await logs(), '57 123\r\n');
+    const sizeOfExec = async (consoleSize?: number[]) => {
+      const config = {
+        Cmd: ['stty', 'size'],
+        Tty: true,
+        AttachStdout: true,
+        ConsoleSize: [11, 22],
+      };
+      const exec = await engine.execCreate(id, config);
+      const stream = await engine.execStart(exec, { detach: false, tty: false, consoleSize });
+      return (await demultiplexed(stream!)).stdout;
+    };
+    assert.equal(await sizeOfExec(), '11 22\r\n');
+    assert.equal(await sizeOfExec([33, 44]), '33 44\r\n');
+    await engine.remove(id, { force: true, volumes: true });
+  });
+
   it('tells a command that does not exist on its stream, and by its exit code', async () => {
     const { engine } = lab;
     const id = await sleeper();

@@ -20,6 +20,8 @@ const FEATURES = {
   capabilities: capabilitiesIn(2n ** 41n - 1n),
   cgroupVersion: 1,
   swapAccounting: true,
+  cgroupControllers: ['cpu', 'cpuset', 'memory', 'pids'],
+  systemd: false,
   cpuset: { cpus: '0-1', mems: '0' },
   seccomp: true,
   recursiveReadOnly: true,

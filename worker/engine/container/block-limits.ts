@@ -1,23 +1,10 @@
 import { SwarmError } from '../../../common/errors.ts';
-import type { BlockIoFeatures } from '../../runtime/oci/spec.ts';
 import type { OciBlockIo, OciBlockRate } from '../../runtime/oci/types.ts';
 import type { DeviceRate, HostConfig } from '../types.ts';
 import { deviceAt } from './devices.ts';
 
 const WEIGHT_MIN = 10;
 const WEIGHT_MAX = 1000;
-
-/** The kernel feature that each limit requires. */
-const REQUIRED_FEATURE = {
-  BlkioWeight: 'weight',
-  BlkioWeightDevice: 'weightDevice',
-  BlkioDeviceReadBps: 'throttle',
-  BlkioDeviceReadIOps: 'throttle',
-  BlkioDeviceWriteBps: 'throttle',
-  BlkioDeviceWriteIOps: 'throttle',
-} as const;
-
-type BlockLimit = keyof typeof REQUIRED_FEATURE;
 
 /** Throws SWM_INVALID_ARGUMENT. */
 export function checkBlockLimits(host: HostConfig): void {
@@ -35,22 +22,6 @@ export function checkBlockLimits(host: HostConfig): void {
   for (const { Path, Rate } of limits.flatMap((list) => list ?? [])) {
     if (Rate < 0) throw invalid(`the rate of device ${Path} cannot be negative, found ${Rate}`);
   }
-}
-
-/** Drops the limits that the kernel does not support, with a warning for each, as Docker does. */
-export function withoutUnsupported(
-  host: HostConfig,
-  features: BlockIoFeatures,
-): { host: HostConfig; warnings: string[] } {
-  const isUnsupported = (key: BlockLimit) => isGiven(host[key]) && !features[REQUIRED_FEATURE[key]];
-  const unsupported: string[] = (Object.keys(REQUIRED_FEATURE) as BlockLimit[]).filter(
-    isUnsupported,
-  );
-  const kept = Object.entries(host).filter(([key]) => !unsupported.includes(key));
-  const warnings = unsupported.map(
-    (key) => `This node's kernel does not support the cgroup setting ${key}: it was discarded.`,
-  );
-  return { host: Object.fromEntries(kept), warnings };
 }
 
 /**

@@ -34,7 +34,7 @@ const ENTRY_LIMITS: EntryLimits = {
 export function checkRequestLimits(body: Partial<ContainerCreateBody>): void {
   checkConfigSize('container', body, ENTRY_LIMITS);
   const { ConsoleSize, LogConfig } = body.HostConfig ?? {};
-  for (const size of ConsoleSize ?? []) checkTerminalSize('HostConfig.ConsoleSize', size);
+  checkConsoleSize('HostConfig.ConsoleSize', ConsoleSize);
   const logFiles = Number(LogConfig?.Config?.['max-file']) || 0;
   checkLimit(LIMITS.logFiles, 'HostConfig.LogConfig.Config.max-file', logFiles);
 }
@@ -55,6 +55,11 @@ export function checkMergedLimits(config: ContainerConfig, host: HostConfig): vo
 export function checkExecLimits(config: ExecConfig): void {
   checkConfigSize('exec', config, CONFIG_ENTRY_LIMITS);
   checkProcess(config);
+  checkConsoleSize('ConsoleSize', config.ConsoleSize);
+}
+
+export function checkConsoleSize(field: string, size: readonly number[] | undefined): void {
+  for (const side of size ?? []) checkTerminalSize(field, side);
 }
 
 export function checkTerminalSize(field: string, size: number): void {

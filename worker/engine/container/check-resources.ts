@@ -23,7 +23,10 @@ export function checkResources(host: HostConfig, machine: Machine): void {
   const { cpus = '', mems = '' } = machine.cpuset ?? {};
   checkSet(host.CpusetCpus ?? '', cpus, { name: 'cpus', what: 'CPUs' });
   checkSet(host.CpusetMems ?? '', mems, { name: 'mems', what: 'memory nodes' });
-  const { OomScoreAdj = 0 } = host;
+  const { CpuShares = 0, OomScoreAdj = 0 } = host;
+  if (CpuShares < 0) {
+    throw invalid(`invalid CPU shares (${CpuShares}): value must be a positive integer`);
+  }
   if (Math.abs(OomScoreAdj) > OOM_SCORE_MAX) {
     throw invalid(`Invalid value ${OomScoreAdj}, range for oom score adj is [-1000, 1000]`);
   }

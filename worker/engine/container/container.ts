@@ -56,6 +56,7 @@ export class ContainerEntry {
   removed = false;
   /** No daemon has ever tried to start it, so there are no leftovers to clean up. */
   isUntried: boolean;
+  #launch: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
   readonly #exitWaiters = new Set<(result: ExitResult) => void>();
   readonly #removalWaiters = new Set<(result: ExitResult) => void>();
 
@@ -70,6 +71,24 @@ export class ContainerEntry {
 
   get active(): boolean {
     return isActive(this.record);
+  }
+
+  /** Pending from just before the container's cgroup is created until its record has the outcome. */
+  get launch(): Promise<void> | undefined {
+    return this.#launch?.ended;
+  }
+
+  beginLaunch(): void {
+    let end = () => {};
+    const ended = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    this.#launch ??= { ended, end };
+  }
+
+  endLaunch(): void {
+    this.#launch?.end();
+    this.#launch = undefined;
   }
 
   lastExit(): ExitResult {

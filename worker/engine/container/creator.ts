@@ -10,6 +10,7 @@ import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { parsePlatform, platformText } from '../../runtime/image/platform.ts';
 import type { StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
+import { cgroupParent } from '../../runtime/oci/cgroups-path.ts';
 import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { containerSecurity } from '../../runtime/oci/security.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -22,7 +23,6 @@ import type { InjectedFiles } from '../volume/injected-files.ts';
 import { makeMountPoints, prepareVolumes } from '../volume/mount-points.ts';
 import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
-import { withoutUnsupported } from './block-limits.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
 import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
@@ -31,6 +31,7 @@ import { withLinkedIds } from './links.ts';
 import { type ContainerRecord, newState } from './record.ts';
 import { withIds } from './shared-namespaces.ts';
 import type { ContainerTable } from './table.ts';
+import { withoutUnsupported } from './unsupported-limits.ts';
 import { validate } from './validate.ts';
 import { Waits } from './waits.ts';
 
@@ -121,15 +122,12 @@ export class Creator {
     undo.push(() => table.release(name));
     try {
       const image = await this.#image(body.Image, options.platform);
-      const { host, warnings } = withoutUnsupported(
-        body.HostConfig ?? {},
-        runtime.features.blockIo,
-      );
+      const { host, warnings } = withoutUnsupported(body.HostConfig ?? {}, runtime.features);
       const possible = { ...body, HostConfig: host };
       const record = await this.#prepare({ ...wanted, body: possible, image }, undo);
       await table.add(new ContainerEntry(record, { isUntried: true }));
       events.container('create', record);
-      warnings.push(...ignoredOptionWarnings(body), ...this.#warnings(image, options.platform));
+      warnings.push(...ignoredOptionWarnings(possible), ...this.#warnings(image, options.platform));
       return { id, warnings };
     } catch (error) {
       await undo.unwind();
@@ -146,11 +144,15 @@ export class Creator {
     const { HostConfig: givenHost, NetworkingConfig, ...own } = body;
     const hostConfig: HostConfig = {
       ...givenHost,
-      ...cgroupParentOf(givenHost),
+      ...(givenHost?.CgroupParent
+        ? { CgroupParent: cgroupParent(givenHost.CgroupParent, runtime.features) }
+        : {}),
       ...this.#runtimeOf(givenHost),
       ...withIds(givenHost ?? {}, (other) => this.#other(other).id),
       ...withLinkedIds(givenHost ?? {}, (other) => this.#other(other).id),
     };
+    // Docker shows null for a container without a limit, and 0 once an update has lifted one.
+    if ((hostConfig.PidsLimit ?? 0) <= 0) delete hostConfig.PidsLimit;
     const config = mergeConfig(own, image.config.config ?? {});
     checkMergedLimits(config, hostConfig);
     validate(config, hostConfig, { cpus: this.#cpus, cpuset: runtime.features.cpuset });
@@ -272,9 +274,4 @@ export class Creator {
         `detected host platform (${platformText(host)}) and no specific platform was requested`,
     ];
   }
-}
-
-/** Relative paths start at the root, as they do when Docker runs in the root cgroup. */
-function cgroupParentOf({ CgroupParent }: HostConfig = {}): Pick<HostConfig, 'CgroupParent'> {
-  return CgroupParent ? { CgroupParent: CgroupParent.replace(/^\/*/, '/') } : {};
 }

@@ -102,7 +102,7 @@ function limitsView(host: HostConfig, features: HostFeatures): Partial<HostConfi
     MemorySwappiness: (MemorySwappiness ?? -1) < 0 ? null : MemorySwappiness!,
     // cgroup v2 cannot disable the OOM killer.
     OomKillDisable: features.cgroupVersion === 2 ? null : (host.OomKillDisable ?? false),
-    PidsLimit: (PidsLimit ?? 0) > 0 ? PidsLimit! : null,
+    PidsLimit: (PidsLimit ?? -1) >= 0 ? PidsLimit! : null,
     ShmSize: host.ShmSize || DEFAULTS.ShmSize,
   };
 }

@@ -10,6 +10,10 @@ export function ignoredOptionWarnings(body: ContainerCreateBody): string[] {
       '--cpu-rt-period and --cpu-rt-runtime are ignored: the container gets no real-time CPU budget.',
     );
   }
+  const { CpuPeriod = 0, CpuQuota = 0, NanoCpus = 0 } = body.HostConfig ?? {};
+  if (NanoCpus > 0 && (CpuPeriod > 0 || CpuQuota > 0)) {
+    warnings.push('--cpu-period and --cpu-quota are ignored: --cpus overrides them.');
+  }
   if (Object.keys(StorageOpt ?? {}).length > 0) {
     warnings.push("--storage-opt is ignored: the container's root filesystem has no size limit.");
   }

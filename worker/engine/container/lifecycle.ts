@@ -197,7 +197,7 @@ export class Lifecycle {
     try {
       started = await this.#parts.starter.start(entry, signal);
     } catch (error) {
-      await this.#startFailed(entry, error);
+      await this.#startFailed(entry, error).finally(() => entry.endLaunch());
       throw error;
     }
     const run = this.#parts.exits.watch(entry, started);
@@ -217,6 +217,7 @@ export class Lifecycle {
         health: 'none',
       },
     });
+    entry.endLaunch();
     for (const { networkId, networkName } of started.sandbox.endpoints) {
       events.emit('network', 'connect', networkId, {
         container: entry.id,

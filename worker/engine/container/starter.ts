@@ -8,6 +8,7 @@ import { callMessage, isInterrupted } from '../../runtime/containerd/errors.ts';
 import { LogFile } from '../../runtime/io/log-file.ts';
 import { Stamper } from '../../runtime/io/log-format.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
+import { cgroupDirectory, cgroupParent, cgroupsPath } from '../../runtime/oci/cgroups-path.ts';
 import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { buildSpec } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
@@ -74,8 +75,19 @@ export class Starter {
   }
 
   /** The container's cgroup path, relative to the root of each hierarchy. */
-  cgroupOf({ hostConfig, id }: ContainerRecord): string {
-    return `${hostConfig.CgroupParent || this.#init.cgroupParent}/${id}`;
+  cgroupOf(record: ContainerRecord): string {
+    // The daemon's cgroup-parent may have changed since a running container started.
+    const running = this.#parts.table.byId(record.id)?.run?.spec.linux.cgroupsPath;
+    return cgroupDirectory(running ?? this.#cgroupsPath(record));
+  }
+
+  /** The daemon's `cgroup-parent`. Throws SWM_INVALID_ARGUMENT. */
+  get cgroupParent(): string {
+    return cgroupParent(this.#init.cgroupParent, this.#parts.runtime.features);
+  }
+
+  #cgroupsPath({ hostConfig, id }: ContainerRecord): string {
+    return cgroupsPath(hostConfig.CgroupParent || this.cgroupParent, id);
   }
 
   /** Removes any leftover processes of a container, whichever component crashed before. */
@@ -106,6 +118,7 @@ export class Starter {
     const timeNamespaces = runtime.features.timeNamespaces && ociRuntime.binary === RUNC;
     const undo = new UndoStack({ logger });
     try {
+      await runtime.applyUpgrades();
       if (!entry.isUntried) await this.clear(record);
       entry.isUntried = false;
       const [sandbox, rootfs] = await bothOrNeither(
@@ -132,7 +145,7 @@ export class Starter {
           ipcnsPath: sharedNamespace(record, 'IpcMode', recordOf),
           shmSource: sharedMemory.open(record, recordOf),
           filesDir: sandboxes.filesDir(record),
-          cgroupsPath: this.cgroupOf(record),
+          cgroupsPath: this.#cgroupsPath(record),
           features: { ...runtime.features, timeNamespaces },
         },
       );
@@ -147,6 +160,7 @@ export class Starter {
       this.connect(entry, io, log, { fresh: true });
       const terminal = record.config.Tty ?? false;
       undo.push(() => this.clear(record));
+      entry.beginLaunch();
       const pid = await runtime.tasks.create(record.id, { rootfs, fifos: io.paths, terminal });
       sources.release();
       io.handOver();

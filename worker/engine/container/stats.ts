@@ -26,7 +26,7 @@ export async function statsSample(
     };
   }
   const [group, system, networks] = await Promise.all([
-    cgroupStats(pid, world.cgroupVersion),
+    cgroupStats({ id: record.id, pid }, world.cgroupVersion),
     systemCpu(),
     ['container', 'joined'].includes(sandboxMode(record.hostConfig))
       ? networkCounters(pid)

@@ -5,6 +5,7 @@ import {
   checkSysctls,
 } from '../../../common/docker/container-names.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { isSlice } from '../../runtime/oci/cgroups-path.ts';
 import { signalNumber } from '../../runtime/signals.ts';
 import { logDetails } from '../logs/details.ts';
 import { checkLogOptions, logSettings } from '../logs/drivers.ts';
@@ -70,7 +71,7 @@ function checkNamespaces(host: HostConfig): void {
     throw invalid(`invalid cgroup namespace mode: ${CgroupnsMode}`);
   }
   const isInside = CgroupParent?.startsWith('/') && !CgroupParent.split('/').includes('..');
-  if (CgroupParent && !isInside) {
+  if (CgroupParent && !isInside && !isSlice(CgroupParent)) {
     throw invalid(`cgroup-parent "${CgroupParent}" must be an absolute cgroup path`);
   }
 }

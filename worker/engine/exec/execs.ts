@@ -11,14 +11,14 @@ import { buildExecProcess } from '../../runtime/oci/spec.ts';
 import type { OciProcess } from '../../runtime/oci/types.ts';
 import { resolveUser } from '../../runtime/oci/user.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { checkExecLimits, checkTerminalSize } from '../container/check-limits.ts';
+import { checkConsoleSize, checkExecLimits, checkTerminalSize } from '../container/check-limits.ts';
 import type { ContainerEntry, Run } from '../container/container.ts';
 import { runningRoot } from '../container/container-root.ts';
 import { startFailureCode } from '../container/exit-code.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
-import type { ExecConfig, ExecInspect } from '../types.ts';
+import type { ExecConfig, ExecInspect, ExecStartOptions } from '../types.ts';
 import { AttachStream } from './attach-stream.ts';
 import { parseDetachKeys } from './detach-keys.ts';
 import { OutputHub } from './output-hub.ts';
@@ -34,7 +34,7 @@ const SIGKILL = 9;
 interface Exec {
   readonly id: string;
   readonly containerId: string;
-  readonly config: ExecConfig;
+  config: ExecConfig;
   readonly detachKeys: readonly number[];
   readonly stdin: StdinGate;
   readonly output: OutputHub;
@@ -83,10 +83,7 @@ export class Execs {
    * headers. A failure to run is reported on the stream, with exit code 126 or 127. `tty` sends raw
    * output instead of frames, and defaults to the exec's setting.
    */
-  async start(
-    id: string,
-    options: { detach: boolean; tty?: boolean },
-  ): Promise<Duplex | undefined> {
+  async start(id: string, options: ExecStartOptions): Promise<Duplex | undefined> {
     const exec = this.#get(id);
     const entry = this.#parts.table.get(exec.containerId);
     if (exec.state !== 'created') {
@@ -97,6 +94,8 @@ export class Execs {
       throw new SwarmError('SWM_CONFLICT', message);
     }
     mustRun(entry);
+    checkConsoleSize('ConsoleSize', options.consoleSize);
+    if (options.consoleSize) exec.config = { ...exec.config, ConsoleSize: options.consoleSize };
     exec.state = 'running';
     const terminal = options.tty ?? exec.config.Tty ?? false;
     const stream = options.detach ? undefined : this.#stream(entry, exec, terminal);
@@ -248,6 +247,7 @@ export class Execs {
       cwd: config.WorkingDir ?? '',
       user: config.User ? await this.#user(entry, config.User) : run.spec.process.user,
       terminal: config.Tty ?? false,
+      consoleSize: config.ConsoleSize,
       privileged: config.Privileged ?? false,
       capabilities: runtime.features.capabilities,
     });

@@ -26,11 +26,14 @@ import { VersionClient } from '../../../proto/gen/containerd/version.ts';
 const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 const RETURN_TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
+const DRAIN_TIMEOUT_MS = 10_000;
 
 export interface CallInit {
   /** What this call makes is kept from the garbage collector while the lease lives. */
   readonly lease?: string;
   readonly signal?: AbortSignal;
+  /** Overrides the client's namespace. */
+  readonly namespace?: string;
   /** Its answer comes when something has happened, which may be never. */
   readonly isOpenEnded?: boolean;
 }
@@ -66,6 +69,7 @@ export class ContainerdClient {
   readonly #channel: ChannelInterface;
   #hasAnswered = false;
   #awaited = 0;
+  #paused: Promise<unknown> | undefined;
 
   constructor(components: { clock: Clock }, init: { address: string; namespace: string }) {
     const target = `unix://${init.address}`;
@@ -109,13 +113,29 @@ export class ContainerdClient {
     }
   }
 
+  /** Holds back new calls and lets those in flight finish, so that `restart` fails none of them. */
+  async whilePaused(restart: () => Promise<void>): Promise<void> {
+    const restarted = this.#drain().then(restart);
+    this.#paused = restarted.catch(() => {});
+    try {
+      await restarted;
+    } finally {
+      this.#paused = undefined;
+    }
+  }
+
+  async #drain(): Promise<void> {
+    const deadline = this.#clock.monotonic() + DRAIN_TIMEOUT_MS;
+    while (this.isAwaited && this.#clock.monotonic() < deadline) await sleep(this.#clock, RETRY_MS);
+  }
+
   close(): void {
     this.#channel.close();
   }
 
   metadata(init: CallInit = {}): Metadata {
     const metadata = new Metadata();
-    metadata.set('containerd-namespace', this.#namespace);
+    metadata.set('containerd-namespace', init.namespace ?? this.#namespace);
     if (init.lease) metadata.set('containerd-lease', init.lease);
     return metadata;
   }
@@ -132,6 +152,7 @@ export class ContainerdClient {
   ): Promise<Response> {
     const deadline = this.#clock.monotonic() + RETURN_TIMEOUT_MS;
     for (;;) {
+      if (this.#paused) await this.#paused;
       try {
         const response = await this.#call(client, method, request, init);
         this.#hasAnswered = true;
@@ -172,6 +193,8 @@ export class ContainerdClient {
     request: Request,
     init: CallInit = {},
   ): AsyncGenerator<Response> {
+    if (this.#paused) await this.#paused;
+    init.signal?.throwIfAborted();
     const call = method.call(client, request, this.metadata(init));
     const onAbort = () => call.cancel();
     init.signal?.addEventListener('abort', onAbort, { once: true });

@@ -1,5 +1,8 @@
 import { join } from 'node:path';
 
+/** Below containerd's state directory; has NAMESPACE/ID for each task. */
+export const BUNDLES_DIR = 'io.containerd.runtime.v2.task';
+
 /** Where a private containerd keeps what. `rootDir` survives a reboot, `runDir` need not. */
 export interface ContainerdPaths {
   readonly root: string;
@@ -33,6 +36,7 @@ const DISABLED_PLUGINS = [
   'io.containerd.nri.v1.nri',
   'io.containerd.internal.v1.opt',
   'io.containerd.internal.v1.restart',
+  'io.containerd.monitor.container.v1.restart',
   'io.containerd.internal.v1.tracing',
   'io.containerd.tracing.processor.v1.otlp',
   'io.containerd.monitor.v1.cgroups',
@@ -40,12 +44,13 @@ const DISABLED_PLUGINS = [
   'io.containerd.snapshotter.v1.aufs',
   'io.containerd.snapshotter.v1.btrfs',
   'io.containerd.snapshotter.v1.devmapper',
+  'io.containerd.snapshotter.v1.erofs',
   'io.containerd.snapshotter.v1.native',
   'io.containerd.snapshotter.v1.zfs',
   'io.containerd.snapshotter.v1.blockfile',
 ];
 
-/** The configuration file of a private containerd. */
+/** The configuration file of a private containerd: version 2, which 1.6 reads and 2.x migrates. */
 export function containerdConfig(paths: ContainerdPaths): string {
   const quoted = (text: string) => JSON.stringify(text);
   return [

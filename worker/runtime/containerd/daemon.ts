@@ -1,15 +1,19 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 // Not the clock's `sleep`: its timers are unreferenced, and Node would exit while only this waits.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from '../../../common/async/clock.ts';
 import { pollInterval } from '../../../common/async/poll-interval.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { Mutex } from '../../../common/async/semaphore.ts';
+import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isSocketListening } from '../../../common/net/socket-probe.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
-import { type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
+import { kill } from '../cgroup.ts';
+import { binaryIdentity, binaryVersion } from './binary.ts';
+import { BUNDLES_DIR, type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
 
 /** An administrator wants to know then what the daemon waits for. */
 const SLOW_START_WARNING_MS = 15_000;
@@ -30,6 +34,11 @@ export class PrivateContainerd {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #binary: string;
+  readonly #lock = new Mutex();
+  /** The identity of the binary, if this process started containerd. */
+  #runningBinary: string | undefined;
+  /** The identity of the last binary that was reported as unable to take over. */
+  #reportedBinary: string | undefined;
 
   constructor(
     components: PrivateContainerdComponents,
@@ -42,7 +51,62 @@ export class PrivateContainerd {
   }
 
   /** Resolves when it answers on its socket; returns at once when it does already. */
-  async ensure(): Promise<void> {
+  ensure(): Promise<void> {
+    return this.#lock.run(() => this.#ensure());
+  }
+
+  /**
+   * Whether containerd should be restarted because its binary has changed: an old containerd cannot
+   * start the shims of a newer one.
+   */
+  async isOutdated(): Promise<boolean> {
+    const installed = await binaryIdentity(this.#binary);
+    if (installed === undefined || installed === this.#runningBinary) return false;
+    const pid = await this.#runningPid();
+    if (pid === undefined) return false;
+    const running = `/proc/${pid}/exe`;
+    if (installed === (this.#runningBinary ?? (await binaryIdentity(running)))) return false;
+    const obstacle = await this.#obstacle(running);
+    if (obstacle && installed !== this.#reportedBinary) {
+      this.#reportedBinary = installed;
+      this.#logger.warn(
+        `keeping the running containerd, although its binary has changed: ${obstacle}`,
+      );
+    }
+    return obstacle === undefined;
+  }
+
+  /** Containers keep running. */
+  restart(): Promise<void> {
+    return this.#lock.run(async () => {
+      this.#logger.info('restarting containerd, because its binary has changed');
+      await this.#end('SIGTERM');
+      await this.#ensure();
+    });
+  }
+
+  /** Why the installed binary cannot take over from `running` now. */
+  async #obstacle(running: string): Promise<string | undefined> {
+    let next: string;
+    try {
+      next = await binaryVersion(this.#binary);
+    } catch (error) {
+      return `the new one does not run: ${errorMessage(error)}`;
+    }
+    const current = await binaryVersion(running).catch(() => '');
+    const isDowngrade = Number.parseInt(next, 10) < Number.parseInt(current, 10);
+    if (!isDowngrade || !(await this.#hasTasks())) return undefined;
+    return `version ${next} would kill the containers of ${current}. Drain the node and stop its containers`;
+  }
+
+  async #hasTasks(): Promise<boolean> {
+    const root = join(this.paths.state, BUNDLES_DIR);
+    const list = (dir: string) => readdir(dir).catch(() => []);
+    const bundles = await Promise.all((await list(root)).map((name) => list(join(root, name))));
+    return bundles.flat().length > 0;
+  }
+
+  async #ensure(): Promise<void> {
     if (await isSocketListening(this.paths.socket)) return;
     if ((await this.#runningPid()) !== undefined) {
       if (await this.#answersInTime()) return;
@@ -60,17 +124,17 @@ export class PrivateContainerd {
 
   /** Ends it, and with it the adoption of its containers: for tearing a host down. */
   async terminate(): Promise<void> {
-    await this.#end('SIGTERM');
+    await this.#lock.run(() => this.#end('SIGTERM'));
     await rm(this.paths.pidFile, { force: true });
   }
 
   async #end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const pid = await this.#runningPid();
     if (pid === undefined) return;
-    process.kill(pid, signal);
+    kill(pid, signal);
     const deadline = this.#clock.monotonic() + STOP_TIMEOUT_MS;
     while ((await this.#runningPid()) === pid) {
-      if (this.#clock.monotonic() > deadline) process.kill(pid, 'SIGKILL');
+      if (this.#clock.monotonic() > deadline) kill(pid);
       await sleep(POLL_MS);
     }
   }
@@ -80,6 +144,7 @@ export class PrivateContainerd {
     await mkdir(paths.root, { recursive: true, mode: 0o700 });
     await mkdir(paths.state, { recursive: true, mode: 0o700 });
     await writeFile(paths.configFile, containerdConfig(paths), { mode: 0o600 });
+    this.#runningBinary = await binaryIdentity(this.#binary);
     const log = openSync(paths.logFile, 'a', 0o600);
     try {
       // Containers have the priority of containerd.

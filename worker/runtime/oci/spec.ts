@@ -21,6 +21,9 @@ export interface BlockIoFeatures {
 export interface HostFeatures extends SecurityFeatures {
   readonly blockIo: BlockIoFeatures;
   readonly swapAccounting: boolean;
+  readonly cgroupControllers: readonly string[];
+  /** systemd is the init system. */
+  readonly systemd: boolean;
   /** The processors and memory nodes that groups can be bound to, as `0-3`. */
   readonly cpuset: { readonly cpus: string; readonly mems: string };
   /** A bind mount can be read-only with all that is mounted below it. */
@@ -94,6 +97,7 @@ export function buildExecProcess(
     cwd: string;
     user: OciUser;
     terminal: boolean;
+    consoleSize?: readonly number[] | undefined;
     privileged: boolean;
     /** Those of the daemon, which a privileged process gets. */
     capabilities: readonly string[];
@@ -102,9 +106,10 @@ export function buildExecProcess(
   const { privileged } = exec;
   const granted = privileged ? exec.capabilities : container.process.capabilities.bounding;
   const base = exec.terminal ? withDefault(container.process.env, 'TERM', 'xterm') : undefined;
+  const { consoleSize: _, ...inherited } = container.process;
   return {
-    ...container.process,
-    terminal: exec.terminal,
+    ...inherited,
+    ...terminalOf(exec.terminal, exec.consoleSize),
     args: [...exec.args],
     env: mergeEnv(base ?? container.process.env, exec.env),
     cwd: exec.cwd || container.process.cwd,
@@ -113,6 +118,16 @@ export function buildExecProcess(
     noNewPrivileges: !privileged && container.process.noNewPrivileges,
     ...(privileged && container.process.apparmorProfile ? { apparmorProfile: 'unconfined' } : {}),
   };
+}
+
+/** The API's size is `[height, width]`, with zeros if the client has no terminal. */
+function terminalOf(
+  terminal: boolean,
+  size: readonly number[] | undefined,
+): Pick<OciSpec['process'], 'terminal' | 'consoleSize'> {
+  const [height = 0, width = 0] = size ?? [];
+  if (!terminal || height === 0 || width === 0) return { terminal };
+  return { terminal, consoleSize: { height, width } };
 }
 
 /** `overrides` win; a name without "=" removes the variable. */
@@ -131,7 +146,7 @@ function buildProcess(input: SpecInput, security: ContainerSecurity): OciSpec['p
   const command = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
   const { apparmorProfile } = security;
   return {
-    terminal: config.Tty ?? false,
+    ...terminalOf(config.Tty ?? false, hostConfig.ConsoleSize),
     user,
     args: hostConfig.Init ? [INIT_PATH, '--', ...command] : command,
     env: environment(config, input.hostname),
