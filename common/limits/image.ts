@@ -52,10 +52,12 @@ export const ARCHIVE_LIMITS = {
 export const BUILD_LIMITS = {
   dockerfile: { subject: 'Dockerfile or `.dockerignore`', max: MIB, unit: 'bytes' },
   expansion: {
-    subject: 'all variables expanded in `FROM` and in the `ARG`s before it',
+    subject:
+      'all variables expanded in `FROM`, `ARG`, `ENV` and `ADD`, or in `--change` instructions',
     max: MIB,
     unit: 'characters',
   },
+  nesting: { subject: 'nesting of variables in a Dockerfile', max: 64, unit: 'levels' },
   baseImages: { subject: 'images that a Dockerfile refers to', max: 256 },
   entries: {
     subject: 'tags, build arguments, labels, cache sources, extra hosts or ulimits of a build',

@@ -99,7 +99,7 @@ export function committedConfig(
   given: Partial<ContainerConfig> | undefined,
   changes: readonly string[],
 ): Partial<ContainerConfig> {
-  const own = applyChanges(changes, given ?? container);
+  const own = applyChanges(changes, given ?? container, container.Env ?? []);
   const merged = mergeConfig({ ...own, Image: container.Image }, container);
   const fields = IMAGE_FIELDS.filter((name) => merged[name] !== undefined);
   return Object.fromEntries(fields.map((name) => [name, merged[name]]));

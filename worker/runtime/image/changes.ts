@@ -1,64 +1,87 @@
 import { posix } from 'node:path';
+import { abbreviate } from '../../../common/abbreviate.ts';
+import { type Instruction, jsonList, parseDockerfile } from '../../../common/dockerfile/parser.ts';
+import { Variables } from '../../../common/dockerfile/variables.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { ContainerConfig } from '../config-types.ts';
+import { signalNumber } from '../signals.ts';
 import { healthcheckOf } from './healthcheck.ts';
 
 type Draft = Partial<ContainerConfig>;
+type Change = (argument: string, config: Draft, variables: Variables) => Draft;
+
+const PORT_MAX = 65_535;
+const SHOWN_CHARACTERS = 100;
 
 /**
- * Applies the Dockerfile instructions of `import --change` and `commit --change` to `base`. Throws
- * SWM_INVALID_ARGUMENT.
+ * Applies the Dockerfile instructions of `import --change` and `commit --change` to `base`. Variables
+ * are those of `base` and of earlier instructions, or else of `inherited`. Throws SWM_INVALID_ARGUMENT.
  */
-export function applyChanges(changes: readonly string[], base: Draft = {}): Draft {
+export function applyChanges(
+  changes: readonly string[],
+  base: Draft = {},
+  inherited: readonly string[] = [],
+): Draft {
   checkLimit(IMAGE_LIMITS.changes, 'changes', changes.length);
-  const given = changes.map(parseChange);
+  for (const change of changes) checkLimit(IMAGE_LIMITS.change, 'changes', change.length);
+  const given = changes.flatMap((change) => parseDockerfile(change).instructions);
+  checkLimit(IMAGE_LIMITS.changes, 'changes', given.length);
   const sets = (name: string) => given.some((change) => change.name === name);
-  // The command of before belongs to the entry point of before.
+  // A new entrypoint drops the old command, which was its arguments.
   const start = sets('ENTRYPOINT') && !sets('CMD') ? { ...base, Cmd: null } : base;
   // A copy, whose maps the instructions extend in place: they may be large.
   let config: Draft = structuredClone(start);
-  for (const { argument, instruction } of given) {
-    config = { ...config, ...instruction(argument, config) };
+  const variables = new Variables([...inherited, ...(base.Env ?? [])].map(splitVariable));
+  for (const instruction of given) {
+    config = { ...config, ...apply(instruction, config, variables) };
   }
   return config;
 }
 
-function parseChange(change: string) {
-  checkLimit(IMAGE_LIMITS.change, 'changes', change.length);
-  const [, word = '', argument = ''] = /^\s*(\w+)\s+(.*)$/s.exec(change) ?? [];
-  const name = word.toUpperCase();
-  const instruction = instructions[name];
-  if (instruction) return { name, argument: argument.trim(), instruction };
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `${word || change} is not a valid change command`);
+function apply({ name, flags, argument }: Instruction, config: Draft, variables: Variables): Draft {
+  const change = CHANGES[name];
+  if (!change) throw invalid(`${abbreviate(name, SHOWN_CHARACTERS)} is not a valid change command`);
+  if (argument === '') throw invalid(`${name} requires an argument`);
+  return change([...flags, argument].join(' '), config, variables);
 }
 
-const instructions: Readonly<Record<string, (argument: string, config: Draft) => Draft>> = {
+const CHANGES: Readonly<Record<string, Change>> = {
   CMD: (argument) => ({ Cmd: command(argument) }),
   ENTRYPOINT: (argument) => ({ Entrypoint: command(argument) }),
-  ENV: (argument, { Env }) => {
-    const given = pairs(argument);
-    const replaced = new Set(given.map(([key]) => `${key}=`));
-    const isReplaced = (entry: string) => replaced.has(entry.slice(0, entry.indexOf('=') + 1));
-    const kept = (Env ?? []).filter((entry) => !isReplaced(entry));
-    return { Env: [...kept, ...given.map(([key, value]) => `${key}=${value}`)] };
+  ENV: (argument, { Env }, variables) => {
+    const entries = new Map((Env ?? []).map((entry) => [splitVariable(entry)[0], entry]));
+    for (const [name, value] of variables.pairs('ENV', argument)) {
+      entries.set(name, `${name}=${value}`);
+      variables.set(name, value);
+    }
+    return { Env: [...entries.values()] };
   },
-  EXPOSE: (argument, { ExposedPorts }) => ({
-    ExposedPorts: Object.assign(ExposedPorts ?? {}, keys(argument.split(/\s+/).map(withProtocol))),
-  }),
-  LABEL: (argument, { Labels }) => ({
-    Labels: Object.assign(Labels ?? {}, Object.fromEntries(pairs(argument))),
+  EXPOSE: (argument, { ExposedPorts }, variables) => {
+    const specs = variables.expand(argument).split(/\s+/).filter(Boolean);
+    checkLimit(ENGINE_LIMITS.exposedPorts, 'ExposedPorts', specs.length);
+    return { ExposedPorts: Object.assign(ExposedPorts ?? {}, keys(specs.map(exposedPort))) };
+  },
+  LABEL: (argument, { Labels }, variables) => ({
+    Labels: Object.assign(Labels ?? {}, Object.fromEntries(variables.pairs('LABEL', argument))),
   }),
   HEALTHCHECK: (argument) => ({ Healthcheck: healthcheckOf(argument, command) }),
   ONBUILD: (argument, { OnBuild }) => ({ OnBuild: [...(OnBuild ?? []), argument] }),
-  STOPSIGNAL: (argument) => ({ StopSignal: argument }),
-  USER: (argument) => ({ User: argument }),
-  VOLUME: (argument, { Volumes }) => ({
-    Volumes: Object.assign(Volumes ?? {}, keys(jsonList(argument) ?? argument.split(/\s+/))),
-  }),
-  WORKDIR: (argument, { WorkingDir }) => ({
-    WorkingDir: posix.resolve('/', WorkingDir ?? '', argument),
+  STOPSIGNAL: (argument, _, variables) => {
+    const StopSignal = variables.expand(argument);
+    signalNumber(StopSignal);
+    return { StopSignal };
+  },
+  USER: (argument, _, variables) => ({ User: variables.expand(argument) }),
+  VOLUME: (argument, { Volumes }, variables) => {
+    const paths = (jsonList(argument) ?? argument.split(/\s+/)).map((one) => variables.expand(one));
+    if (paths.includes('')) throw invalid('VOLUME specified can not be an empty string');
+    return { Volumes: Object.assign(Volumes ?? {}, keys(paths)) };
+  },
+  WORKDIR: (argument, { WorkingDir }, variables) => ({
+    WorkingDir: posix.resolve('/', WorkingDir ?? '', variables.expand(argument)),
   }),
 };
 
@@ -66,32 +89,22 @@ function command(argument: string): string[] {
   return jsonList(argument) ?? ['/bin/sh', '-c', argument];
 }
 
-function jsonList(argument: string): string[] | undefined {
-  if (!argument.startsWith('[')) return undefined;
-  try {
-    const list: unknown = JSON.parse(argument);
-    const strings = Array.isArray(list) && list.every((item) => typeof item === 'string');
-    return strings ? list : undefined;
-  } catch {
-    return undefined;
-  }
+function splitVariable(entry: string): [string, string] {
+  const at = entry.indexOf('=');
+  return at < 0 ? [entry, ''] : [entry.slice(0, at), entry.slice(at + 1)];
 }
 
-/** `a=b "c=d e"`, or the old form `a b c` for the one pair a, "b c". */
-function pairs(argument: string): [string, string][] {
-  const words = argument.match(/(?:[^\s"']+|"[^"]*"|'[^']*')+/g) ?? [];
-  if (!words[0]?.includes('=')) {
-    const [key = '', ...rest] = argument.split(/\s+/);
-    return [[key, rest.join(' ')]];
-  }
-  return words.map((word) => {
-    const plain = word.replace(/["']/g, '');
-    const at = plain.indexOf('=');
-    return at < 0 ? [plain, ''] : [plain.slice(0, at), plain.slice(at + 1)];
-  });
+/** `80`, `53/UDP` or `7000-7002`. Like Docker, it drops the host part of `8080:80`. */
+function exposedPort(spec: string): string {
+  const container = spec.slice(spec.lastIndexOf(':') + 1).toLowerCase();
+  const [, ports, first, last = first, protocol = 'tcp'] =
+    /^((\d+)(?:-(\d+))?)(?:\/(tcp|udp|sctp))?$/.exec(container) ?? [];
+  if (Number(first) <= Number(last) && Number(last) <= PORT_MAX) return `${ports}/${protocol}`;
+  const found = abbreviate(spec, SHOWN_CHARACTERS);
+  throw invalid(`invalid EXPOSE "${found}": expected PORT[-PORT][/tcp|udp|sctp]`);
 }
-
-const withProtocol = (port: string): string => (port.includes('/') ? port : `${port}/tcp`);
 
 const keys = (names: readonly string[]): Record<string, object> =>
   Object.fromEntries(names.map((name) => [name, {}]));
+
+const invalid = (message: string): SwarmError => new SwarmError('SWM_INVALID_ARGUMENT', message);

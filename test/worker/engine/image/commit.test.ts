@@ -20,6 +20,52 @@ describe('the configuration of a committed image', () => {
     assert.deepEqual(committedConfig(container, undefined, []), { ...rest, User: '', Volumes: {} });
   });
 
+  // The expected values are those of Docker 26.1.
+  it('expands the variables of the container and of earlier changes', () => {
+    const base = { Image: 'x', Cmd: ['x'], WorkingDir: '/srv', Env: ['A=1', 'S=a b', 'PATH=/bin'] };
+    const commit = (...changes: string[]) => committedConfig(base, undefined, changes);
+    const added = (...changes: string[]) => commit(...changes).Env?.slice(3);
+    assert.deepEqual(commit('ENV PATH=/x:$PATH').Env, ['A=1', 'S=a b', 'PATH=/x:/bin']);
+    assert.deepEqual(added('ENV A=2 B=$A', 'ENV C=$A\nENV D=$C'), ['B=1', 'C=2', 'D=2']);
+    assert.deepEqual(added(`ENV Q='$A' R="$A\\"x" T=\\$A U=\${N:-d} V=\${A:+y} W="it's" X=a\\ b`), [
+      'Q=$A',
+      'R=1"x',
+      'T=$A',
+      'U=d',
+      'V=y',
+      "W=it's",
+      'X=a b',
+    ]);
+    assert.deepEqual(added(`ENV Z=\${S%b} Y=\${S/a/c}`, 'ENV K $A  "b  c"'), [
+      'Z=a ',
+      'Y=c b',
+      'K=1  b  c',
+    ]);
+    const {
+      Env: _,
+      Entrypoint: __,
+      ...rest
+    } = commit(
+      'LABEL l$A=$S "k k"=v',
+      'EXPOSE 8$A 53/UDP 8080:80',
+      'VOLUME /v$A $S',
+      'USER u$A',
+      'WORKDIR d$A',
+      'STOPSIGNAL $A',
+      'CMD echo $A',
+    );
+    assert.deepEqual(rest, {
+      Labels: { l1: 'a b', 'k k': 'v' },
+      ExposedPorts: { '81/tcp': {}, '53/udp': {}, '80/tcp': {} },
+      Volumes: { '/v1': {}, 'a b': {} },
+      User: 'u1',
+      WorkingDir: '/srv/d1',
+      StopSignal: '1',
+      Cmd: ['/bin/sh', '-c', 'echo $A'],
+    });
+    assert.ok(committedConfig(base, {}, ['ENV PATH=/x:$PATH']).Env?.includes('PATH=/x:/bin'));
+  });
+
   it('has what was given instead, and the changes on top', () => {
     const config = committedConfig(container, { Env: ['A=3'], Labels: { b: '2' } }, [
       'ENV B="4 5"',
@@ -42,6 +88,8 @@ describe('the configuration of a committed image', () => {
     for (const change of [
       'RUN make',
       'HEALTHCHECK --every=1s CMD x',
+      ...['ENV A="x', 'ENV A', 'ENV A=1 B', 'ENV =x', `ENV A=\${N:?need}`],
+      ...['EXPOSE x', 'STOPSIGNAL NOPE', 'VOLUME $N'],
       'HEALTHCHECK --timeout=1 CMD x',
     ]) {
       const commit = () => committedConfig(container, undefined, [change]);
