@@ -257,6 +257,37 @@ test('load sends a file, save writes one, import sends standard input', async ()
   }
 });
 
+test('build matches a UTF-16 .dockerignore by case, and always sends the Dockerfile', async () => {
+  const engine = await FakeEngine.start();
+  const folder = mkdtempSync(join(dir, 'context-'));
+  for (const name of ['LICENSE', 'license/a', 'ci/Dockerfile', 'ci/other']) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), '');
+  }
+  writeFileSync(join(folder, '.dockerignore'), '\uFEFFLICENSE\r\nci\r\n', 'utf16le');
+  try {
+    engine.serve({ 'POST /build': lines({ aux: { ID } }) });
+    const args = ['build', '-f', join(folder, 'ci/Dockerfile')];
+    await run(engine, [...args, folder], { env: { DOCKER_CONFIG: folder } });
+    const names: string[] = [];
+    for await (const entry of Readable.from([engine.requests[0]?.body]).pipe(extract())) {
+      names.push(entry.header.name);
+      entry.resume();
+    }
+    assert.deepEqual(names, [
+      './',
+      './.dockerignore',
+      './ci/Dockerfile',
+      './license/',
+      './license/a',
+    ]);
+    const outside = await run(engine, [...args, join(folder, 'license')]);
+    assert.match(outside.stderr, /must be inside the build context/);
+  } finally {
+    await engine.stop();
+  }
+});
+
 test('build sends a folder, and what is to be done with it', async () => {
   const engine = await FakeEngine.start();
   const folder = mkdtempSync(join(dir, 'context-'));

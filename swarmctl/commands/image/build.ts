@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, relative, resolve, sep } from 'node:path';
 import type { Readable } from 'node:stream';
-import dockerignore from '@balena/dockerignore';
 import type { Command } from 'commander';
+import { Dockerignore } from '../../../common/dockerfile/dockerignore.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { readTextFile } from '../../../common/text-file.ts';
+import { LINE_COMMENTS, readTextFile } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 import { type PackOptions, packTree } from '../../copy/pack-tree.ts';
@@ -96,10 +96,11 @@ async function buildContext(
   if (!isDirectory) throw new CliError(`cannot build from ${directory}: no such directory`);
   // As in docker, --file is relative to the working directory, not to the build context.
   const dockerfile = file && relative(resolve(directory), resolve(file)).split(sep).join('/');
-  if (dockerfile?.startsWith('../../')) {
+  if (dockerfile?.startsWith('../')) {
     throw new CliError(`the Dockerfile ${file} must be inside the build context ${directory}`);
   }
-  const omits = ignoredIn(directory, ['.dockerignore', dockerfile ?? 'Dockerfile']);
+  const names = dockerfile ? [dockerfile] : ['Dockerfile', 'dockerfile'];
+  const omits = ignoredIn(directory, ['.dockerignore', ...names]);
   const options = { name: '.', followLink: true, keepOwner: false, omits };
   return { dockerfile, tar: packTree(directory, options) };
 }
@@ -109,19 +110,18 @@ function ignoredIn(
   directory: string,
   needed: readonly string[],
 ): NonNullable<PackOptions['omits']> {
-  const path = join(directory, '.dockerignore');
-  const text = existsSync(path) ? readIgnoreFile(path) : '';
-  const patterns = dockerignore.default().add(text);
-  const ignored = text.includes('!') ? 'itself' : 'whole';
-  return (one) => {
-    const isLeftOut = patterns.ignores(one) && !needed.includes(one);
-    return isLeftOut ? ignored : undefined;
+  const rules = readIgnoreFile(join(directory, '.dockerignore'));
+  return (path) => {
+    if (needed.includes(path) || !rules.ignores(path)) return undefined;
+    const hasNeeded = needed.some((one) => one.startsWith(`${path}/`));
+    return hasNeeded || rules.mayKeepBelow(path) ? 'itself' : 'whole';
   };
 }
 
-function readIgnoreFile(path: string): string {
+function readIgnoreFile(path: string): Dockerignore {
   try {
-    return readTextFile(path, BUILD_LIMITS.dockerfile);
+    const text = existsSync(path) ? readTextFile(path, BUILD_LIMITS.dockerfile, LINE_COMMENTS) : '';
+    return new Dockerignore(text);
   } catch (error) {
     throw new CliError(`cannot read ${path}: ${(error as Error).message}`);
   }
