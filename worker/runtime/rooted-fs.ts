@@ -77,15 +77,20 @@ export class RootedFs {
 
   /** The text of a file, '' when there is none. Throws SWM_INVALID_ARGUMENT above `maxBytes`. */
   async readText(path: string, maxBytes: number): Promise<string> {
+    return (await this.readBytes(path, maxBytes)).toString('utf8');
+  }
+
+  /** Like `readText`, without decoding. */
+  async readBytes(path: string, maxBytes: number): Promise<Buffer> {
     const file = unlessMissing(() => this.follow(path));
-    if (!file) return '';
+    if (!file) return Buffer.alloc(0);
     try {
-      if (!file.stats().isFile()) return '';
+      if (!file.stats().isFile()) return Buffer.alloc(0);
       const handle = await file.read();
       const chunks: Buffer[] = [];
       for await (const chunk of handle.createReadStream({ end: maxBytes })) chunks.push(chunk);
       const whole = Buffer.concat(chunks);
-      if (whole.length <= maxBytes) return whole.toString('utf8');
+      if (whole.length <= maxBytes) return whole;
     } finally {
       file.close();
     }

@@ -7,6 +7,8 @@ import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { type Header, pack } from 'tar-stream';
 import { systemClock } from '../../../common/async/clock.ts';
+import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import { baseImages } from '../../../worker/engine/build/base-images.ts';
 import { buildArguments } from '../../../worker/engine/build/buildah-arguments.ts';
 import { Builder } from '../../../worker/engine/build/builder.ts';
@@ -16,6 +18,7 @@ import type {
   ImagesApi,
   ProgressMessage,
 } from '../../../worker/engine/types.ts';
+import { tarEntries } from '../../../worker/runtime/image/tar-entries.ts';
 import { Lab, logText, skipReason } from './harness.ts';
 
 const HOST = { os: 'linux', architecture: 'amd64' };
@@ -35,7 +38,10 @@ const OPTIONS: BuildOptions = {
   auth: {},
 };
 
-function context(files: Record<string, string>, more: Header[] = []): AsyncIterable<Buffer> {
+function context(
+  files: Record<string, string | Buffer>,
+  more: Header[] = [],
+): AsyncIterable<Buffer> {
   const tar = pack();
   for (const [name, text] of Object.entries(files)) tar.entry({ name }, text);
   for (const header of more) tar.entry(header);
@@ -45,7 +51,13 @@ function context(files: Record<string, string>, more: Header[] = []): AsyncItera
 
 describe('the base images of a Dockerfile', () => {
   const found = (lines: string[], init: { args?: Record<string, string>; target?: string } = {}) =>
-    baseImages(lines.join('\n'), { args: {}, target: '', host: HOST, platform: HOST, ...init });
+    baseImages(parseDockerfile(lines.join('\n')), {
+      args: {},
+      target: '',
+      host: HOST,
+      platform: HOST,
+      ...init,
+    });
   const references = (...args: Parameters<typeof found>) =>
     found(...args).map(({ reference }) => reference);
 
@@ -79,6 +91,42 @@ describe('the base images of a Dockerfile', () => {
     const args = { TAG: '9', EMPTY: 'e' };
     assert.deepEqual(references(dockerfile, { args }), ['a/b:9-x', 'c:e-amd64']);
     assert.equal(found(dockerfile)[0]?.platform, 'linux/amd64');
+  });
+
+  it('are not looked for in heredocs', () => {
+    const dockerfile = [
+      'FROM python',
+      'RUN python <<EOF && cat <<-"TWO WORDS"',
+      'from os import path',
+      'EOF',
+      '\tFROM nothing \\',
+      '\tTWO WORDS',
+      "COPY << 'END' /file",
+      'from sys import argv',
+      'END',
+      'RUN echo $((1 << 2)) "<<QUOTED" <<<word',
+      'FROM last',
+    ];
+    assert.deepEqual(references(dockerfile), ['python', 'last']);
+    const open = ['FROM python', 'RUN python <<EOF', 'from os import path'];
+    assert.throws(() => found(open), /Dockerfile line 2: unterminated heredoc/);
+  });
+
+  it('are found with the escape character of the directive, which only the first lines can set', () => {
+    const rest = ['FROM `', '', ' a', 'RUN dir c:\\', 'FROM b'];
+    assert.deepEqual(references(['# syntax=x', '# escape = `', ...rest]), ['a', 'b']);
+    assert.deepEqual(references(['FROM a', '# escape=`', 'RUN x \\', 'FROM b']), ['a']);
+  });
+
+  it('are found in every mount, and in quoted flags', () => {
+    const run = 'RUN --mount=from=a,target=/a --mount="type=bind,from=b" x --mount=from=no';
+    assert.deepEqual(references(['FROM scratch', run, 'COPY --from="c" x y']), ['a', 'b', 'c']);
+  });
+
+  it('are refused with the line where FROM is malformed', () => {
+    assert.throws(() => found(['FROM a', 'from os import path']), /line 2: expected FROM IMAGE/);
+    assert.throws(() => found(['', 'FROM $UNSET']), /line 2: the base name \$UNSET is blank/);
+    assert.throws(() => found([`FROM \${A:?needed}`]), /line 1: failed to process .*: A: needed/);
   });
 });
 
@@ -134,15 +182,20 @@ describe('a build', { skip: skipReason }, () => {
     dir = await mkdtemp(join(tmpdir(), 'swarm-build-'));
     program = join(dir, 'buildah');
     await mkdir(join(dir, 'state'));
+    await mkdir(join(dir, 'image'));
+    const config = { digest: `sha256:${'0'.repeat(64)}`, size: 1 };
+    await writeFile(join(dir, 'image/manifest.json'), JSON.stringify({ config, layers: [] }));
+    await writeFile(join(dir, 'image', '0'.repeat(64)), '{"rootfs":{"diff_ids":[]}}');
     const script = `#!/bin/sh
 for word; do
   case "$word" in
+    --version) echo buildah version 1.28.2;;
     --file=*) cat "\${word#*=}";;
     --build-context=*) echo "FROM \${word#*image://}";;
     --iidfile=*) printf sha256:new > "\${word#*=}";;
     --target=fail) echo 'Error: exit status 3' >&2; exit 3;;
     --target=wait) echo waits; exec sleep 1000;;
-    docker-archive:*) : >> "\${word#*:}";;
+    dir:*) cp -r ${dir}/image "\${word#*:}";;
   esac
 done
 echo "$@" >> ${dir}/calls
@@ -151,18 +204,23 @@ echo "$@" >> ${dir}/calls
   });
   after(() => rm(dir, { recursive: true, force: true }));
 
+  const imageOf = (id: string, architecture: string, OnBuild: string[] = []) =>
+    ({ id, os: 'linux', architecture, layers: [], config: { OnBuild } }) as unknown as ImageDetail;
+
   const builder = (name = program) => {
     const calls: string[] = [];
     const images: Partial<ImagesApi> = {
       inspect: async (reference) => {
         const id = reference.startsWith('sha256:') ? reference : `id-of-${reference}`;
-        return { id, architecture: 'amd64' } as ImageDetail;
+        const OnBuild = reference === 'triggers' ? ['RUN --mount=target=/in true'] : [];
+        return imageOf(id, 'amd64', OnBuild);
       },
       pull: async (id, { platform }) => {
         calls.push(`pulls ${id} for ${platform}`);
-        return { id, architecture: 'arm64' } as ImageDetail;
+        if (id === 'local') throw new SwarmError('SWM_NOT_FOUND', 'no such repository');
+        return imageOf(`pulled-${id}`, id === 'single' ? 'amd64' : 'arm64');
       },
-      load: async () => ['sha256:new'],
+      load: async (tar) => (await Readable.from(tar).toArray()) && ['sha256:new'],
       tag: async (id, repo) => void calls.push(`${id} is ${repo}`),
       save: async () => Readable.from([Buffer.from('saved')]),
     };
@@ -202,6 +260,51 @@ echo "$@" >> ${dir}/calls
     const { builder: one, calls } = builder();
     await one.build(context(files), { ...OPTIONS, platform: 'linux/arm64' }, { progress() {} });
     assert.deepEqual(calls, ['pulls base for linux/arm64']);
+  });
+
+  const printedBy = async (Dockerfile: string | Buffer, options: Partial<BuildOptions> = {}) => {
+    let text = '';
+    const progress = ({ stream = '' }: ProgressMessage) => {
+      text += stream;
+    };
+    await builder().builder.build(
+      context({ Dockerfile }),
+      { ...OPTIONS, ...options },
+      { progress },
+    );
+    return text;
+  };
+
+  it('refuses a base image that exists only for another platform', async () => {
+    for (const base of ['single', 'local']) {
+      await assert.rejects(
+        printedBy(`FROM ${base}`, { platform: 'linux/arm64' }),
+        /does not match the specified platform: wanted linux\/arm64, actual: linux\/amd64/,
+      );
+    }
+  });
+
+  it('gives each stage its own platform of one base image', async () => {
+    const dockerfile =
+      'FROM --platform=$BUILDPLATFORM base AS tools\nFROM \\\n base AS app\nCMD x\n';
+    const text = await printedBy(dockerfile, { platform: 'linux/arm64' });
+    assert.match(text, /base AS tools\nFROM pulled-base AS app\n\nCMD x\n/);
+  });
+
+  it('reads a Dockerfile with a BOM, CRLF or UTF-16, and refuses Latin-1', async () => {
+    const text = '\uFEFFFROM base\r\nCMD x \\\r\n y\r\n';
+    for (const encoding of ['utf8', 'utf16le'] as const) {
+      const printed = await printedBy(Buffer.from(text, encoding));
+      assert.equal(printed, 'FROM base\nCMD x \\\n y\nFROM base\n');
+    }
+    const latin1 = Buffer.from('# gr\xfcn\nFROM base\nENV A=gr\xfcn', 'latin1');
+    await assert.rejects(printedBy(latin1), /Dockerfile line 3 is not UTF-8/);
+  });
+
+  it('refuses an unsafe mount in the Dockerfile or in a trigger of its base image', async () => {
+    const mount = 'FROM base\nRUN --mount=target=/in true';
+    await assert.rejects(printedBy(mount), /line 2: RUN --mount .* this node has 1\.28\.2/);
+    await assert.rejects(printedBy('FROM triggers'), /ONBUILD trigger of triggers: RUN --mount/);
   });
 
   it('reads no file of the host for a Dockerfile', async () => {
@@ -317,6 +420,25 @@ CMD cat /said /copied`,
     const again = await build(files, options);
     assert.equal(again.id, first.id);
     assert.doesNotMatch(again.text, /^from-the-step/m);
+  });
+
+  it('leaves no mount points of its steps in the layers', async () => {
+    const long = 'n'.repeat(120);
+    const files = {
+      Dockerfile: `FROM busybox\nRUN echo x >/etc/a${long}; echo y >/z\nCOPY empty /etc/hostname`,
+      empty: '',
+    };
+    const { id } = await build(files);
+    const names: string[] = [];
+    const [base, ...added] = (await lab.engine.images.inspect(id)).layers;
+    assert.deepEqual([base], (await lab.engine.images.inspect('busybox')).layers);
+    for (const digest of added) {
+      for await (const entry of tarEntries(lab.engine.runtime.content.stream(digest))) {
+        if (entry.header.type === 'file') names.push(entry.header.name);
+        entry.resume();
+      }
+    }
+    assert.deepEqual(names, [`etc/a${long}`, 'z', 'etc/hostname']);
   });
 
   it('does not see the files that only the builder needs', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once as emitted } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { pack } from 'tar-stream';
+import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
 import { baseImages } from '../../../worker/engine/build/base-images.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
 import { AttachStream } from '../../../worker/engine/exec/attach-stream.ts';
@@ -197,10 +198,10 @@ it('variables of a Dockerfile cannot double without end', () => {
   const platform = { os: 'linux', architecture: 'amd64' };
   const init = { args: {}, target: '', host: platform, platform };
   const dockerfile = `ARG a=x\n${'ARG a=$a$a\n'.repeat(22)}FROM busybox`;
-  assert.throws(() => baseImages(dockerfile, init), over('Dockerfile', 2 ** 20));
+  assert.throws(() => baseImages(parseDockerfile(dockerfile), init), over('Dockerfile', 2 ** 20));
   // Each of these took minutes.
   const slow = `${'\n'.repeat(500_000)}ARG a=${'${a:-'.repeat(100_000)}\nFROM busybox`;
-  assert.equal(baseImages(slow, init)[0]?.reference, 'busybox');
+  assert.throws(() => baseImages(parseDockerfile(slow), init), over('Dockerfile', 64));
 });
 
 it('an image cannot bring millions of users', () => {

@@ -1,124 +1,137 @@
+import {
+  type Dockerfile,
+  dockerfileError,
+  flagValues,
+  type Instruction,
+  splitWords,
+} from '../../../common/dockerfile/parser.ts';
+import { Variables } from '../../../common/dockerfile/variables.ts';
+import { isSwarmError } from '../../../common/errors.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Platform } from '../../runtime/image/types.ts';
 
-/** An image that a Dockerfile begins with or copies from. */
+/** An image that a Dockerfile starts from, copies from or mounts. */
 export interface BaseImage {
-  /** As it stands there, with variables. */
+  /** As written, with variables. */
   readonly word: string;
   readonly reference: string;
-  /** '' is the build's. */
+  /** '' means the build's. */
   readonly platform: string;
+  readonly instruction: Instruction;
 }
 
 export interface DockerfileInit {
   readonly args: Readonly<Record<string, string>>;
-  /** The stage to stop after; '' is the last. */
+  /** The stage to stop after; '' means the last. */
   readonly target: string;
   readonly host: Platform;
-  /** What is built for. */
+  /** The target platform. */
   readonly platform: Platform;
 }
 
-type Values = Record<string, string>;
+/** The instructions up to the end of the target stage. */
+export function instructionsFor({ instructions }: Dockerfile, target: string): Instruction[] {
+  const isFrom = ({ name }: Instruction) => name === 'FROM';
+  const start = instructions.findIndex(
+    (one) => isFrom(one) && one.argument.toLowerCase().split(/\s+/)[2] === target.toLowerCase(),
+  );
+  const end = instructions.findIndex((one, index) => start >= 0 && index > start && isFrom(one));
+  return instructions.slice(0, end < 0 ? undefined : end);
+}
 
-/** The images that have to be there before a build: all but `scratch` and the stages themselves. */
-export function baseImages(dockerfile: string, init: DockerfileInit): BaseImage[] {
-  const variables = new Variables(platformVariables(init));
-  const found = new Map<string, BaseImage>();
-  const stages = new Set<string>();
-  const target = init.target.toLowerCase();
+/**
+ * Each use of an image that must be present before the build: all but `scratch` and the stages.
+ * Throws SWM_INVALID_ARGUMENT.
+ */
+export function baseImages(dockerfile: Dockerfile, init: DockerfileInit): BaseImage[] {
+  const variables = new Variables(Object.entries(platformVariables(init)), dockerfile.escape);
+  const found: BaseImage[] = [];
+  const stages = new Set(['scratch']);
   let count = 0;
-  const add = (word: string, reference: string, platform = '') => {
-    const isInternal = reference === 'scratch' || stages.has(reference.toLowerCase());
-    if (!isInternal && !found.has(word)) found.set(word, { word, reference, platform });
+  const add = (base: BaseImage) => {
+    if (!stages.has(base.reference.toLowerCase())) found.push(base);
   };
-  for (const line of instructions(dockerfile)) {
-    const [, name = '', rest = ''] = /^(\w+)\s+(.*)$/s.exec(line) ?? [];
-    const instruction = name.toUpperCase();
-    if (instruction === 'ARG' && count === 0) declare(rest, variables, init.args);
-    if (instruction === 'FROM') {
-      if (target !== '' && stages.has(target)) break;
-      const [, platform = '', word = '', alias] =
-        /^(?:--platform=(\S+)\s+)?(\S+)(?:\s+as\s+(\S+))?/i.exec(rest) ?? [];
-      add(word, variables.expand(word), variables.expand(platform));
+  const visit = (instruction: Instruction) => {
+    const { name, argument, flags } = instruction;
+    if (name === 'ARG' && count === 0) {
+      declareArguments(splitWords(argument, dockerfile.escape), variables, init.args);
+    }
+    if (name === 'FROM') {
+      const { word, alias } = parseFrom(instruction);
+      const reference = variables.expand(word);
+      if (reference === '')
+        throw dockerfileError(instruction.line, `the base name ${word} is blank`);
+      const platform = variables.expand(flagValues(flags, 'platform')[0] ?? '');
+      add({ word, reference, platform, instruction });
       stages.add(String(count++));
       if (alias) stages.add(alias.toLowerCase());
     }
-    const [, from] = FROM_OPTION[instruction]?.exec(rest) ?? [];
-    if (from) add(from, from);
-  }
-  checkLimit(BUILD_LIMITS.baseImages, 'Dockerfile', found.size);
-  return [...found.values()];
-}
-
-const FROM_OPTION: Readonly<Record<string, RegExp>> = {
-  COPY: /^(?:--\S+\s+)*--from=(\S+)/,
-  RUN: /^(?:--\S+\s+)*--mount=(?:\S*,)?from=([^,\s]+)/,
-};
-
-/** Lines that go on are joined; comments, also between those, are left out. */
-function instructions(dockerfile: string): string[] {
-  const [, mark = '\\'] = /^[ \t]*#[ \t]*escape[ \t]*=[ \t]*(\S)[ \t]*$/im.exec(dockerfile) ?? [];
-  const joined: string[] = [];
-  let open = '';
-  for (const line of dockerfile.split(/\r?\n/)) {
-    if (/^\s*(#|$)/.test(line)) continue;
-    const text = line.trimEnd();
-    if (text.endsWith(mark)) {
-      open += text.slice(0, -1);
-      continue;
+    for (const word of sourcesOf(instruction)) {
+      add({ word, reference: variables.expand(word), platform: '', instruction });
     }
-    joined.push((open + text).trim());
-    open = '';
-  }
-  return open === '' ? joined : [...joined, open.trim()];
+  };
+  for (const instruction of instructionsFor(dockerfile, init.target)) atLine(instruction, visit);
+  const distinct = new Set(found.map(({ word, platform }) => `${word} ${platform}`));
+  checkLimit(BUILD_LIMITS.baseImages, 'Dockerfile', distinct.size);
+  return found;
 }
 
-/** `ARG a b=c`: what the caller gives wins over the default. */
-function declare(rest: string, variables: Variables, args: Readonly<Record<string, string>>): void {
-  for (const word of rest.match(/(?:[^\s"']+|"[^"]*"|'[^']*')+/g) ?? []) {
-    const [, name = '', value] = /^([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
-    const given =
-      (Object.hasOwn(args, name) ? args[name] : undefined) ??
-      (value && variables.expand(value.replace(/["']/g, '')));
-    if (given !== undefined) variables.set(name, given);
-  }
-}
-
-/** The variables of a Dockerfile. Their expansions are counted, since each `ARG a=$a$a` doubles one. */
-class Variables {
-  readonly #values: Map<string, string>;
-  #expanded = 0;
-
-  constructor(values: Values) {
-    this.#values = new Map(Object.entries(values));
-  }
-
-  set(name: string, value: string): void {
-    this.#values.set(name, value);
-  }
-
-  /** `$a`, `${a}`, `${a:-b}` and `${a:+b}`. Throws SWM_INVALID_ARGUMENT over the limit. */
-  expand(text: string): string {
-    // The brace is optional, so that text after an unclosed one is not searched again and again.
-    const variable = /\$(?:(\w+)|\{(\w+)(?::?([-+])([^}]*))?(\})?)/g;
-    return text.replace(variable, (all, plain, braced, operator, word = '', brace) => {
-      if (braced && !brace) return all;
-      const value = this.#values.get(plain ?? braced) ?? '';
-      const result = operator === '+' ? value && this.expand(word) : value || this.expand(word);
-      this.#expanded += result.length;
-      checkLimit(BUILD_LIMITS.expansion, 'Dockerfile', this.#expanded);
-      return result;
-    });
+/** `ARG a b=c`: a build argument overrides the default. */
+export function declareArguments(
+  words: readonly string[],
+  variables: Variables,
+  args: Readonly<Record<string, string>>,
+): void {
+  for (const word of words) {
+    const [, name = '', fallback] = /^([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+    const value = Object.hasOwn(args, name) ? args[name] : fallback && variables.expand(fallback);
+    if (value !== undefined) variables.set(name, value);
   }
 }
 
-function platformVariables({ host, platform }: DockerfileInit): Values {
+/**
+ * buildah maps each image name to one image. A `FROM` that needs another platform of the same name
+ * is rewritten to that image's ID, keeping the line numbers.
+ */
+export function withImageIds(text: string, ids: ReadonlyMap<Instruction, string>): string {
+  const lines = text.split('\n');
+  for (const [instruction, id] of ids) {
+    const { flags, line, endLine } = instruction;
+    const { alias } = parseFrom(instruction);
+    lines.fill('', line, endLine);
+    lines[line - 1] = ['FROM', ...flags, id, ...(alias ? ['AS', alias] : [])].join(' ');
+  }
+  return lines.join('\n');
+}
+
+function parseFrom({ argument, line }: Instruction): { word: string; alias: string | undefined } {
+  const [, word, alias] = /^(\S+)(?:\s+as\s+(\S+))?$/i.exec(argument) ?? [];
+  if (word === undefined) throw dockerfileError(line, 'expected FROM IMAGE [AS NAME]');
+  return { word, alias };
+}
+
+function sourcesOf({ name, flags }: Instruction): string[] {
+  if (name === 'COPY') return flagValues(flags, 'from').filter(Boolean);
+  const fields = name === 'RUN' ? flagValues(flags, 'mount').flatMap((one) => one.split(',')) : [];
+  return fields.flatMap((field) => /^from=(.+)$/i.exec(field)?.[1] ?? []);
+}
+
+/** Adds the line to an expansion error. */
+function atLine(instruction: Instruction, visit: (instruction: Instruction) => void): void {
+  try {
+    visit(instruction);
+  } catch (error) {
+    const lacksLine = isSwarmError(error) && !error.message.includes('Dockerfile');
+    throw lacksLine ? dockerfileError(instruction.line, error.message) : error;
+  }
+}
+
+function platformVariables({ host, platform }: DockerfileInit): Record<string, string> {
   return { ...named('BUILD', host), ...named('TARGET', platform) };
 }
 
-function named(prefix: string, { architecture, os, variant = '' }: Platform): Values {
+function named(prefix: string, { architecture, os, variant = '' }: Platform) {
   return {
     [`${prefix}PLATFORM`]: [os, architecture, variant].filter(Boolean).join('/'),
     [`${prefix}OS`]: os,

@@ -1,22 +1,20 @@
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createWriteStream } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
-import { join, posix } from 'node:path';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import dockerignore from '@balena/dockerignore';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { familiarReference } from '../../../common/docker/image-reference.ts';
-import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import {
+  type Dockerfile,
+  type Instruction,
+  parseDockerfile,
+} from '../../../common/dockerfile/parser.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
-import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
 import { parsePlatform } from '../../runtime/image/platform.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
 import type { Platform } from '../../runtime/image/types.ts';
-import { RootedFs } from '../../runtime/rooted-fs.ts';
 import { unmountBelow } from '../../runtime/rootfs.ts';
-import { writeTree } from '../archive/write.ts';
 import { diskUsage } from '../disk-usage.ts';
 import type {
   BuildCache,
@@ -27,11 +25,15 @@ import type {
   ImagesApi,
   Progress,
 } from '../types.ts';
-import { type BaseImage, baseImages } from './base-images.ts';
+import { type BaseImage, baseImages, withImageIds } from './base-images.ts';
+import { unpackContext } from './build-context.ts';
 import { checkBuildLimits } from './build-limits.ts';
 import { Buildah } from './buildah.ts';
 import { type BuildPaths, buildArguments } from './buildah-arguments.ts';
+import { cachesCorrectly, checkDockerfile, checkTriggers } from './buildah-support.ts';
+import { builtArchive } from './built-archive.ts';
 import type { StepNetworks } from './step-networks.ts';
+import { ToolVersion } from './tool-version.ts';
 
 export interface BuilderComponents {
   readonly clock: Clock;
@@ -56,7 +58,19 @@ interface Progressing {
 interface Received extends Progressing {
   /** Has the files of this build alone. */
   readonly tmpDir: string;
-  readonly dockerfile: string;
+  readonly dockerfile: Dockerfile;
+  /** The Dockerfile's text, decoded. */
+  readonly text: string;
+  readonly version: ToolVersion;
+}
+
+/** The base images of a build, once buildah's storage has them. */
+interface ProvidedBases {
+  /** Image IDs by the names in the Dockerfile. */
+  readonly ids: Map<string, string>;
+  /** Image IDs of the FROM instructions whose name stands for another platform's image in `ids`. */
+  readonly otherPlatforms: Map<Instruction, string>;
+  readonly layers: Set<string>;
 }
 
 const STORAGE = 'storage';
@@ -103,13 +117,14 @@ export class Builder implements BuilderApi {
     const tmpDir = await mkdtemp(join(this.#init.dir, 'build-'));
     try {
       // Fails where the program is missing, before a large context is sent.
-      await this.#buildah.run(['--version'], { ...init, tmpDir });
-      const dockerfile = await unpack(context, pathsIn(tmpDir), options.dockerfile);
+      const version = new ToolVersion(await this.#buildah.run(['--version'], { ...init, tmpDir }));
+      const text = await unpackContext(context, pathsIn(tmpDir).context, options.dockerfile);
+      const dockerfile = parseDockerfile(text);
+      checkDockerfile(version, dockerfile, { ...options, text });
+      const received = { ...init, dockerfile, text, tmpDir, version };
       return await this.#turns.run(async () => {
         init.signal?.throwIfAborted();
-        const id = await this.#build(options, { ...init, dockerfile, tmpDir }).finally(() =>
-          this.#markUsed(),
-        );
+        const id = await this.#build(options, received).finally(() => this.#markUsed());
         for (const name of names) await this.#images.tag(id, name, '');
         return { id, names };
       });
@@ -145,20 +160,19 @@ export class Builder implements BuilderApi {
   async #build(options: BuildOptions, init: Received): Promise<string> {
     // Containers of a build that was cut short.
     await this.#buildah.run(['rm', '--all'], init);
-    const { dockerfile, signal, tmpDir } = init;
-    const platform = this.#parse(options.platform || 'linux');
-    const { args, target } = options;
-    const bases = baseImages(dockerfile, { args, target, host: this.#init.platform, platform });
-    const ids: Record<string, string> = {};
-    for (const base of bases) ids[base.word] = await this.#provide(base, options, init);
+    const { dockerfile, signal, tmpDir, version } = init;
+    const { ids, otherPlatforms, layers } = await this.#provideBases(options, init);
     const paths = pathsIn(tmpDir);
-    // It prints the ids that it gets in the place of names.
+    await writeFile(paths.dockerfile, withImageIds(init.text, otherPlatforms));
+    // buildah prints the IDs that it gets in place of the names.
     const withNames = (text: string) =>
-      Object.entries(ids).reduce((named, [word, id]) => named.replaceAll(id, word), text);
-    const noCache = options.noCache || !(await this.#hasAny(options.cacheFrom));
+      [...ids].reduce((named, [word, id]) => named.replaceAll(id, word), text);
+    const usesCache =
+      cachesCorrectly(version, dockerfile) && (await this.#hasAny(options.cacheFrom));
+    const noCache = options.noCache || !usesCache;
     const network = await this.#networks.open(options.network);
     try {
-      const sources = { bases: ids, network: network.arguments };
+      const sources = { bases: Object.fromEntries(ids), network: network.arguments };
       await this.#buildah.run(buildArguments({ ...options, noCache }, paths, sources), {
         output: (text) => init.progress({ stream: withNames(text) }),
         signal,
@@ -167,38 +181,80 @@ export class Builder implements BuilderApi {
     } finally {
       await network.close();
     }
-    return this.#takeOver((await readFile(paths.idFile, 'utf8')).trim(), init);
+    return this.#import((await readFile(paths.idFile, 'utf8')).trim(), layers, init);
   }
 
-  /** Resolves with the id under which the builder has the image. */
-  async #provide(base: BaseImage, options: BuildOptions, init: Received): Promise<string> {
-    const image = await this.#find(base, options, init);
-    const id = image.id.replace('sha256:', '');
+  async #provideBases(options: BuildOptions, init: Received): Promise<ProvidedBases> {
+    const platform = this.#parse(options.platform || 'linux');
+    const { args, target } = options;
+    const bases = baseImages(init.dockerfile, {
+      args,
+      target,
+      host: this.#init.platform,
+      platform,
+    });
+    const provided: ProvidedBases = {
+      ids: new Map(),
+      otherPlatforms: new Map(),
+      layers: new Set(),
+    };
+    const found = new Map<string, ImageDetail>();
+    // COPY and RUN first: only a FROM can be rewritten to another image.
+    const isFrom = (base: BaseImage) => Number(base.instruction.name === 'FROM');
+    for (const base of bases.toSorted((a, b) => isFrom(a) - isFrom(b))) {
+      const key = `${base.reference} ${base.platform}`;
+      const image = found.get(key) ?? (await this.#find(base, options, init));
+      if (isFrom(base)) checkTriggers(init.version, base.reference, image.config.OnBuild ?? []);
+      if (!found.has(key)) await this.#copyToBuildah(image, init);
+      found.set(key, image);
+      for (const layer of image.layers) provided.layers.add(layer);
+      const id = image.id.replace('sha256:', '');
+      if ((provided.ids.get(base.word) ?? id) === id) provided.ids.set(base.word, id);
+      else provided.otherPlatforms.set(base.instruction, id);
+    }
+    return provided;
+  }
+
+  async #copyToBuildah({ id }: ImageDetail, init: Received): Promise<void> {
     const known = await this.#buildah.run(['images', '--all', '--quiet', '--no-trunc'], init);
-    if (known.includes(id)) return id;
+    if (known.includes(id.replace('sha256:', ''))) return;
     const archive = join(init.tmpDir, 'base.tar');
-    await pipeline(await this.#images.save([image.id]), createWriteStream(archive));
+    await pipeline(await this.#images.save([id]), createWriteStream(archive));
     await this.#buildah.run(['pull', '--quiet', `docker-archive:${archive}`], init);
     await rm(archive);
-    return id;
   }
 
+  /** Throws SWM_NOT_FOUND if the image exists only for another platform. */
   async #find(
     { platform, reference }: BaseImage,
     options: BuildOptions,
     { progress, signal }: Progressing,
   ): Promise<ImageDetail> {
     const wanted = platform || options.platform;
+    const fits = ({ os, architecture }: ImageDetail) =>
+      !wanted ||
+      (this.#parse(wanted).architecture === architecture && this.#parse(wanted).os === os);
+    const mismatch = ({ os, architecture }: ImageDetail, detail = '') =>
+      new SwarmError(
+        'SWM_NOT_FOUND',
+        `image with reference ${reference} was found but does not match the specified platform: wanted ${wanted}, actual: ${os}/${architecture}${detail}`,
+      );
     const local = options.pull ? undefined : await this.#local(reference);
-    const matchesPlatform = !wanted || this.#parse(wanted).architecture === local?.architecture;
-    if (local && matchesPlatform) return local;
+    if (local && fits(local)) return local;
     const auth = options.auth[parseReference(reference).domain];
-    return this.#images.pull(reference, {
+    const pulling = this.#images.pull(reference, {
       progress,
       ...(signal ? { signal } : {}),
       ...(auth ? { auth } : {}),
       ...(wanted ? { platform: wanted } : {}),
     });
+    const pulled = await pulling.catch((error: unknown) => {
+      throw local && isSwarmError(error)
+        ? mismatch(local, `; pull failed: ${error.message}`)
+        : error;
+    });
+    if (!fits(pulled)) throw mismatch(pulled);
+    return pulled;
   }
 
   async #local(reference: string): Promise<ImageDetail | undefined> {
@@ -220,10 +276,10 @@ export class Builder implements BuilderApi {
     return parsePlatform(platform, this.#init.platform);
   }
 
-  async #takeOver(id: string, init: Received): Promise<string> {
-    const archive = join(init.tmpDir, 'image.tar');
-    await this.#buildah.run(['push', '--quiet', id, `docker-archive:${archive}`], init);
-    const [loaded = ''] = await this.#images.load(createReadStream(archive));
+  async #import(id: string, inherited: ReadonlySet<string>, init: Received): Promise<string> {
+    const dir = join(init.tmpDir, 'image');
+    await this.#buildah.run(['push', '--quiet', '--disable-compression', id, `dir:${dir}`], init);
+    const [loaded = ''] = await this.#images.load(builtArchive(dir, inherited));
     return (await this.#images.inspect(loaded)).id;
   }
 }
@@ -234,56 +290,6 @@ function pathsIn(dir: string): BuildPaths {
     dockerfile: join(dir, 'Dockerfile'),
     idFile: join(dir, 'id'),
   };
-}
-
-/**
- * The context's links lead nowhere but into it. The files that the builder reads by itself are copied out
- * of it for the same reason. Resolves with the Dockerfile.
- */
-async function unpack(
-  tar: AsyncIterable<Buffer>,
-  paths: BuildPaths,
-  path: string,
-): Promise<string> {
-  await mkdir(paths.context, { mode: 0o700 });
-  const root = RootedFs.at(paths.context);
-  try {
-    await writeTree(root, '/', tar, { noOverwriteDirNonDir: false });
-    const dockerfile = await root.readText(path, BUILD_LIMITS.dockerfile.max);
-    if (dockerfile.trim() === '') {
-      const message = `Dockerfile "${path}" is missing from the build context or is empty`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
-    }
-    await writeFile(paths.dockerfile, dockerfile);
-    await removeIgnored(root, ['.dockerignore', path]);
-    return dockerfile;
-  } finally {
-    root.close();
-  }
-}
-
-/**
- * Clients leave out what `.dockerignore` says, but for these files, which the builder needs: the steps do
- * not see them then.
- */
-async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<void> {
-  const patterns = await root.readText('.dockerignore', BUILD_LIMITS.dockerfile.max);
-  // Compiling a regular expression cannot be interrupted.
-  for (const [line] of patterns.matchAll(/^[^#\r\n].*/gm)) {
-    checkLimit(REQUEST_LIMITS.pattern, '.dockerignore', line.length);
-  }
-  const inside = paths.map((one) => posix.join('/', one).slice(1));
-  const ignored = withinPatternLimit('.dockerignore', () =>
-    inside.filter((path) => dockerignore.default().add(patterns).ignores(path)),
-  );
-  for (const path of ignored) {
-    const directory = root.directory(posix.dirname(path));
-    try {
-      await rm(directory.child(posix.basename(path)), { force: true });
-    } finally {
-      directory.close();
-    }
-  }
 }
 
 function nameOf(tag: string): string {

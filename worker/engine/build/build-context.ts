@@ -1,0 +1,64 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { Dockerignore } from '../../../common/dockerfile/dockerignore.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import { decodeText, LINE_COMMENTS } from '../../../common/text-file.ts';
+import { RootedFs } from '../../runtime/rooted-fs.ts';
+import { writeTree } from '../archive/write.ts';
+
+const IGNORE_FILE = '.dockerignore';
+
+/**
+ * Unpacks a build context into `dir`, and resolves with the text of the Dockerfile at `path`. Symlinks
+ * are resolved inside the context, so no file of the host is read.
+ */
+export async function unpackContext(
+  tar: AsyncIterable<Buffer>,
+  dir: string,
+  path: string,
+): Promise<string> {
+  await mkdir(dir, { mode: 0o700 });
+  const root = RootedFs.at(dir);
+  try {
+    await writeTree(root, '/', tar, { noOverwriteDirNonDir: false });
+    // Docker also accepts the default name in lower case.
+    for (const name of path === 'Dockerfile' ? [path, 'dockerfile'] : [path]) {
+      const dockerfile = await read(root, name, (text) => text);
+      if (dockerfile.trim() === '') continue;
+      await removeIgnored(root, [IGNORE_FILE, name]);
+      return dockerfile;
+    }
+    const message = `Dockerfile "${path}" is missing from the build context or is empty`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  } finally {
+    root.close();
+  }
+}
+
+/** Clients send these files even if `.dockerignore` lists them; the steps must not see them then. */
+async function removeIgnored(root: RootedFs, paths: readonly string[]): Promise<void> {
+  const rules = await read(root, IGNORE_FILE, (text) => new Dockerignore(text));
+  const inside = paths.map((one) => posix.join('/', one).slice(1));
+  const ignored = withinPatternLimit(IGNORE_FILE, () => inside.filter((one) => rules.ignores(one)));
+  for (const path of ignored) {
+    const directory = root.directory(posix.dirname(path));
+    try {
+      await rm(directory.child(posix.basename(path)), { force: true });
+    } finally {
+      directory.close();
+    }
+  }
+}
+
+/** A missing file is empty. Adds the file's name to an error about one of its lines. */
+async function read<T>(root: RootedFs, path: string, parse: (text: string) => T): Promise<T> {
+  const bytes = await root.readBytes(path, BUILD_LIMITS.dockerfile.max);
+  try {
+    return parse(decodeText(bytes, LINE_COMMENTS));
+  } catch (error) {
+    if (!isSwarmError(error) || !error.message.startsWith('line ')) throw error;
+    throw new SwarmError(error.code, `${path} ${error.message}`);
+  }
+}
