@@ -63,5 +63,12 @@
 # also serve /metrics on this TCP address, without the rest of the API
 #metrics-addr: 127.0.0.1:9323
 
+# default log driver of new containers: fluentd, gelf, journald, json-file, local, syslog or none
+# (reload)
+#log-driver: json-file
+
+# default option of that log driver (reload)
+#log-opt: {max-size: 50m, max-file: 3}
+
 # log level: trace, debug, info, warn, error (reload)
 #log-level: info

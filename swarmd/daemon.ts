@@ -40,6 +40,7 @@ import {
   isPlainTcp,
   metricsAddress,
 } from './options/api-addresses.ts';
+import { logDefaults } from './options/log-defaults.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
 import { TurnQueue } from './turn-queue.ts';
@@ -125,11 +126,18 @@ export class Daemon implements Startable {
     );
     const members = this.#options.imageExchange === 'true' && imageMembers(gossip, links);
     const engine = new Engine(
-      { ...base, logger: log('engine'), netdriver, ...(members ? { members } : {}) },
+      {
+        ...base,
+        logger: log('engine'),
+        onLogsDropped: (driver, lines) => this.#metrics.logsDropped(driver, lines),
+        netdriver,
+        ...(members ? { members } : {}),
+      },
       {
         stateDir,
         runDir,
         cgroupParent,
+        logDefaults: logDefaults(this.#options),
         ociRuntimes,
         insecureRegistries: this.#options.insecureRegistry,
         ...(containerd ? { containerdAddress: containerd } : {}),
@@ -192,6 +200,7 @@ export class Daemon implements Startable {
     const { running, taken, waiting } = planReload(this.#options, options);
     this.#options = running;
     this.#logger.level = running.logLevel;
+    this.#engine?.setLogDefaults(logDefaults(running));
     this.#engine?.setInsecureRegistries(running.insecureRegistry);
     this.#systemInfo = await systemInfoWith(running);
     this.#node?.refreshDescription();
@@ -229,6 +238,7 @@ function systemInfoWith(options: DaemonOptions): Promise<MachineInfo> {
   return readSystemInfo({
     stateDir: options.stateDir,
     labels: options.label,
+    logDriver: options.logDriver,
     ociRuntimes: ociRuntimesOf(options),
     genericResources: options.nodeGenericResource,
     insecureRegistries: [...LOOPBACK_NETWORKS, ...options.insecureRegistry],

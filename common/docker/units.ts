@@ -47,3 +47,10 @@ function scale(bytes: number, base: number, units: readonly string[]): [number, 
   }
   return [value, units[unit] ?? ''];
 }
+
+/** Bytes of a size such as 512, 1.5m or 10MiB, in powers of 1024; undefined if `text` is no size. */
+export function parseSize(text: string): number | undefined {
+  const [, number, unit] = /^(\d+(?:\.\d+)?)\s*([bkmgtp]?)(?:i?b)?$/i.exec(text) ?? [];
+  if (number === undefined) return undefined;
+  return Math.floor(Number(number) * 1024 ** 'bkmgtp'.indexOf((unit || 'b').toLowerCase()));
+}

@@ -88,6 +88,7 @@ export const ENGINE_LIMITS = {
   },
 
   logFiles: { subject: 'log option `max-file`', max: 1_000, hint: 'Raise `max-size` instead.' },
+  logBuffer: { subject: 'log option `max-buffer-size`', max: 1024 * 1024 * KIB, unit: 'bytes' },
   logTag: { subject: 'log option `tag`, expanded', max: 64 * KIB, unit: 'characters' },
   patternCpu: {
     subject: 'CPU time for matching user-supplied regular expressions or `.dockerignore` patterns',

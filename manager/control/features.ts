@@ -1,7 +1,8 @@
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
-import type { PortConfig } from '../../proto/gen/swarm/types.ts';
+import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
+import { hasNewLogOption, isNewLogDriver } from './validate-log-driver.ts';
 import { networksOf } from './validate-service.ts';
 
 /** Something that a stored object can use, and that releases below `level` do not implement. */
@@ -23,6 +24,8 @@ export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
   feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),
   feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
+  ...logFeatures('a log driver other than json-file', isNewLogDriver),
+  ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -37,6 +40,14 @@ function feature<K extends Kind>(
   isUsedBy: (object: ObjectTypes[K]) => boolean,
 ): Feature {
   return { level, scope, kind, name, isUsedBy: isUsedBy as Feature['isUsedBy'] };
+}
+
+function logFeatures(name: string, test: (driver: Driver | undefined) => boolean): Feature[] {
+  const asDefault = `${name} in the task defaults`;
+  return [
+    feature(2, 'nodes', 'service', name, ({ spec }) => test(spec?.task?.logDriver)),
+    feature(2, 'nodes', 'cluster', asDefault, ({ spec }) => test(spec?.taskDefaults?.logDriver)),
+  ];
 }
 
 function isEncrypted({ spec }: Network): boolean {

@@ -7,6 +7,7 @@ import { footprintOverLimits, specOverLimits } from './service-limits.ts';
 import { attachmentsOf, attachmentViolations, attachmentWarnings } from './validate-attachments.ts';
 import { clusterViolations } from './validate-cluster.ts';
 import { containerWarnings } from './validate-container.ts';
+import { logDriverWarnings } from './validate-log-driver.ts';
 import { serviceViolations } from './validate-service.ts';
 import type { Violations } from './violations.ts';
 
@@ -85,6 +86,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   const runtime = spec.task?.runtime;
   if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);
   yield* attachmentWarnings(attachments);
+  yield* logDriverWarnings(spec.task?.logDriver);
 }
 
 function reportOf<K extends Checked>(tx: ReadTx, kind: K, object: ObjectTypes[K]): string {

@@ -7,6 +7,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import { MIN_CERTIFICATE_VALIDITY_MS, normalizePem } from '../ca/index.ts';
 import { swarmOverLimits } from './object-limits.ts';
+import { logDriverViolations } from './validate-log-driver.ts';
 import { invalid } from './validate-names.ts';
 import { attempt, refuseNew, type Violations, violation } from './violations.ts';
 
@@ -20,6 +21,7 @@ export function* clusterViolations(spec: ClusterSpec): Violations {
   if (spec.annotations?.name !== 'default') {
     yield violation(invalid('swarm spec must be named "default"'));
   }
+  yield* logDriverViolations(spec.taskDefaults?.logDriver);
   const expiry = spec.caConfig?.nodeCertExpiry;
   if (expiry && durationMs(expiry, 0) < MIN_CERTIFICATE_VALIDITY_MS) {
     yield violation(invalid('minimum certificate expiry time is: 1h0m0s'), expiry);

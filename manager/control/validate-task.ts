@@ -7,6 +7,7 @@ import type {
 import { isAttribute, parseConstraints } from '../scheduler/constraint.ts';
 import { containerViolations } from './validate-container.ts';
 import { negative } from './validate-duration.ts';
+import { logDriverViolations } from './validate-log-driver.ts';
 import { invalid } from './validate-names.ts';
 import { attempt, type Violations, violation } from './violations.ts';
 
@@ -28,6 +29,8 @@ export function* taskViolations(spec: TaskSpec | undefined): Violations {
   for (const { preference } of placement?.preferences ?? []) {
     yield* attempt(validatePreference, preference?.spread.spreadDescriptor ?? '');
   }
+  const labels = runtime.$case === 'container' ? runtime.container.labels : {};
+  yield* logDriverViolations(spec.logDriver, labels);
   if (runtime.$case === 'container') yield* containerViolations(runtime.container);
   else {
     const message = `TaskSpec: the tasks of a service run containers, not "${runtime.$case}"`;

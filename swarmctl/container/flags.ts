@@ -160,8 +160,11 @@ function addProcessFlags(command: Command): void {
     .option('-i, --interactive', 'keep stdin open')
     .option('-l, --label <key=value>', 'set a label', collect, [])
     .option('--label-file <file>', 'read labels from a file', collect, [])
-    .option('--log-driver <name>', 'log driver: json-file, local or none')
-    .option('--log-opt <key=value>', 'set a log driver option: max-size, max-file', collect, [])
+    .option(
+      '--log-driver <name>',
+      'log driver: json-file, local, journald, syslog, fluentd, gelf or none',
+    )
+    .option('--log-opt <key=value>', 'set a log driver option', collect, [])
     .option('--name <name>', 'container name')
     .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
     .addOption(

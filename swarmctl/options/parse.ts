@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { booleanOf } from '../../common/boolean.ts';
 import { parseDurationNs } from '../../common/docker/duration.ts';
+import { parseSize } from '../../common/docker/units.ts';
 
 /** For options that may be given several times. */
 export const collect = (value: string, before: readonly string[] = []): string[] => [
@@ -58,14 +59,11 @@ export function parseDuration(value: string): number {
   throw new InvalidArgumentError(`"${value}" is not a duration such as 90s, 1m30s or 500ms.`);
 }
 
-const BYTE_UNITS = 'bkmgtp';
-
 /** 64m, 1.5g, 512kb, 100 to bytes (powers of 1024). */
 export function parseBytes(value: string): number {
-  const match = /^(\d+(?:\.\d+)?)\s*([bkmgtp]?)(?:i?b)?$/i.exec(value);
-  if (!match) throw new InvalidArgumentError(`"${value}" is not a size such as 64m or 1g.`);
-  const power = Math.max(0, BYTE_UNITS.indexOf((match[2] || 'b').toLowerCase()));
-  return Math.floor(Number(match[1]) * 1024 ** power);
+  const bytes = parseSize(value);
+  if (bytes !== undefined) return bytes;
+  throw new InvalidArgumentError(`"${value}" is not a size such as 64m or 1g.`);
 }
 
 /** Of a node. */

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { arch, cpus, hostname, release, totalmem } from 'node:os';
 import { join } from 'node:path';
+import { DEFAULT_LOG_DRIVER } from '../../common/docker/logs/log-config.ts';
 import { newId } from '../../common/ids.ts';
 import { systemRandom } from '../../common/random.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
@@ -31,6 +32,7 @@ export async function readSystemInfo(init: {
   /** `kind=value` */
   genericResources: readonly string[];
   insecureRegistries: readonly string[];
+  logDriver?: string;
 }): Promise<MachineInfo> {
   const os = osRelease();
   return {
@@ -44,7 +46,7 @@ export async function readSystemInfo(init: {
     memoryBytes: totalmem(),
     rootDir: init.stateDir,
     storageDriver: 'overlayfs',
-    loggingDriver: 'json-file',
+    loggingDriver: init.logDriver ?? DEFAULT_LOG_DRIVER,
     cgroupVersion: existsSync(UNIFIED) ? '2' : '1',
     securityOptions: securityOptions(),
     version: VERSION,

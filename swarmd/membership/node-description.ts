@@ -1,3 +1,4 @@
+import { LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { SecurityConfig } from '../../manager/index.ts';
 import type { NodeDescription, NodeTLSInfo } from '../../proto/gen/swarm/types.ts';
@@ -10,7 +11,7 @@ const PLUGINS = [
   { type: 'Network', name: 'null' },
   { type: 'Network', name: 'overlay' },
   { type: 'Volume', name: 'local' },
-  { type: 'Log', name: 'json-file' },
+  ...LOG_DRIVERS.map((name) => ({ type: 'Log', name })),
 ];
 
 export interface GossipAddresses {

@@ -183,6 +183,14 @@ export function createInstruments(registry: Registry) {
         registers,
       }),
     },
+    logs: {
+      dropped: new Counter({
+        name: 'swarm_log_lines_dropped_total',
+        help: 'Container log lines that were not written or delivered, by log driver.',
+        labelNames: ['driver'],
+        registers,
+      }),
+    },
     process: {
       cpu: new Counter({
         name: 'process_cpu_seconds_total',

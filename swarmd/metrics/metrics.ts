@@ -51,6 +51,10 @@ export class Metrics {
     this.#instruments.network.repairs.inc({ kind });
   }
 
+  logsDropped(driver: string, lines: number): void {
+    this.#instruments.logs.dropped.inc({ driver }, lines);
+  }
+
   loopPeriod({ longestMs, workMs, gcMs, cause }: LoopPeriod, { gcPauses }: LoopReading): void {
     const { delay, stretches, gcPause } = this.#instruments.eventLoop;
     delay.observe(longestMs / 1000);

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import ipaddr from 'ipaddr.js';
+import { DEFAULT_LOG_DRIVER, LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
 import { VERSION } from '../../common/version.ts';
 import { OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
@@ -27,6 +28,9 @@ export interface DaemonOptions {
   readonly balancer: (typeof BALANCERS)[number];
   readonly gossipPort: number;
   readonly logLevel: string;
+  readonly logDriver: string;
+  /** `key=value` */
+  readonly logOpt: readonly string[];
   /** `false`: managers do not use the engine of this node, and it serves no API of the cluster. */
   readonly clusterApi: string;
   /** `false`: this node neither takes images from other nodes nor gives them any. */
@@ -156,6 +160,17 @@ export const daemonOptions: readonly DaemonOption[] = [
     'also serve /metrics on this TCP address, without the rest of the API',
     { check: (value) => void metricsAddress(value), example: '127.0.0.1:9323' },
   ),
+  new DaemonOption(
+    '--log-driver <name>',
+    `default log driver of new containers: ${LOG_DRIVERS.join(', ')} or none`,
+    { value: DEFAULT_LOG_DRIVER, isLive: true, check: checkLogDriver },
+  ),
+  new DaemonOption('--log-opt <key=value>', 'default option of that log driver', {
+    isList: true,
+    isLive: true,
+    check: checkLabel,
+    example: '{max-size: 50m, max-file: 3}',
+  }),
   new DaemonOption('--log-level <level>', `log level: ${LEVELS.join(', ')}`, {
     value: 'info',
     isLive: true,
@@ -198,6 +213,11 @@ function checkTruth(value: string): void {
 
 function checkBalancer(value: string): void {
   if (!BALANCERS.some((one) => one === value)) throw new Error('Expected nftables or ipvs.');
+}
+
+function checkLogDriver(value: string): void {
+  if (value === 'none' || LOG_DRIVERS.includes(value)) return;
+  throw new Error(`Expected one of ${LOG_DRIVERS.join(', ')}, none.`);
 }
 
 function checkLevel(value: string): void {

@@ -4,6 +4,7 @@ import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { readTextFile, YAML } from '../../common/text-file.ts';
 import { ConfigFile } from './config-file.ts';
+import { logDefaults } from './log-defaults.ts';
 import { createDaemonCommand, type DaemonOptions, DEFAULT_FILE, daemonOptions } from './options.ts';
 
 /**
@@ -23,7 +24,9 @@ export function readOptions(argv: readonly string[], defaultFile = DEFAULT_FILE)
   }
   const lists = daemonOptions.filter(({ isList }) => isList);
   const empty = Object.fromEntries(lists.map((option) => [option.attributeName(), []]));
-  return { ...empty, ...command.opts<DaemonOptions>() };
+  const options = { ...empty, ...command.opts<DaemonOptions>() };
+  logDefaults(options);
+  return options;
 }
 
 export interface Reload {

@@ -243,7 +243,7 @@ function swarmRoutes({ address, joinToken, manager }: Fixtures): Route[] {
       ElectionTick: 10,
     },
     Dispatcher: { HeartbeatPeriod: 5 * SECOND },
-    TaskDefaults: { LogDriver: { Name: 'json-file', Options: LABELS } },
+    TaskDefaults: { LogDriver: { Name: 'json-file', Options: { 'max-size': '1m', tag: 'tag' } } },
   };
   const ca = {
     NodeCertExpiry: 7_200 * SECOND,

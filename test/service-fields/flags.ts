@@ -1,7 +1,7 @@
 /** The flags of both `service create` and `service update`. */
 const COMMON = `
   --endpoint-mode dnsrr --entrypoint sh --hostname h --init --limit-cpu 1 --limit-memory 1g
-  --limit-pids 9 --log-driver json-file --log-opt k=v --oom-score-adj 1 --read-only --replicas 2
+  --limit-pids 9 --log-driver json-file --log-opt tag=v --oom-score-adj 1 --read-only --replicas 2
   --replicas-max-per-node 1 --reserve-cpu 1 --reserve-memory 1g --restart-condition any
   --restart-delay 1s --restart-max-attempts 2 --restart-window 3s --stop-grace-period 1s
   --stop-signal SIGINT --tty --user u --workdir /d --cap-add NET_ADMIN --cap-drop CHOWN

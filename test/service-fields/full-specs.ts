@@ -133,7 +133,7 @@ const FULL: Required<Api.ServiceSpec> = {
       MaxReplicas: 1,
     },
     Networks: [network],
-    LogDriver: { Name: 'json-file', Options: labels },
+    LogDriver: { Name: 'json-file', Options: { tag: 'v' } },
     ForceUpdate: 1,
   },
   Mode: { Replicated: { Replicas: 2 } },

@@ -26,6 +26,11 @@ import { EventBus } from './events.ts';
 import { Execs } from './exec/execs.ts';
 import { FsHelper } from './fs-helper/fs-helper.ts';
 import { Images } from './image/images.ts';
+import {
+  ContainerLogs,
+  type ContainerLogsComponents,
+  type ContainerLogsInit,
+} from './logs/container-logs.ts';
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
@@ -34,7 +39,7 @@ import { Volumes } from './volume/volumes.ts';
 
 const ENGINE_LABEL = 'swarm/engine';
 
-export interface EngineComponents extends Pacing {
+export interface EngineComponents extends Pacing, Pick<ContainerLogsComponents, 'onLogsDropped'> {
   readonly netdriver: NetDriverApi;
   readonly random: Random;
   readonly logger: Logger;
@@ -42,7 +47,7 @@ export interface EngineComponents extends Pacing {
   readonly members?: Members;
 }
 
-export interface EngineInit {
+export interface EngineInit extends Pick<ContainerLogsInit, 'journalSocket' | 'logDefaults'> {
   /** Kept across reboots: images, containers, volumes. */
   readonly stateDir: string;
   /** Need not survive a reboot, but must survive the daemon: sockets, FIFOs, secrets. */
@@ -74,7 +79,19 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const reserve = new DiskReserve(components, { dir: stateDir });
   const ociRuntimes = init.ociRuntimes ?? new OciRuntimes();
   const fsHelper = new FsHelper(components);
-  const base = { ...components, runtime, ociRuntimes, database, events, table, reserve, fsHelper };
+  const spoolsDir = join(stateDir, 'log-spools');
+  const logs = new ContainerLogs(components, { ...init, containersDir, spoolsDir });
+  const base = {
+    ...components,
+    logs,
+    runtime,
+    ociRuntimes,
+    database,
+    events,
+    table,
+    reserve,
+    fsHelper,
+  };
   const volumes = new Volumes(
     { ...base, users: (name) => table.usersOfVolume(name) },
     { dir: join(stateDir, 'volumes') },
@@ -112,6 +129,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     reserve,
     fsHelper,
     events,
+    logs,
     table,
     volumes,
     files,

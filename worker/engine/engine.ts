@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { endsWithin } from '../../common/async/deadline.ts';
+import type { LogConfig } from '../../common/docker/logs/log-config.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
@@ -20,9 +21,9 @@ import { inspectContainer } from './container/inspect.ts';
 import { shownLinks } from './container/links.ts';
 import { type ProcessTable, processesByPs, processTable } from './container/process-table.ts';
 import { statsSample } from './container/stats.ts';
-import { attach, containerLogs } from './exec/attach.ts';
+import { attach } from './exec/attach.ts';
 import type { Images } from './image/images.ts';
-import { logDetails } from './logs/details.ts';
+import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
 import type {
   AttachOptions,
@@ -85,6 +86,7 @@ export class Engine implements EngineApi {
       ioDir: dirs.io,
       labels,
     });
+    await this.#parts.logs.resume(this.#parts.table.recordOf);
     void this.runtime.watch({
       outOfMemory: (id) => this.#outOfMemory(id),
       returned: () => removeFailedStarts(adoption),
@@ -102,6 +104,7 @@ export class Engine implements EngineApi {
       await entry.run?.log?.close();
       entry.output.end();
     }
+    await this.#parts.logs.stop();
     await this.#parts.files.release();
     await this.runtime.stop();
     await this.#parts.database.close();
@@ -222,7 +225,7 @@ export class Engine implements EngineApi {
     if (entry.launch) await endsWithin(this.#parts.clock, LAUNCH_WAIT_MS, entry.launch);
     return inspectContainer(entry.record, {
       hostname: this.#parts.sandboxes.hostnameOf(entry.record),
-      logPath: this.#parts.starter.logPath(entry.id),
+      logPath: this.#parts.logs.pathOf(entry.record),
       filesDir: this.#parts.sandboxes.filesDir(entry.record),
       execIds: this.#parts.execs.idsOf(entry.id),
       apparmorProfile: entry.run?.spec.process.apparmorProfile ?? '',
@@ -241,11 +244,21 @@ export class Engine implements EngineApi {
   }
 
   async *logs(ref: string, options: LogOptions): AsyncGenerator<LogLine> {
-    yield* containerLogs(this.#streams(), this.#entry(ref), options);
+    const { record, run } = this.#entry(ref);
+    yield* this.#parts.logs.read(record, run?.log, options);
+  }
+
+  logWarnings(): string[] {
+    return this.#parts.logs.warnings();
+  }
+
+  /** Applies to containers that are created from now on. */
+  setLogDefaults(defaults: LogConfig): void {
+    this.#parts.logs.defaults = defaults;
   }
 
   async attach(ref: string, options: AttachOptions): Promise<Duplex> {
-    return attach(this.#streams(), this.#entry(ref), options);
+    return attach(this.#parts, this.#entry(ref), options);
   }
 
   async execCreate(ref: string, config: ExecConfig): Promise<string> {
@@ -336,10 +349,6 @@ export class Engine implements EngineApi {
 
   #entry(ref: string): ContainerEntry {
     return this.#parts.table.get(ref);
-  }
-
-  #streams() {
-    return { events: this.#parts.events, logPath: (id: string) => this.#parts.starter.logPath(id) };
   }
 
   #outOfMemory(id: string): void {

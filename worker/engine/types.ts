@@ -315,6 +315,8 @@ export interface EngineApi {
   logs(ref: string, options: LogOptions): AsyncIterable<LogLine>;
   /** What the options of its log want to be told with each line: labels, variables and a tag. */
   logDetails(ref: string): Readonly<Record<string, string>>;
+  /** Log collectors that are down, and dropped lines. */
+  logWarnings(): string[];
   /**
    * The returned stream carries what the client sees (multiplexed in 8-byte frames unless the
    * container has a TTY) and takes what it types. It ends when the container does or on detach keys.

@@ -1,4 +1,5 @@
 import type * as Api from '../../../common/docker/api-types.ts';
+import { LOG_DRIVERS } from '../../../common/docker/logs/log-config.ts';
 import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import type { Container } from '../../../worker/index.ts';
@@ -117,7 +118,7 @@ function engine(system: SystemInfo) {
       Volume: ['local'],
       Network: ['bridge', 'host', 'null', 'overlay'],
       Authorization: null,
-      Log: ['json-file'],
+      Log: LOG_DRIVERS,
     },
     Runtimes: Object.fromEntries(
       [...system.ociRuntimes.configured].map(([name, { binary, shim }]) => [

@@ -121,7 +121,10 @@ const task: Body = {
   fields: {
     TaskTemplate: [{ ContainerSpec: { Image: 'busybox' } }],
     'TaskTemplate.ForceUpdate': [3],
-    'TaskTemplate.LogDriver': [{ Name: 'json-file', Options: { 'max-size': '1m' } }, { Name: 'x' }],
+    'TaskTemplate.LogDriver': [
+      { Name: 'json-file', Options: { 'max-size': '1m' } },
+      { Name: 'local' },
+    ],
     'TaskTemplate.Networks': [
       [{ Target: 'shared-overlay', Aliases: ['a'] }],
       [{ Target: 'nothing' }],

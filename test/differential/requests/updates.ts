@@ -39,7 +39,7 @@ const swarm: Body = {
     'Raft.LogEntriesForSlowFollowers': [300],
     'Raft.SnapshotInterval': [5_000],
     TaskDefaults: [{}],
-    'TaskDefaults.LogDriver': [{ Name: 'json-file', Options: { a: 'b' } }, {}],
+    'TaskDefaults.LogDriver': [{ Name: 'json-file', Options: { tag: 'b' } }, {}],
   },
 };
 

@@ -212,6 +212,8 @@ export class FakeEngine implements EngineApi {
     return { SizeRw: 5, SizeRootFs: 8_000_005 };
   }
 
+  logWarnings = (): string[] => [];
+
   logDetails(ref: string) {
     return { tag: this.get(ref).name, env: 'a b' };
   }

@@ -6,7 +6,7 @@ import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
 import { baseImages } from '../../../worker/engine/build/base-images.ts';
 import { EngineDatabase } from '../../../worker/engine/database.ts';
 import { AttachStream } from '../../../worker/engine/exec/attach-stream.ts';
-import { logDetails } from '../../../worker/engine/logs/details.ts';
+import { logDetails } from '../../../worker/engine/logs/settings.ts';
 import type { BuildOptions, ContainerCreateBody } from '../../../worker/engine/types.ts';
 import { resolveUser } from '../../../worker/runtime/oci/user.ts';
 import { Lab, logText, skipReason } from './harness.ts';
@@ -212,7 +212,14 @@ it('an image cannot bring millions of users', () => {
 it('log options that would keep the daemon busy are refused', () => {
   const config = { Image: 'x', Labels: { [`${'a'.repeat(34)}!`]: '' } };
   const details = (Config: Record<string, string>) => () =>
-    logDetails({ config, hostConfig: { LogConfig: { Config } }, id: '', imageId: '', name: '' });
+    logDetails({
+      config,
+      hostConfig: { LogConfig: { Config } },
+      id: '',
+      imageId: '',
+      name: '',
+      createdAt: 0,
+    });
   assert.throws(details({ 'labels-regex': '^(a+)+$' }), over('log option labels-regex', 0.25));
   assert.throws(details({ 'env-regex': 'a'.repeat(5_000) }), over('log option env-regex', 1_024));
   assert.throws(

@@ -16,8 +16,7 @@ import {
 import { validate } from '../../../worker/engine/container/validate.ts';
 import { frame } from '../../../worker/engine/exec/attach-stream.ts';
 import { DetachParser, parseDetachKeys } from '../../../worker/engine/exec/detach-keys.ts';
-import { logDetails } from '../../../worker/engine/logs/details.ts';
-import { logSettings } from '../../../worker/engine/logs/drivers.ts';
+import { logDetails } from '../../../worker/engine/logs/settings.ts';
 import { checkName, checkVolumeName, generateName } from '../../../worker/engine/names.ts';
 import { portBindings, requestedNetworks } from '../../../worker/engine/network/plan.ts';
 import type { EndpointSettings, HostConfig } from '../../../worker/engine/types.ts';
@@ -264,7 +263,7 @@ describe('validation', () => {
       { AutoRemove: true, RestartPolicy: { Name: 'always' } },
       /can't create 'AutoRemove' container with restart policy/,
     );
-    refuse({ LogConfig: { Type: 'fluentd' } }, /no log driver named 'fluentd' is registered/);
+    refuse({ LogConfig: { Type: 'splunk' } }, /no log driver named 'splunk' is registered/);
     refuse({ Ulimits: [{ Name: 'nofile', Soft: 9, Hard: 5 }] }, /ulimit soft limit/);
     refuse({ Ulimits: [{ Name: 'memlock', Soft: -1, Hard: 5 }] }, /ulimit soft limit/);
     validate(CONFIG, { Ulimits: [{ Name: 'memlock', Soft: -1, Hard: -1 }] }, { cpus: 2 });
@@ -311,18 +310,6 @@ describe('validation', () => {
     refuse({ Devices: [{ ...device, CgroupPermissions: 'all' }] }, /bad mode specified/);
     const ExtraHosts = ['db:10.0.0.1', 'six:::1', 'host:host-gateway'];
     validate(CONFIG, { Devices: [device], ExtraHosts, CpusetCpus: '0-1' }, { cpus: 2 });
-  });
-
-  it('reads the size of logs', () => {
-    const of = (Config: Record<string, string>) => logSettings({ LogConfig: { Config } });
-    assert.deepEqual(of({ 'max-size': '10m', 'max-file': '2' }), {
-      maxBytes: 10 * 2 ** 20,
-      maxFiles: 2,
-    });
-    assert.equal(of({ 'max-size': '-1' })?.maxBytes, Number.POSITIVE_INFINITY);
-    assert.equal(logSettings({ LogConfig: { Type: 'none' } }), undefined);
-    assert.throws(() => of({ 'max-size': 'big' }), /invalid max-size/);
-    assert.throws(() => of({ 'max-file': '0' }), /invalid max-file/);
   });
 
   it('tells of a log what its options name', () => {

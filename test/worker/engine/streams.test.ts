@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { demultiplexed, eventually, Lab, logText, skipReason } from './harness.ts';
+import { streamCollector } from './logs/collectors.ts';
 
 const ALL_LOGS = { stdout: true, stderr: true, follow: false };
 const ATTACH = { stdin: true, stdout: true, stderr: true, logs: false, stream: true };
@@ -158,6 +160,22 @@ describe('attach, exec and logs', { skip: skipReason }, () => {
     const text = await logText(engine.logs(id, { ...ALL_LOGS, follow: true }));
     assert.equal(text, 'line 1\nline 2\nline 3\n');
     assert.equal(await logText(engine.logs(id, { ...ALL_LOGS, tail: 2 })), 'line 2\nline 3\n');
+  });
+
+  it('sends the output of a removed container to the node’s default collector', async (t) => {
+    const { engine } = lab;
+    const collector = await streamCollector(t);
+    const options = { 'syslog-address': `tcp://${collector.address}`, tag: '{{.Name}}' };
+    engine.setLogDefaults({ name: 'syslog', options });
+    t.after(() => engine.setLogDefaults({ name: '', options: {} }));
+    const body = { Image: 'busybox', Cmd: ['seq', '1', '5000'], HostConfig: { AutoRemove: true } };
+    const { id } = await engine.create(body, { name: 'shipped' });
+    const removed = engine.wait(id, 'removed');
+    await engine.startContainer(id);
+    await removed;
+    await eventually(() => collector.lines().length === 5000);
+    assert.match(collector.lines().at(-1) ?? '', /^<30>.* shipped\[\d+\]: 5000$/);
+    await eventually(() => readdirSync(`${lab.dir}/state/log-spools`).length === 0);
   });
 
   it('rotates logs and loses no line that is kept', async () => {

@@ -117,12 +117,12 @@ describe('log files', () => {
   const open = (maxBytes: number, maxFiles: number) =>
     new LogFile(
       { clock: systemClock, stamper: new Stamper(() => Date.now()) },
-      { path, maxBytes, maxFiles },
+      { path, maxBytes, maxFiles, encode: encodeRecord },
     );
   const read = async (options: Partial<LogOptions> = {}, writer?: LogFile) => {
     const lines: LogLine[] = [];
     const all = { stdout: true, stderr: true, follow: false, ...options };
-    for await (const line of readLog(path, writer, all)) lines.push(line);
+    for await (const line of readLog({ path }, writer, all)) lines.push(line);
     return lines.map(({ data }) => data.toString());
   };
 
@@ -189,7 +189,7 @@ describe('log files', () => {
     let now = 1_700_000_000_000;
     const log = new LogFile(
       { clock: systemClock, stamper: new Stamper(() => now) },
-      { path, maxBytes: 1e6, maxFiles: 1 },
+      { path, maxBytes: 1e6, maxFiles: 1, encode: encodeRecord },
     );
     for (let index = 0; index < 5; index++, now += 1000) {
       log.append('stdout', Buffer.from(`${index}\n`));

@@ -97,7 +97,7 @@ function hostConfig(task: Task, spec: ContainerSpec, scope: TemplateScope): Host
     ...(spec.pidsLimit ? { PidsLimit: spec.pidsLimit } : {}),
     ...(spec.oomScoreAdj ? { OomScoreAdj: spec.oomScoreAdj } : {}),
     ...resources(task),
-    ...(task.logDriver?.name
+    ...(task.logDriver
       ? { LogConfig: { Type: task.logDriver.name, Config: { ...task.logDriver.options } } }
       : {}),
   };

@@ -84,7 +84,7 @@ async function resume(
   const { exits, health, starter, table, volumes } = components;
   volumes.adopt(volumesOf(entry.record), entry.id);
   const io = starter.io(entry.record);
-  const log = starter.openLog(entry.record);
+  const log = await starter.openLog(entry.record);
   starter.connect(entry, io, log, { fresh: false });
   starter.connectInput(entry, io);
   // containerd reports no PID for an unresponsive shim.
@@ -108,7 +108,7 @@ async function settle(
   if (isActive(entry.record)) {
     const ended = task?.status === 'stopped' ? await runtime.tasks.wait(entry.id) : undefined;
     const io = starter.io(entry.record);
-    const log = starter.openLog(entry.record);
+    const log = await starter.openLog(entry.record);
     // The FIFOs do not survive a reboot.
     const isSameBoot = io.exist();
     if (isSameBoot) starter.connect(entry, io, log, { fresh: false });

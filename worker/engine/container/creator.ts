@@ -16,6 +16,8 @@ import { containerSecurity } from '../../runtime/oci/security.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
+import type { ContainerLogs } from '../logs/container-logs.ts';
+import { resolveLogConfig } from '../logs/settings.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
@@ -39,6 +41,7 @@ export interface CreatorComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly logs: ContainerLogs;
   readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
   readonly table: ContainerTable;
@@ -123,7 +126,14 @@ export class Creator {
     try {
       const image = await this.#image(body.Image, options.platform);
       const { host, warnings } = withoutUnsupported(body.HostConfig ?? {}, runtime.features);
-      const possible = { ...body, HostConfig: host };
+      const log = resolveLogConfig(host, this.#parts.logs.defaults, {
+        isTask: options.task !== undefined,
+        labels: { ...image.config.config?.Labels, ...body.Labels },
+      });
+      warnings.push(...log.warnings);
+      // The agent has no client to show warnings to.
+      if (options.task) for (const warning of log.warnings) logger.warn({ name }, warning);
+      const possible = { ...body, HostConfig: { ...host, LogConfig: log.LogConfig } };
       const record = await this.#prepare({ ...wanted, body: possible, image }, undo);
       await table.add(new ContainerEntry(record, { isUntried: true }));
       events.container('create', record);

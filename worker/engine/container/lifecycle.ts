@@ -11,6 +11,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { signalNumber } from '../../runtime/signals.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
+import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import type { Volumes } from '../volume/volumes.ts';
@@ -36,6 +37,7 @@ export interface LifecycleComponents {
   readonly runtime: Runtime;
   readonly netdriver: NetDriverApi;
   readonly table: ContainerTable;
+  readonly logs: ContainerLogs;
   readonly starter: Starter;
   readonly sandboxes: Sandboxes;
   readonly exits: ExitHandler;
@@ -350,6 +352,7 @@ export class Lifecycle {
       rm(join(this.#init.ioDir, id), { recursive: true, force: true }),
     ]);
     await table.delete(entry);
+    await this.#parts.logs.release(entry.record);
     if (volumes) await this.#removeAnonymousVolumes(entry);
     events.container('destroy', entry.record);
     entry.notifyRemoval();

@@ -5,8 +5,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { SandboxInfo } from '../../../netdriver/index.ts';
 import { callMessage, isInterrupted } from '../../runtime/containerd/errors.ts';
-import { LogFile } from '../../runtime/io/log-file.ts';
-import { Stamper } from '../../runtime/io/log-format.ts';
+import type { LogFile } from '../../runtime/io/log-file.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
 import { cgroupDirectory, cgroupParent, cgroupsPath } from '../../runtime/oci/cgroups-path.ts';
 import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
@@ -14,7 +13,7 @@ import { buildSpec } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
-import { logSettings } from '../logs/drivers.ts';
+import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import type { Volumes } from '../volume/volumes.ts';
@@ -30,6 +29,7 @@ import type { ContainerTable } from './table.ts';
 export interface StarterComponents {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly logs: ContainerLogs;
   readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
   readonly sandboxes: Sandboxes;
@@ -61,17 +61,11 @@ export interface Started {
 export class Starter {
   readonly #parts: StarterComponents;
   readonly #init: StarterInit;
-  readonly #stamper: Stamper;
   readonly #accounts = new Accounts();
 
   constructor(components: StarterComponents, init: StarterInit) {
     this.#parts = components;
     this.#init = init;
-    this.#stamper = new Stamper(() => components.clock.now());
-  }
-
-  logPath(id: string): string {
-    return join(this.#init.containersDir, id, 'container.log');
   }
 
   /** The container's cgroup path, relative to the root of each hierarchy. */
@@ -155,7 +149,7 @@ export class Starter {
       undo.push(() => io.remove());
       const labels = { ...this.#init.labels };
       await Promise.all([io.create(), runtime.tasks.define(record.id, spec, labels, ociRuntime)]);
-      const log = this.openLog(record);
+      const log = await this.openLog(record);
       undo.push(() => log?.close());
       this.connect(entry, io, log, { fresh: true });
       const terminal = record.config.Tty ?? false;
@@ -182,12 +176,8 @@ export class Starter {
     });
   }
 
-  openLog(record: ContainerRecord): LogFile | undefined {
-    const settings = logSettings(record.hostConfig);
-    if (!settings) return undefined;
-    const path = this.logPath(record.id);
-    const { clock } = this.#parts;
-    return new LogFile({ clock, stamper: this.#stamper }, { path, ...settings });
+  openLog(record: ContainerRecord): Promise<LogFile | undefined> {
+    return this.#parts.logs.open(record);
   }
 
   /** Connects the output to the log and to attached clients. */
@@ -213,7 +203,7 @@ export class Starter {
 function logSink(log: LogFile) {
   return {
     accept: (stream: 'stdout' | 'stderr', chunk: Buffer) => log.append(stream, chunk),
-    drained: () => log.drained(),
+    drained: () => log.writable(),
     finish: () => {},
   };
 }

@@ -4,11 +4,11 @@ import {
   checkHostname,
   checkSysctls,
 } from '../../../common/docker/container-names.ts';
+import { logAttributes, SAMPLE_SOURCE } from '../../../common/docker/logs/attributes.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { isSlice } from '../../runtime/oci/cgroups-path.ts';
 import { signalNumber } from '../../runtime/signals.ts';
-import { logDetails } from '../logs/details.ts';
-import { checkLogOptions, logSettings } from '../logs/drivers.ts';
+import { logSettings } from '../logs/settings.ts';
 import { checkNetworkMode, portBindings, sandboxMode } from '../network/plan.ts';
 import type { ContainerConfig, HostConfig } from '../types.ts';
 import { checkBlockLimits } from './block-limits.ts';
@@ -48,8 +48,7 @@ export function validate(config: ContainerConfig, host: HostConfig, machine: Mac
   checkNetworkMode(config, host);
   portBindings(config, host);
   if (logSettings(host)) {
-    checkLogOptions(host);
-    logDetails({ config, hostConfig: host, id: '', imageId: '', name: '' });
+    logAttributes(host.LogConfig?.Config ?? {}, { ...SAMPLE_SOURCE, labels: config.Labels ?? {} });
   }
   for (const { Name, Soft, Hard } of host.Ulimits ?? []) {
     if (Hard !== -1 && (Soft > Hard || Soft === -1)) {

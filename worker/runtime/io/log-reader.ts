@@ -3,8 +3,8 @@ import { promisify } from 'node:util';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import type { LogFile } from './log-file.ts';
-import type { LogLine } from './log-format.ts';
-import { decodeRecord, formatNanos, type LogStream, streamOfRecord } from './log-format.ts';
+import { decodeRecord, formatNanos, type LogLine } from './log-format.ts';
+import { decompressed, isCompressed, type LogPaths, logFiles } from './log-rotation.ts';
 
 export interface LogOptions {
   readonly stdout: boolean;
@@ -15,6 +15,8 @@ export interface LogOptions {
   /** Milliseconds since the epoch. */
   readonly since?: number;
   readonly until?: number;
+  /** In a spool: start behind the line with this sequence number. */
+  readonly after?: number;
   readonly signal?: AbortSignal;
 }
 
@@ -24,33 +26,43 @@ const LINE_FEED = 0x0a;
 const readAt = promisify(read);
 
 /**
- * Reads a container's log files at `path`, oldest first. `writer` is the open log of a running
- * container: then what is being written is waited for, and `follow` goes on until it is closed.
+ * Reads a container's log files, oldest first. `writer` is the open log of a running container:
+ * then what is being written is waited for, and `follow` goes on until it is closed.
  */
 export async function* readLog(
-  path: string,
+  paths: LogPaths,
   writer: LogFile | undefined,
   options: LogOptions,
 ): AsyncGenerator<LogLine> {
+  for await (const lines of readLogBatches(paths, writer, options)) {
+    for (const line of lines) yield line;
+  }
+}
+
+/** `readLog`, with the lines of each read together. */
+export async function* readLogBatches(
+  paths: LogPaths,
+  writer: LogFile | undefined,
+  options: LogOptions,
+): AsyncGenerator<LogLine[]> {
   await writer?.drained();
-  const log = new Log(path, writer);
-  const wanted = streamsOf(options);
+  const log = new Log(paths, writer);
   const since = options.since === undefined ? '' : formatNanos(options.since);
   const until = options.until === undefined ? '~' : formatNanos(options.until);
-  let place = await startOf(log, options.tail, wanted);
+  let place = await startOf(log, options);
   while (place) {
     try {
-      for await (const record of recordsFrom(place, writer, options)) {
-        const line = decodeRecord(record);
-        if (!line || !wanted.has(line.stream) || line.time < since) continue;
-        if (line.time > until) return;
-        yield line;
+      for await (const all of linesFrom(place, writer, options)) {
+        const lines = all.filter((line) => options[line.stream] && line.time >= since);
+        const end = lines.findIndex((line) => line.time > until);
+        yield end < 0 ? lines : lines.slice(0, end);
+        if (end >= 0) return;
       }
     } finally {
       closeSync(place.fd);
     }
     if (options.signal?.aborted) return;
-    place = log.next(place.generation);
+    place = await log.from(place.generation + 1);
   }
 }
 
@@ -62,41 +74,41 @@ interface Place {
   readonly generation: number;
 }
 
-function streamsOf(options: LogOptions): Set<LogStream> {
-  const streams = new Set<LogStream>();
-  if (options.stdout) streams.add('stdout');
-  if (options.stderr) streams.add('stderr');
-  return streams;
+/** Sees lines from the newest backwards, and tells where reading starts once it knows. */
+type StartTest = (line: LogLine) => 'before' | 'behind' | undefined;
+
+function startTest(options: LogOptions): StartTest | undefined {
+  const { after, tail } = options;
+  if (after !== undefined) return ({ sequence = 0 }) => (sequence <= after ? 'behind' : undefined);
+  if (tail === undefined) return undefined;
+  if (tail === 0) return () => 'behind';
+  let missing = tail;
+  return ({ stream }) => (options[stream] && --missing === 0 ? 'before' : undefined);
 }
 
-/** Where to begin: the oldest file, or as far from the end as the tail's lines go. */
-async function startOf(
-  log: Log,
-  tail: number | undefined,
-  wanted: ReadonlySet<LogStream>,
-): Promise<Place | undefined> {
-  let missing = tail ?? Number.POSITIVE_INFINITY;
-  let found: Place | undefined;
-  for (let generation = log.current(); ; generation--) {
-    const fd = log.open(generation);
-    // The log is shorter than the tail: all of the oldest file.
-    if (fd === undefined) return found;
-    if (found) closeSync(found.fd);
-    found = { fd, offset: 0, generation };
-    if (tail === undefined) continue;
-    const place = await offsetFromEnd(fd, missing, wanted);
-    if (place.missing === 0) return { ...found, offset: place.offset };
-    missing = place.missing;
+async function startOf(log: Log, options: LogOptions): Promise<Place | undefined> {
+  const test = startTest(options);
+  for (let generation = log.current(); test && generation >= log.oldest(); generation--) {
+    const fd = await log.open(generation);
+    if (fd === undefined) break;
+    let offset: number | undefined;
+    try {
+      offset = await searchBackwards(fd, test);
+    } finally {
+      if (offset === undefined) closeSync(fd);
+    }
+    if (offset !== undefined) return { fd, offset, generation };
   }
+  return log.from(log.oldest());
 }
 
-/** The files of one log by generation. A name is looked up and opened in one step. */
+/** The files of one log by generation. */
 class Log {
-  readonly #path: string;
+  readonly #paths: LogPaths;
   readonly #writer: LogFile | undefined;
 
-  constructor(path: string, writer: LogFile | undefined) {
-    this.#path = path;
+  constructor(paths: LogPaths, writer: LogFile | undefined) {
+    this.#paths = paths;
     this.#writer = writer;
   }
 
@@ -104,73 +116,70 @@ class Log {
     return this.#writer?.generation ?? 0;
   }
 
-  open(generation: number): number | undefined {
-    const age = this.current() - generation;
+  oldest(): number {
+    return this.current() - Math.max(0, logFiles(this.#paths).length - 1);
+  }
+
+  /** The name is looked up and opened in one step, with no rotation between. */
+  async open(generation: number): Promise<number | undefined> {
+    const name = logFiles(this.#paths)[this.current() - generation];
+    if (name === undefined) return undefined;
     try {
-      return openSync(age === 0 ? this.#path : `${this.#path}.${age}`, 'r');
+      const fd = openSync(name, 'r');
+      return isCompressed(name) ? await decompressed(fd, name) : fd;
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return undefined;
       throw error;
     }
   }
 
-  /** Rotation may have removed the files that would have come next. */
-  next(generation: number): Place | undefined {
-    for (let next = generation + 1; next <= this.current(); next++) {
-      const fd = this.open(next);
-      if (fd !== undefined) return { fd, offset: 0, generation: next };
+  /** The start of that generation or, if rotation has removed it, of the oldest one left. */
+  async from(wanted: number): Promise<Place | undefined> {
+    const first = Math.max(wanted, this.oldest());
+    for (let generation = first; generation <= this.current(); generation++) {
+      const fd = await this.open(generation);
+      if (fd !== undefined) return { fd, offset: 0, generation };
     }
     return undefined;
   }
 }
 
-/** Looks backwards for `count` records of the wanted streams. */
-async function offsetFromEnd(
-  fd: number,
-  count: number,
-  wanted: ReadonlySet<LogStream>,
-): Promise<{ offset: number; missing: number }> {
-  let { size: end } = fstatSync(fd);
-  let missing = count;
-  if (missing === 0) return { offset: end, missing };
+/** The offset at which `test` starts the reading, if that is in this file. */
+async function searchBackwards(fd: number, test: StartTest): Promise<number | undefined> {
   let carry: Buffer = Buffer.alloc(0);
-  while (end > 0) {
+  for (let { size: end } = fstatSync(fd); end > 0; end -= CHUNK_BYTES) {
     const start = Math.max(0, end - CHUNK_BYTES);
     const chunk = Buffer.alloc(end - start);
     await readAt(fd, chunk, 0, chunk.length, start);
     const text = Buffer.concat([chunk, carry]);
-    let lineEnd = text.length;
-    for (;;) {
-      // The line feed before the record that ends at `lineEnd`.
-      const before = lineEnd < 2 ? -1 : text.lastIndexOf(LINE_FEED, lineEnd - 2);
-      if (before < 0) break;
-      const stream = streamOfRecord(text.subarray(before + 1, lineEnd));
-      if (stream && wanted.has(stream) && --missing === 0) {
-        return { offset: start + before + 1, missing };
-      }
-      lineEnd = before + 1;
+    // Bytes behind the last line feed belong to a record that is still being written.
+    let lineEnd = text.lastIndexOf(LINE_FEED) + 1;
+    while (lineEnd > 0) {
+      const lineStart = lineEnd < 2 ? 0 : text.lastIndexOf(LINE_FEED, lineEnd - 2) + 1;
+      if (lineStart === 0 && start > 0) break;
+      const line = decodeRecord(text.subarray(lineStart, lineEnd - 1));
+      const where = line && test(line);
+      if (where) return start + (where === 'before' ? lineStart : lineEnd);
+      lineEnd = lineStart;
     }
     carry = text.subarray(0, lineEnd);
-    end = start;
   }
-  const stream = streamOfRecord(carry);
-  if (stream && wanted.has(stream)) missing--;
-  return { offset: 0, missing };
+  return undefined;
 }
 
-/** Whole records without their line feeds, up to the end of a file that nobody writes any more. */
-async function* recordsFrom(
+/** The lines of each read, up to the end of a file that is no longer written. */
+async function* linesFrom(
   { fd, generation, offset }: Place,
   writer: LogFile | undefined,
   options: LogOptions,
-): AsyncGenerator<Buffer> {
+): AsyncGenerator<LogLine[]> {
   let at = offset;
   let rest: Buffer = Buffer.alloc(0);
+  const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
   for (;;) {
     // Asked before the read: what is written after it is seen as a change.
     const live = options.follow && writer && !writer.closed && writer.generation === generation;
     const changed = live ? writer.changed() : undefined;
-    const chunk = Buffer.alloc(CHUNK_BYTES);
     const { bytesRead } = await readAt(fd, chunk, 0, CHUNK_BYTES, at);
     if (bytesRead === 0) {
       if (!changed || options.signal?.aborted) return;
@@ -180,11 +189,14 @@ async function* recordsFrom(
     }
     at += bytesRead;
     const text = Buffer.concat([rest, chunk.subarray(0, bytesRead)]);
+    const lines: LogLine[] = [];
     let start = 0;
     for (let end = text.indexOf(LINE_FEED); end >= 0; end = text.indexOf(LINE_FEED, start)) {
-      yield text.subarray(start, end);
+      const line = decodeRecord(text.subarray(start, end));
+      if (line) lines.push(line);
       start = end + 1;
     }
     rest = text.subarray(start);
+    yield lines;
   }
 }

@@ -1,0 +1,69 @@
+import { unlessAborted } from '../../../../common/async/abort.ts';
+import { type Clock, sleep } from '../../../../common/async/clock.ts';
+import { endsWithin } from '../../../../common/async/deadline.ts';
+import type { CollectorSettings } from '../../../../common/docker/logs/collector-options.ts';
+import { errorMessage } from '../../../../common/errors.ts';
+import { errorCode } from '../../../../common/system-errors.ts';
+import { connectCollector, type Send } from './connection.ts';
+
+const RETRY_MIN_MS = 100;
+const RETRY_MAX_MS = 5_000;
+const SLOW_MS = 5_000;
+
+/** The connection to one container's collector. It is opened on demand and reopened after a failure. */
+export class Uplink {
+  readonly #clock: Clock;
+  readonly #settings: CollectorSettings;
+  #connection: { readonly send: Promise<Send>; readonly closed: AbortController } | undefined;
+
+  constructor(clock: Clock, settings: CollectorSettings) {
+    this.#clock = clock;
+    this.#settings = settings;
+  }
+
+  /** Retries until the packets are sent, and reports each failure or delay. Rejects only on abort. */
+  async deliver(
+    packets: readonly Buffer[],
+    onProblem: (problem: string) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (let backoffMs = RETRY_MIN_MS; ; backoffMs = Math.min(backoffMs * 2, RETRY_MAX_MS)) {
+      signal.throwIfAborted();
+      const wasOpen = this.#connection !== undefined;
+      try {
+        const sent = (await unlessAborted(this.#connect(), signal))(packets);
+        // Closing a slow connection would only send the same lines again.
+        while (!(await endsWithin(this.#clock, SLOW_MS, sent, signal))) {
+          signal.throwIfAborted();
+          await onProblem('it is not reading');
+        }
+        return;
+      } catch (error) {
+        this.close();
+        signal.throwIfAborted();
+        // Collectors close idle connections, which is no outage.
+        if (wasOpen) continue;
+        await onProblem(errorMessage(error) || (errorCode(error) ?? 'cannot connect'));
+        await sleep(
+          this.#clock,
+          Math.max(this.#settings.retryMs ?? backoffMs, RETRY_MIN_MS),
+          signal,
+        );
+      }
+    }
+  }
+
+  close(): void {
+    this.#connection?.closed.abort();
+    this.#connection = undefined;
+  }
+
+  #connect(): Promise<Send> {
+    if (!this.#connection) {
+      const closed = new AbortController();
+      const send = connectCollector(this.#clock, this.#settings, closed.signal);
+      this.#connection = { closed, send };
+    }
+    return this.#connection.send;
+  }
+}
