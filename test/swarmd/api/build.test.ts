@@ -30,7 +30,7 @@ test('what the command line sends by default is a build without limits', async (
     version: '1',
   });
   const config = {
-    'https://index.docker.io/v1/': { username: 'u' },
+    'https://index.docker.io/v1/': { Username: 'u' },
     'https://index.docker.io/v1/refresh-token': { username: 'token' },
     'host:5000': { password: 'p' },
   };

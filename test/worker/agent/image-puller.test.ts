@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import { decodeAuth, ImagePuller } from '../../../worker/agent/container/image-puller.ts';
+import { ImagePuller } from '../../../worker/agent/container/image-puller.ts';
 import type { ImagesApi } from '../../../worker/engine/types.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { FakeEngine } from './fake-engine.ts';
@@ -51,10 +51,17 @@ test('what the registry said is what the task fails with', async () => {
   await assert.rejects(puller.ensure('secret', '', { signal }), /unauthorized: login first/);
 });
 
-test('credentials come as the header has them', () => {
-  const auth = { username: 'me', password: 'ä?>' };
-  const header = Buffer.from(JSON.stringify(auth)).toString('base64url');
-  assert.deepEqual(decodeAuth(header), auth);
-  assert.equal(decodeAuth(''), undefined);
-  assert.equal(decodeAuth('%%%'), undefined);
+test('a stored login is read whatever the case of its keys', async () => {
+  const given: unknown[] = [];
+  const { puller } = setUp((images) => ({
+    ...images,
+    pull(reference, options) {
+      given.push(options.auth);
+      return images.pull(reference, options);
+    },
+  }));
+  const header = Buffer.from('{"Username":"me","Password":"ä?>"}').toString('base64url');
+  await puller.ensure('app', header, { signal });
+  await puller.ensure('other', '%%%', { signal });
+  assert.deepEqual(given, [{ username: 'me', password: 'ä?>' }, undefined]);
 });

@@ -1,6 +1,7 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
+import { decodeRegistryAuth } from '../../../common/docker/registry-auth.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ImageDetail, ImagesApi, PullState, RegistryAuth } from '../../engine/types.ts';
@@ -44,7 +45,8 @@ export class ImagePuller {
     { onPullState = () => {}, signal }: { signal: AbortSignal; onPullState?: Listener },
   ): Promise<void> {
     const key = `${reference} ${registryAuth}`;
-    const pull = this.#pulls.get(key) ?? this.#begin(key, reference, decodeAuth(registryAuth));
+    const pull =
+      this.#pulls.get(key) ?? this.#begin(key, reference, decodeRegistryAuth(registryAuth));
     pull.listeners.add(onPullState);
     try {
       await unlessAborted(pull.done, signal);
@@ -119,15 +121,5 @@ export class ImagePuller {
 
   #markFresh(reference: string): void {
     this.#freshUntil.set(reference, this.#components.clock.monotonic() + FRESH_MS);
-  }
-}
-
-/** The X-Registry-Auth header: JSON in URL-safe base64. */
-export function decodeAuth(header: string): RegistryAuth | undefined {
-  if (!header) return undefined;
-  try {
-    return JSON.parse(Buffer.from(header, 'base64url').toString('utf8')) as RegistryAuth;
-  } catch {
-    return undefined;
   }
 }
