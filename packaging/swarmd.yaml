@@ -31,6 +31,22 @@
 # registry, as host[:port] or CIDR, that may use unverified TLS or plain HTTP (reload)
 #insecure-registry: ["registry.example:5000", 10.1.0.0/16]
 
+# mirror to try before Docker Hub, or, as REGISTRY=URL, before another registry (reload)
+#registry-mirror: ["https://mirror.example", "ghcr.io=https://mirror.example/ghcr"]
+
+# run docker-credential-NAME for a pull from this registry whose login is missing or refused
+# (reload)
+#credential-helper: {europe-docker.pkg.dev: gcr}
+
+# proxy for plain HTTP registries (default: $HTTP_PROXY) (reload)
+#http-proxy: http://proxy.example:3128
+
+# proxy for HTTPS registries (default: $HTTPS_PROXY) (reload)
+#https-proxy: http://proxy.example:3128
+
+# domain, address or CIDR to reach without the proxy (default: $NO_PROXY) (reload)
+#no-proxy: [registry.example, 10.0.0.0/8]
+
 # set an engine label on this node (reload)
 #label: {rack: a12, disk: ssd}
 

@@ -43,6 +43,7 @@ import {
 import { logDefaults } from './options/log-defaults.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
+import { registrySettings } from './options/registry-options.ts';
 import { TurnQueue } from './turn-queue.ts';
 
 export interface DaemonComponents {
@@ -139,7 +140,7 @@ export class Daemon implements Startable {
         cgroupParent,
         logDefaults: logDefaults(this.#options),
         ociRuntimes,
-        insecureRegistries: this.#options.insecureRegistry,
+        registries: registrySettings(this.#options, process.env),
         ...(containerd ? { containerdAddress: containerd } : {}),
       },
     );
@@ -201,7 +202,7 @@ export class Daemon implements Startable {
     this.#options = running;
     this.#logger.level = running.logLevel;
     this.#engine?.setLogDefaults(logDefaults(running));
-    this.#engine?.setInsecureRegistries(running.insecureRegistry);
+    this.#engine?.setRegistries(registrySettings(running, process.env));
     this.#systemInfo = await systemInfoWith(running);
     this.#node?.refreshDescription();
     this.#logger.info({ changed: taken.join(', ') || 'nothing' }, 'configuration reloaded');
@@ -235,6 +236,7 @@ export class Daemon implements Startable {
 }
 
 function systemInfoWith(options: DaemonOptions): Promise<MachineInfo> {
+  const { mirrors, proxy } = registrySettings(options, process.env);
   return readSystemInfo({
     stateDir: options.stateDir,
     labels: options.label,
@@ -242,6 +244,8 @@ function systemInfoWith(options: DaemonOptions): Promise<MachineInfo> {
     ociRuntimes: ociRuntimesOf(options),
     genericResources: options.nodeGenericResource,
     insecureRegistries: [...LOOPBACK_NETWORKS, ...options.insecureRegistry],
+    registryMirrors: mirrors.map(({ registry, url }) => ({ registry, url: url.href })),
+    proxy,
   });
 }
 

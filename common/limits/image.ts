@@ -20,9 +20,16 @@ export const IMAGE_LIMITS = {
   },
   history: { subject: 'history entries of an image', max: 10_000 },
   indexEntries: { subject: 'entries of an index, or images in an archive', max: 10_000 },
-  indexDepth: { subject: 'nesting of indexes in an archive', max: 8, unit: 'levels' },
+  indexDepth: { subject: 'nesting of indexes', max: 8, unit: 'levels' },
+  indexCandidates: { subject: 'index entries that a pull reads to find its platform', max: 64 },
+  layerUrls: { subject: 'URLs of a foreign layer that are tried', max: 8 },
+  redirects: { subject: 'redirects of one request to a registry', max: 10 },
   name: { subject: 'repository name', max: 255, unit: 'characters' },
-  registryReply: { subject: 'token or error reply of a registry', max: MIB, unit: 'bytes' },
+  registryReply: {
+    subject: 'token or error reply of a registry, or output of a credential helper',
+    max: MIB,
+    unit: 'bytes',
+  },
   changes: { subject: '`--change` instructions of a commit or import', max: 256 },
   change: {
     subject: 'one such instruction, or the message or author',

@@ -29,7 +29,7 @@ export async function pullImage(
   image: Reference,
   options: PullOptions,
 ): Promise<void> {
-  const auth = await registryAuth(repositoryOf(image), context.env);
+  const auth = await registryAuth(repositoryOf(image), context);
   const api = await apiFor(context, options.constraint);
   const answer = await api.stream('POST', '/images/create', {
     query: {

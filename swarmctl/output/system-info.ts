@@ -42,7 +42,9 @@ export interface SystemInfo {
   readonly Labels?: readonly string[] | null;
   readonly ExperimentalBuild: boolean;
   readonly RegistryConfig?: {
-    readonly IndexConfigs?: Readonly<Record<string, { readonly Secure: boolean }>> | null;
+    readonly IndexConfigs?: Readonly<
+      Record<string, { readonly Secure: boolean; readonly Mirrors?: readonly string[] | null }>
+    > | null;
     readonly InsecureRegistryCIDRs?: readonly string[] | null;
   } | null;
   readonly LiveRestoreEnabled: boolean;
@@ -129,8 +131,15 @@ function machineLines(info: SystemInfo): string[] {
     ...list('Labels:', info.Labels),
     `Experimental: ${info.ExperimentalBuild}`,
     ...list('Insecure Registries:', insecureRegistries(info)),
+    ...list('Registry Mirrors:', mirrors(info)),
     `Live Restore Enabled: ${info.LiveRestoreEnabled}`,
   ];
+}
+
+function mirrors({ RegistryConfig: config }: SystemInfo): string[] {
+  return Object.entries(config?.IndexConfigs ?? {}).flatMap(([registry, { Mirrors }]) =>
+    (Mirrors ?? []).map((url) => (registry === 'docker.io' ? url : `${registry}=${url}`)),
+  );
 }
 
 function insecureRegistries({ RegistryConfig: config }: SystemInfo): string[] {

@@ -20,7 +20,7 @@ export async function pinImage(
   if (!container || !resolve || container.Image.includes('@')) return spec;
   try {
     const path = `/distribution/${container.Image}/json`;
-    const headers = { 'X-Registry-Auth': await registryAuth(container.Image, context.env) };
+    const headers = { 'X-Registry-Auth': await registryAuth(container.Image, context) };
     const answer = await context.api.get<Distribution>(path, {}, headers);
     const { Descriptor, Platforms = [] } = answer;
     const image = `${withTag(container.Image)}@${Descriptor.digest}`;
@@ -60,5 +60,5 @@ export async function authHeaders(
 ): Promise<Record<string, string>> {
   const image = spec.TaskTemplate.ContainerSpec?.Image;
   if (!flags.withRegistryAuth || !image) return {};
-  return { 'X-Registry-Auth': await registryAuth(image, context.env) };
+  return { 'X-Registry-Auth': await registryAuth(image, context) };
 }

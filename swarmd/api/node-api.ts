@@ -1,3 +1,4 @@
+import type { ProxySettings } from '../../common/net/proxy.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { ClusterSpec, NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
@@ -95,6 +96,9 @@ export interface SystemInfo {
   readonly genericResources: readonly GenericResource[];
   /** `host[:port]` or CIDR. */
   readonly insecureRegistries: readonly string[];
+  readonly registryMirrors: readonly { readonly registry: string; readonly url: string }[];
+  /** Its URLs may contain passwords. */
+  readonly proxy: ProxySettings;
 }
 
 /**

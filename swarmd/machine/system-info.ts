@@ -33,6 +33,8 @@ export async function readSystemInfo(init: {
   genericResources: readonly string[];
   insecureRegistries: readonly string[];
   logDriver?: string;
+  registryMirrors: SystemInfo['registryMirrors'];
+  proxy: SystemInfo['proxy'];
 }): Promise<MachineInfo> {
   const os = osRelease();
   return {
@@ -56,6 +58,8 @@ export async function readSystemInfo(init: {
     ociRuntimes: init.ociRuntimes,
     genericResources: parseGenericResources(init.genericResources),
     insecureRegistries: init.insecureRegistries,
+    registryMirrors: init.registryMirrors,
+    proxy: init.proxy,
   };
 }
 

@@ -38,6 +38,8 @@ export class DaemonOption extends Option {
     super(flags, description);
     const { value, isList = false, isLive = false, check, separator } = init;
     const normalize = init.normalize ?? normalizerOf(flags);
+    // Commander would read --no-proxy as the negation of --proxy.
+    this.negate = false;
     this.isList = isList;
     this.isLive = isLive;
     this.example = init.example ?? String(value ?? '');

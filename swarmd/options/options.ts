@@ -6,9 +6,10 @@ import { OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
+import { type RegistryOptions, registryOptions } from './registry-options.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
-export interface DaemonOptions {
+export interface DaemonOptions extends RegistryOptions {
   readonly stateDir: string;
   readonly runDir: string;
   /** unix:///path, tcp://host:port or fd://; the first is for `swarmctl`. */
@@ -17,7 +18,6 @@ export interface DaemonOptions {
   readonly group?: string;
   /** Socket of a containerd that runs already; without it swarmd starts one of its own. */
   readonly containerd?: string;
-  readonly insecureRegistry: readonly string[];
   readonly label: readonly string[];
   /** `kind=value`, checked. */
   readonly nodeGenericResource: readonly string[];
@@ -104,6 +104,7 @@ export const daemonOptions: readonly DaemonOption[] = [
       example: '["registry.example:5000", 10.1.0.0/16]',
     },
   ),
+  ...registryOptions,
   new DaemonOption('--label <key=value>', 'set an engine label on this node', {
     isList: true,
     isLive: true,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { after, describe, test } from 'node:test';
 import { canonicalName, familiarReference } from '../../common/docker/image-reference.ts';
 import { parseImage } from '../../swarmctl/images/reference.ts';
@@ -50,6 +51,7 @@ describe('names of images', () => {
 describe('registry logins', () => {
   const dir = mkdtempSync(join(tmpdir(), 'auth-'));
   after(() => rmSync(dir, { recursive: true }));
+  const err = new PassThrough();
   const basic = (pair: string) => ({ auth: Buffer.from(pair).toString('base64') });
 
   async function loginFor(image: string, config: object | string, path = ''): Promise<unknown> {
@@ -57,7 +59,7 @@ describe('registry logins', () => {
     const text = typeof config === 'string' ? config : JSON.stringify(config);
     writeFileSync(join(folder, 'config.json'), text);
     const env = { DOCKER_CONFIG: folder, PATH: `${path}:${process.env['PATH']}` };
-    const header = await registryAuth(image, env);
+    const header = await registryAuth(image, { env, err });
     assert.match(header, /^[\w-]+$/, 'base 64 for headers');
     return JSON.parse(Buffer.from(header, 'base64url').toString());
   }
@@ -65,7 +67,10 @@ describe('registry logins', () => {
   test('none', async () => {
     assert.deepEqual(await loginFor('alpine', {}), {});
     assert.deepEqual(await loginFor('alpine', { auths: { 'quay.io': basic('u:p') } }), {});
-    assert.equal(await registryAuth('alpine', { DOCKER_CONFIG: '/nonexistent' }), 'e30');
+    assert.equal(
+      await registryAuth('alpine', { env: { DOCKER_CONFIG: '/nonexistent' }, err }),
+      'e30',
+    );
   });
 
   test('of Docker Hub, by its old address', async () => {
@@ -105,9 +110,11 @@ describe('registry logins', () => {
     const gone = { auths, credsStore: 'not-installed' };
     const fromFile = { username: 'u', password: 'p', serveraddress: 'quay.io' };
     assert.deepEqual(await loginFor('quay.io/a', gone, bin), fromFile);
+    assert.match(String(err.read()), /^WARNING: docker-credential-not-installed is not installed/);
   });
 
   test('a file that is broken', async () => {
-    await assert.rejects(loginFor('alpine', 'nonsense'), /config\.json is not valid JSON/);
+    assert.deepEqual(await loginFor('alpine', 'nonsense'), {});
+    assert.match(String(err.read()), /^WARNING: .*config\.json/);
   });
 });

@@ -5,6 +5,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { Members } from '../runtime/exchange/members.ts';
+import type { RegistryHostInit } from '../runtime/image/registry-host.ts';
 import { OciRuntimes } from '../runtime/oci/runtimes.ts';
 import { Runtime } from '../runtime/runtime.ts';
 import { Archives } from './archive/archives.ts';
@@ -58,8 +59,7 @@ export interface EngineInit extends Pick<ContainerLogsInit, 'journalSocket' | 'l
   readonly cgroupParent?: string;
   /** Without it, runc alone. */
   readonly ociRuntimes?: OciRuntimes;
-  /** `host[:port]` or a CIDR: reached without verified TLS, as those of this machine always are. */
-  readonly insecureRegistries?: readonly string[];
+  readonly registries?: RegistryHostInit;
 }
 
 export type EngineParts = ReturnType<typeof assemble>;

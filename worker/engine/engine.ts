@@ -8,6 +8,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { isSlice } from '../runtime/oci/cgroups-path.ts';
+import type { RegistryHostInit } from '../runtime/image/registry-host.ts';
 import { unmountBelow } from '../runtime/rootfs.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Change, containerChanges } from './archive/changes.ts';
@@ -118,8 +119,8 @@ export class Engine implements EngineApi {
   }
 
   /** From the next pull, push or login on. */
-  setInsecureRegistries(registries: readonly string[]): void {
-    this.runtime.registries.insecureRegistries = registries;
+  setRegistries(registries: RegistryHostInit): void {
+    Object.assign(this.runtime.registries, registries);
   }
 
   setSwarmAttacher(attacher: SwarmAttacher | undefined): void {

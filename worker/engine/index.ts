@@ -1,7 +1,13 @@
 export type { Members } from '../runtime/exchange/members.ts';
 export { trackersOf as nodeOrder } from '../runtime/exchange/proof.ts';
+export { isBuiltFor, platformText } from '../runtime/image/platform.ts';
 export { familiarNames, idIn } from '../runtime/image/reference.ts';
-export { LOOPBACK_NETWORKS, registryDomain } from '../runtime/image/registry-host.ts';
+export {
+  LOOPBACK_NETWORKS,
+  type Mirror,
+  type RegistryHostInit,
+  registryDomain,
+} from '../runtime/image/registry-host.ts';
 export { OciRuntimes } from '../runtime/oci/runtimes.ts';
 export type { EngineComponents, EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';

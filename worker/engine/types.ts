@@ -14,7 +14,14 @@ import type { ProcessTable } from './container/process-table.ts';
 import type { ImagesApi } from './image/types.ts';
 
 export type * from '../runtime/config-types.ts';
-export type { Progress, ProgressMessage, PullState, RegistryAuth } from '../runtime/image/types.ts';
+export type {
+  Descriptor,
+  Platform,
+  Progress,
+  ProgressMessage,
+  PullState,
+  RegistryAuth,
+} from '../runtime/image/types.ts';
 export type { LogLine } from '../runtime/io/log-format.ts';
 export type { LogOptions } from '../runtime/io/log-reader.ts';
 export type * from './build/types.ts';

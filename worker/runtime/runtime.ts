@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Mutex } from '../../common/async/semaphore.ts';
@@ -22,7 +23,7 @@ import type { Members } from './exchange/members.ts';
 import { hostFeatures } from './host.ts';
 import { Assembler } from './image/assemble.ts';
 import { ContentStore } from './image/content.ts';
-import { hostPlatform } from './image/platform.ts';
+import { hostPlatform, withCpuVariant } from './image/platform.ts';
 import { Puller } from './image/pull.ts';
 import { Pusher } from './image/push.ts';
 import type { RegistryHostInit } from './image/registry-host.ts';
@@ -53,23 +54,22 @@ export interface RuntimeInit {
   readonly containerdAddress?: string;
   readonly containerdBinary?: string;
   readonly snapshotter?: string;
-  /** As in `RegistryHostInit`; those of this machine always are. */
-  readonly insecureRegistries?: readonly string[];
+  readonly registries?: RegistryHostInit;
 }
 
 /** Everything that containerd does for us, wired up. */
 export class Runtime implements Startable {
   readonly snapshotter: string;
   readonly platform: Platform;
+  /** `platform` with the highest variant that the CPU runs, for choosing among an index's images. */
+  readonly cpuPlatform: Platform;
   readonly client: ContainerdClient;
   readonly content: ContentStore;
   readonly images: ImageStore;
   readonly unpacker: Unpacker;
   readonly assembler: Assembler;
-  /** Read at each use: the list of them can be replaced. */
-  readonly registries: Pick<RegistryHostInit, 'certificatesDir'> & {
-    insecureRegistries: readonly string[];
-  };
+  /** Read at each use, so that a reload can change its fields. */
+  readonly registries: RegistryHostInit;
   readonly puller: Puller;
   readonly pusher: Pusher;
   /** Undefined where no other node is to be asked. */
@@ -92,6 +92,7 @@ export class Runtime implements Startable {
     this.#components = components;
     this.snapshotter = init.snapshotter ?? 'overlayfs';
     this.platform = hostPlatform(process.arch);
+    this.cpuPlatform = withCpuVariant(this.platform, readFileSync('/proc/cpuinfo', 'latin1'));
     const { clock } = components;
     this.apparmor = new AppArmor(components);
     if (!init.containerdAddress) {
@@ -104,13 +105,13 @@ export class Runtime implements Startable {
     const client = new ContainerdClient({ clock }, { address, namespace: NAMESPACE });
     const content = new ContentStore({ client });
     const images = new ImageStore({ client, content });
-    const unpacker = new Unpacker({ client, snapshotter });
+    const unpacker = new Unpacker({ client, content, snapshotter });
     this.client = client;
     this.content = content;
     this.images = images;
     this.unpacker = unpacker;
     this.assembler = new Assembler({ content, images, unpacker, snapshotter });
-    this.registries = { insecureRegistries: init.insecureRegistries ?? [] };
+    this.registries = { insecureRegistries: [], ...init.registries };
     const { members } = components;
     this.exchange = members && new Exchange({ ...components, members, client, content, images });
     this.puller = new Puller(

@@ -74,7 +74,7 @@ async function build(context: Context, directory: string, flags: BuildFlags): Pr
     extrahosts: flags.addHost,
     q: flags.quiet ? 1 : undefined,
   };
-  const headers = { 'X-Registry-Config': await registryConfig(context.env) };
+  const headers = { 'X-Registry-Config': await registryConfig(context) };
   const answer = await context.api.upload('POST', '/build', tar, query, headers);
   await showProgress(answer, progressTarget(context));
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { canonicalName, repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
+import { platformQuery } from '../../images/platform.ts';
 import { CONSTRAINT_HELP, pullImage } from '../../images/pull.ts';
 import { imagePath, parseImage } from '../../images/reference.ts';
 import { registryAuth } from '../../images/registry-auth.ts';
@@ -55,21 +56,28 @@ function addPush(parent: Command, context: Context): void {
     .command('push')
     .description('Push an image to a registry')
     .argument('<name[:tag]>')
+    .option('--platform <os/arch>', 'fail unless the image is for this platform')
     .option('-a, --all-tags', 'push every tag of the repository')
     .option('-q, --quiet', 'do not print progress')
-    .action(async (name: string, flags: { allTags?: boolean; quiet?: boolean }) => {
-      const image = parseImage(name);
-      if (image.digest) throw new CliError('cannot push a digest reference');
-      if (flags.allTags && image.tag)
-        throw new CliError('--all-tags requires an image name without a tag');
-      if (!image.tag && !flags.allTags && !flags.quiet) print(context, 'Using default tag: latest');
-      const answer = await context.api.stream('POST', imagePath(repositoryOf(image), 'push'), {
-        query: { tag: flags.allTags ? undefined : versionOf(image) },
-        headers: { 'X-Registry-Auth': await registryAuth(name, context.env) },
-      });
-      await showProgress(answer, flags.quiet ? undefined : progressTarget(context));
-      if (flags.quiet) print(context, flags.allTags ? repositoryOf(image) : canonicalName(image));
-    });
+    .action(
+      async (name: string, flags: { allTags?: boolean; platform?: string; quiet?: boolean }) => {
+        const image = parseImage(name);
+        if (image.digest) throw new CliError('cannot push a digest reference');
+        if (flags.allTags && image.tag)
+          throw new CliError('--all-tags requires an image name without a tag');
+        if (!image.tag && !flags.allTags && !flags.quiet)
+          print(context, 'Using default tag: latest');
+        const answer = await context.api.stream('POST', imagePath(repositoryOf(image), 'push'), {
+          query: {
+            tag: flags.allTags ? undefined : versionOf(image),
+            platform: platformQuery(flags.platform),
+          },
+          headers: { 'X-Registry-Auth': await registryAuth(name, context) },
+        });
+        await showProgress(answer, flags.quiet ? undefined : progressTarget(context));
+        if (flags.quiet) print(context, flags.allTags ? repositoryOf(image) : canonicalName(image));
+      },
+    );
 }
 
 function addRemove(parent: Command, context: Context): void {
@@ -80,11 +88,13 @@ function addRemove(parent: Command, context: Context): void {
     .description('Remove images')
     .argument('<image...>')
     .option('-f, --force', 'remove the image even if containers use it')
+    .option('--platform <os/arch>', 'fail unless the image is for this platform')
     .option('--no-prune', 'keep untagged parent images')
-    .action((images: string[], flags: { force?: boolean; prune: boolean }) =>
+    .action((images: string[], flags: { force?: boolean; platform?: string; prune: boolean }) =>
       forEachName(context, images, async (image) => {
         const removed = await context.api.delete<Removed[]>(imagePath(image), {
           force: flags.force ? 1 : undefined,
+          platforms: platformQuery(flags.platform),
           noprune: flags.prune ? undefined : 1,
         });
         for (const line of removed.map(describeRemoved)) print(context, line);

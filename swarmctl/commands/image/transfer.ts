@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import { repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { platformQuery } from '../../images/platform.ts';
 import { apiFor, CONSTRAINT_HELP } from '../../images/pull.ts';
 import { parseImage } from '../../images/reference.ts';
 import { collect } from '../../options/parse.ts';
@@ -18,6 +19,7 @@ export function register(parent: Command, context: Context): void {
     .command('load')
     .description('Load images from an archive created by `save`')
     .option('-i, --input <file>', 'read from a file instead of stdin')
+    .option('--platform <os/arch>', 'load only the images for this platform')
     .option('--constraint <rule>', CONSTRAINT_HELP, collect, [])
     .option('-q, --quiet', 'do not print progress')
     .action((flags: LoadFlags) => load(context, flags));
@@ -26,7 +28,8 @@ export function register(parent: Command, context: Context): void {
     .description('Save images to a tar archive')
     .argument('<image...>')
     .option('-o, --output <file>', 'write to a file instead of stdout')
-    .action((images: string[], flags: { output?: string }) => save(context, images, flags.output));
+    .option('--platform <os/arch>', 'fail unless the images are for this platform')
+    .action((images: string[], flags: SaveFlags) => save(context, images, flags));
   parent
     .command('import')
     .description('Create an image from a file system archive')
@@ -48,7 +51,13 @@ export function register(parent: Command, context: Context): void {
 interface LoadFlags {
   constraint: string[];
   input?: string;
+  platform?: string;
   quiet?: boolean;
+}
+
+interface SaveFlags {
+  output?: string;
+  platform?: string;
 }
 
 interface ImportFlags {
@@ -65,16 +74,23 @@ async function load(context: Context, flags: LoadFlags): Promise<void> {
   const api = await apiFor(context, flags.constraint);
   const answer = await api.upload('POST', '/images/load', tar, {
     constraint: flags.constraint,
+    platform: platformQuery(flags.platform),
     quiet: flags.quiet ? 1 : 0,
   });
   await showProgress(answer, progressTarget(context));
 }
 
-async function save(context: Context, images: readonly string[], output?: string): Promise<void> {
+async function save(
+  context: Context,
+  images: readonly string[],
+  { output, platform }: SaveFlags,
+): Promise<void> {
   if (!output && context.isTerminal) {
     throw new CliError('cowardly refusing to save to a terminal: use -o FILE, or redirect it');
   }
-  const answer = await context.api.stream('GET', '/images/get', { query: { names: images } });
+  const answer = await context.api.stream('GET', '/images/get', {
+    query: { names: images, platform: platformQuery(platform) },
+  });
   if (output) await writeWhole(answer, output);
   else await pipeline(answer, context.out, { end: false });
 }

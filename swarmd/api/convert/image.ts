@@ -8,7 +8,7 @@ export function imageSummary(
 ) {
   return {
     Id: image.id,
-    ParentId: '',
+    ParentId: image.parent ?? '',
     RepoTags: image.repoTags,
     RepoDigests: image.repoDigests,
     Created: seconds(image.createdAt),
@@ -42,11 +42,12 @@ export function imageManifests(image: ImageSummary, containers: readonly Contain
 
 /** GET /images/{name}/json. */
 export function imageDetail(image: ImageDetail) {
+  const { variant } = image.manifest.platform;
   return {
     Id: image.id,
     RepoTags: image.repoTags,
     RepoDigests: image.repoDigests,
-    Parent: '',
+    Parent: image.parent ?? '',
     Comment: image.history.at(-1)?.comment ?? '',
     Created: rfc3339(image.createdAt),
     DockerVersion: '',
@@ -56,6 +57,7 @@ export function imageDetail(image: ImageDetail) {
     // volumes that it takes over from a container to the next.
     ContainerConfig: image.config,
     Architecture: image.architecture,
+    ...(variant ? { Variant: variant } : {}),
     Os: image.os,
     Size: image.size,
     GraphDriver: { Name: 'overlayfs', Data: null },

@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import { LOG_DRIVERS } from '../../../common/docker/logs/log-config.ts';
+import { maskProxy } from '../../../common/net/proxy.ts';
 import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import type { Container } from '../../../worker/index.ts';
@@ -135,10 +136,10 @@ function engine(system: SystemInfo) {
     IndexServerAddress: 'https://index.docker.io/v1/',
     GenericResources:
       system.genericResources.length > 0 ? genericResourcesToApi(system.genericResources) : null,
-    RegistryConfig: registryConfig(system.insecureRegistries),
-    HttpProxy: '',
-    HttpsProxy: '',
-    NoProxy: '',
+    RegistryConfig: registryConfig(system),
+    HttpProxy: maskProxy(system.proxy.httpProxy),
+    HttpsProxy: maskProxy(system.proxy.httpsProxy),
+    NoProxy: system.proxy.noProxy,
     Debug: false,
     ExperimentalBuild: false,
     LiveRestoreEnabled: true,
@@ -153,19 +154,20 @@ function commit(id: string) {
   return { ID: id, Expected: id };
 }
 
-function registryConfig(insecure: readonly string[]) {
-  const config = (name: string, isHub: boolean) => [
-    name,
-    { Name: name, Mirrors: [], Secure: isHub, Official: isHub },
-  ];
+function registryConfig({ insecureRegistries: insecure, registryMirrors }: SystemInfo) {
+  const mirrorsOf = (name: string) =>
+    registryMirrors.filter(({ registry }) => registry === name).map(({ url }) => url);
+  const config = (name: string) => {
+    const Official = name === 'docker.io';
+    const Secure = Official || !insecure.includes(name);
+    return [name, { Name: name, Mirrors: mirrorsOf(name), Secure, Official }];
+  };
   const hosts = insecure.filter((entry) => !entry.includes('/'));
+  const mirrored = registryMirrors.map(({ registry }) => registry);
   return {
-    IndexConfigs: Object.fromEntries([
-      config('docker.io', true),
-      ...hosts.map((host) => config(host, false)),
-    ]),
+    IndexConfigs: Object.fromEntries(['docker.io', ...hosts, ...mirrored].map(config)),
     InsecureRegistryCIDRs: insecure.filter((entry) => entry.includes('/')),
-    Mirrors: null,
+    Mirrors: mirrored.includes('docker.io') ? mirrorsOf('docker.io') : null,
   };
 }
 

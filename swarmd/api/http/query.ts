@@ -45,14 +45,21 @@ export class Query {
 
   /** Undefined when it is missing. */
   json(key: string): unknown {
-    const text = this.string(key);
-    if (text === '') return undefined;
-    checkJsonLimits(text, key);
-    try {
-      return JSON.parse(text);
-    } catch {
-      throw badRequest(`invalid value for ${key}: expected JSON, found "${text}"`);
-    }
+    return this.jsons(key)[0];
+  }
+
+  /** The values of a key that may be given several times. */
+  jsons(key: string): unknown[] {
+    return this.strings(key)
+      .filter(Boolean)
+      .map((text) => {
+        checkJsonLimits(text, key);
+        try {
+          return JSON.parse(text);
+        } catch {
+          throw badRequest(`invalid value for ${key}: expected JSON, found "${text}"`);
+        }
+      });
   }
 
   /** The version of the object that an update starts from. */

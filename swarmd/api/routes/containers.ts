@@ -82,7 +82,11 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
   app.get<ByName>('/containers/:name/json', async (request) => {
     const { name } = request.params;
     const withSize = new Query(request).flag('size');
-    return { ...(await engine.inspect(name)), ...(withSize ? await engine.sizes(name) : {}) };
+    return {
+      ...(await engine.inspect(name)),
+      ...(isOlderThan('1.48', request) ? { ImageManifestDescriptor: undefined } : {}),
+      ...(withSize ? await engine.sizes(name) : {}),
+    };
   });
 
   app.get<ByName>('/containers/:name/top', async (request) => {

@@ -1,6 +1,12 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { JsonReader } from '../../../common/docker/json-reader.ts';
-import type { ImageDetail } from '../../../worker/index.ts';
+import { splitReference } from '../../../common/docker/image-reference.ts';
+import {
+  type ImageDetail,
+  type ImageSummary,
+  isBuiltFor,
+  type Platform,
+  platformText,
+} from '../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { containerFields } from '../convert/container-fields.ts';
 import {
@@ -15,6 +21,7 @@ import { isOlderThan } from '../http/api-version.ts';
 import { badRequest, notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readOptionalJson } from '../http/json-body.ts';
+import { platformsOf } from '../http/platform-query.ts';
 import { Query } from '../http/query.ts';
 import { registryAuth } from '../http/registry-auth.ts';
 import { clientSignal, openStream, progressReply, streamReply, TAR } from '../http/stream-reply.ts';
@@ -39,6 +46,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
     const containers = query.flag('manifests') ? components.node.engine.list() : undefined;
     return chosen.map((image) => ({
       ...imageSummary(image, { sharedSize: shared?.get(image.id) }),
+      ...(isOlderThan('1.48', request) ? {} : { Descriptor: image.manifest }),
       ...(containers ? imageManifests(image, containers) : {}),
       ...(isOlderThan('1.44', request) ? legacyImageSize(image) : {}),
     }));
@@ -51,16 +59,11 @@ export const imageRoutes: RouteGroup = (app, components) => {
   });
 
   app.post('/images/load', (request, reply) => {
-    if (new Query(request).has('platform')) {
-      throw notImplemented(
-        '--platform is not supported by load: images are loaded for the platform of this node',
-      );
-    }
+    const platforms = platformsOf(request, 'platform');
     // Docker has all failures of it in the stream, where its clients look for them.
     openStream(reply, 'application/json');
     return progressReply(reply, async (emit) => {
-      const quiet = new Query(request).flag('quiet');
-      const loaded = await images.load(request.raw, quiet ? undefined : emit);
+      const loaded = await images.load(request.raw, { platforms });
       for (const reference of loaded) {
         const label = reference.startsWith('sha256:') ? 'Loaded image ID' : 'Loaded image';
         emit({ stream: `${label}: ${reference}\n` });
@@ -128,7 +131,10 @@ export const imageRoutes: RouteGroup = (app, components) => {
   app.delete<ByWildcard>('/images/*', async (request) => {
     const query = new Query(request);
     const options = { force: query.flag('force'), noprune: query.flag('noprune') };
-    return images.remove(request.params['*'], options);
+    const name = request.params['*'];
+    const platforms = platformsOf(request, 'platforms');
+    if (platforms.length > 0) checkPlatform(name, await images.inspect(name), platforms);
+    return images.remove(name, options);
   });
 };
 
@@ -136,6 +142,7 @@ function inspect({ node }: ApiComponents, request: FastifyRequest, image: ImageD
   const isWhole = new Query(request).flag('manifests');
   return {
     ...imageDetail(image),
+    ...(isOlderThan('1.48', request) ? {} : { Descriptor: image.manifest }),
     ...(isWhole ? imageManifests(image, node.engine.list()) : {}),
     ...(isOlderThan('1.44', request) ? legacyImageSize(image) : {}),
   };
@@ -157,23 +164,42 @@ function pull({ node }: ApiComponents, request: FastifyRequest, reply: FastifyRe
     await node.engine.images.pull(withTag(image, query.string('tag')), {
       progress: emit,
       signal,
+      asksRegistryFirst: true,
       ...(auth ? { auth } : {}),
       ...(platform ? { platform } : {}),
     });
   });
 }
 
-/** An image that is here, which it is for one platform. Throws SWM_NOT_FOUND for another one. */
 async function find({ node }: ApiComponents, name: string, request: FastifyRequest) {
+  const platforms = platformsOf(request, 'platform');
   const image = await node.engine.images.inspect(name);
-  const platform = new JsonReader({ platform: new Query(request).json('platform') });
-  const wanted = platform.object('platform');
-  if (!wanted) return image;
-  const [os, architecture] = [wanted.string('os'), wanted.string('architecture')];
-  if (os === image.os && architecture === image.architecture) return image;
+  checkPlatform(name, image, platforms);
+  return image;
+}
+
+/** A node stores one platform of an image. Throws SWM_NOT_FOUND if any other is wanted. */
+function checkPlatform(name: string, image: ImageSummary, wanted: readonly Platform[]): void {
+  const { platform } = image.manifest;
+  const missing = wanted.find((one) => !isBuiltFor(platform, one));
+  if (!missing) return;
   throw notFound(
-    `image with reference ${name} was found but does not provide the specified platform (${os}/${architecture})`,
+    `image with reference ${name} was found but does not provide the specified platform (${platformText(missing)}): its platform is ${platformText(platform)}`,
   );
+}
+
+/** For push and save, where a name without a tag means all tags of the repository. */
+async function checkTags(components: ApiComponents, name: string, request: FastifyRequest) {
+  const platforms = platformsOf(request, 'platform');
+  if (platforms.length === 0) return;
+  const { images } = components.node.engine;
+  const repository = name.replace(/^docker\.io\/(library\/)?/, '');
+  const tagged = (await images.list()).filter(({ repoTags }) =>
+    repoTags.some((tag) => splitReference(tag).name === repository),
+  );
+  for (const image of tagged.length > 0 ? tagged : [await images.inspect(name)]) {
+    checkPlatform(name, image, platforms);
+  }
 }
 
 async function push(
@@ -184,7 +210,8 @@ async function push(
 ) {
   const query = new Query(request);
   const reference = withTag(name, query.string('tag'));
-  if (query.has('platform')) await find(components, reference, request);
+  // Before 1.46, clients sent a platform in another format, which had no effect.
+  if (!isOlderThan('1.46', request)) await checkTags(components, reference, request);
   const auth = registryAuth(request);
   const signal = clientSignal(reply);
   return progressReply(reply, (emit) =>
@@ -235,8 +262,6 @@ async function save(
   request: FastifyRequest,
 ): Promise<AsyncIterable<Buffer>> {
   if (names.length === 0) throw badRequest('no image specified');
-  if (new Query(request).has('platform')) {
-    for (const name of names) await find(components, name, request);
-  }
+  for (const name of names) await checkTags(components, name, request);
   return components.node.engine.images.save(names);
 }

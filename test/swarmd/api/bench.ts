@@ -69,6 +69,8 @@ export const SYSTEM: SystemInfo = {
   labels: ['rack=a'],
   genericResources: [],
   insecureRegistries: ['lab.example:5000', '10.9.0.0/16'],
+  registryMirrors: [{ registry: 'docker.io', url: 'https://mirror.example/' }],
+  proxy: { httpProxy: '', httpsProxy: 'http://me:s3cret@proxy.example:3128', noProxy: '.example' },
 };
 
 /** A node whose engine, network driver and log broker are fakes; the store and control are real. */

@@ -142,7 +142,45 @@ test('an image is here for one platform', async () => {
     assert.equal(await statusFor('GET', path, 'arm64'), 404);
   }
   assert.equal(await statusFor('POST', 'alpine/push', 'arm64'), 404);
-  assert.equal(await statusFor('POST', 'load', 'arm64'), 501);
+  const remove = async (architecture: string) => {
+    const platforms = encodeURIComponent(JSON.stringify({ os: 'linux', architecture }));
+    return (await call('DELETE', `/images/alpine?platforms=${platforms}`)).status;
+  };
+  assert.deepEqual(
+    [await remove('arm64'), await remove(''), await remove('x86_64')],
+    [404, 400, 200],
+  );
+});
+
+test('inspect has the descriptor of the manifest from API 1.48 on', async () => {
+  const { call } = await apiBench({ swarm: false });
+  const { Descriptor } = (await call('GET', '/v1.48/images/alpine/json')).json;
+  assert.deepEqual(Descriptor.platform, { architecture: 'amd64', os: 'linux' });
+  assert.equal((await call('GET', '/v1.47/images/alpine/json')).json.Descriptor, undefined);
+});
+
+test('X-Registry-Auth is read as Go reads it', async () => {
+  const { call, node } = await apiBench({ swarm: false });
+  const json = Buffer.from('{"Username":"u","PASSWORD":"???>>>","IdentityToken":null}');
+  const login = { username: 'u', password: '???>>>' };
+  const cases = [
+    [json.toString('base64'), login],
+    [json.toString('base64url'), login],
+    [btoa(`{"auth":"${btoa('u:???>>>')}"}`), login],
+    [btoa('null'), undefined],
+    ['123', undefined],
+  ] as const;
+  for (const [header, auth] of cases) {
+    const headers = { 'x-registry-auth': header };
+    const { status } = await call('POST', '/images/create?fromImage=a', undefined, headers);
+    assert.deepEqual([status, node.engine.images.auth], [200, auth]);
+  }
+});
+
+test('info shows mirrors, and proxies without their passwords', async () => {
+  const { json } = await (await apiBench({ swarm: false })).call('GET', '/info');
+  assert.deepEqual(json.RegistryConfig.Mirrors, ['https://mirror.example/']);
+  assert.equal(json.HttpsProxy, 'http://xxxxx:xxxxx@proxy.example:3128');
 });
 
 test('distribution tells digest and platforms', async () => {

@@ -80,13 +80,12 @@ test('progress messages for a client that does not read are not buffered without
   const status = 'x'.repeat(RESPONSE_LIMITS.pendingBytes.max / 8);
   const stalled = new EventTarget();
   const images: EngineApi['images'] = bench.node.engine.images;
-  images.load = async (_archive, progress) => {
-    progress?.({ status: 'first' });
+  images.push = async (_reference, { progress }) => {
+    progress({ status: 'first' });
     await once(stalled, 'stalled');
-    for (let count = 0; count < 16; count++) progress?.({ status });
-    return [];
+    for (let count = 0; count < 16; count++) progress({ status });
   };
-  const response = await answered(bench.request('POST', '/images/load?quiet=0'));
+  const response = await answered(bench.request('POST', '/images/app/push'));
   stalled.dispatchEvent(new Event('stalled'));
   await assert.rejects(textOf(response), { code: 'ECONNRESET' });
 });

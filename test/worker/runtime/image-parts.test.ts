@@ -9,7 +9,6 @@ import { applyChanges } from '../../../worker/runtime/image/changes.ts';
 import { decompressed, formatOf } from '../../../worker/runtime/image/compression.ts';
 import { parseImageConfig } from '../../../worker/runtime/image/documents.ts';
 import { LayerProgress, progressBar } from '../../../worker/runtime/image/layer-progress.ts';
-import { parsePlatform, selectManifest } from '../../../worker/runtime/image/platform.ts';
 import { SharedWork } from '../../../worker/runtime/image/shared-work.ts';
 import { chainIds } from '../../../worker/runtime/image/unpack.ts';
 
@@ -80,37 +79,6 @@ describe('the instructions of import --change', () => {
 
   it('are refused when nobody knows them', () => {
     assert.throws(() => applyChanges(['COPY a b']), /COPY is not a valid change command/);
-  });
-});
-
-describe('platforms', () => {
-  const host = { os: 'linux', architecture: 'amd64' };
-  const entry = (architecture: string, variant?: string) => ({
-    mediaType: '',
-    digest: `${architecture}${variant ?? ''}`,
-    size: 0,
-    platform: { os: 'linux', architecture, ...(variant ? { variant } : {}) },
-  });
-
-  it('are read with the host’s parts where something is missing', () => {
-    assert.deepEqual(parsePlatform('linux', host), host);
-    assert.deepEqual(parsePlatform('linux/arm/v7', host), {
-      os: 'linux',
-      architecture: 'arm',
-      variant: 'v7',
-    });
-    assert.equal(parsePlatform('linux/x86_64', host).architecture, 'amd64');
-    assert.throws(() => parsePlatform('a/b/c/d', host), /invalid platform/);
-  });
-
-  it('choose the manifest', () => {
-    const list = [entry('arm', 'v6'), entry('arm', 'v7'), entry('arm64', 'v8'), entry('amd64')];
-    assert.equal(selectManifest(list, host)?.digest, 'amd64');
-    const arm = { os: 'linux', architecture: 'arm' };
-    assert.equal(selectManifest(list, { ...arm, variant: 'v7' })?.digest, 'armv7');
-    assert.equal(selectManifest(list, { ...arm, variant: 'v5' }), undefined);
-    assert.equal(selectManifest(list, { os: 'linux', architecture: 'arm64' })?.digest, 'arm64v8');
-    assert.equal(selectManifest(list, { os: 'linux', architecture: 's390x' }), undefined);
   });
 });
 

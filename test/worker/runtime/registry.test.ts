@@ -97,14 +97,17 @@ describe('a repository at its registry', () => {
       code: 'SWM_NOT_FOUND',
       message: `manifest for ${base}/team/app:v1 not found: manifest unknown: why`,
     });
-    const denied = {
-      code: 'SWM_NOT_FOUND',
-      message: `pull access denied for ${base}/team/app, repository does not exist or may require 'docker login'`,
-    };
+    const denied = `pull access denied for ${base}/team/app`;
     fail(404, 'NAME_UNKNOWN')();
-    await assert.rejects(open().manifest('v1'), denied);
+    await assert.rejects(open().manifest('v1'), {
+      code: 'SWM_NOT_FOUND',
+      message: `${denied}, repository does not exist or may require 'docker login': name unknown: why`,
+    });
     fail(403, 'DENIED')();
-    await assert.rejects(open().manifest('v1'), denied);
+    await assert.rejects(open().manifest('v1'), {
+      code: 'SWM_NOT_FOUND',
+      message: `${denied}: denied: why`,
+    });
     fail(500, 'UNKNOWN')();
     await assert.rejects(open().manifest('v1'), {
       code: 'SWM_UNAVAILABLE',
@@ -123,7 +126,7 @@ describe('a repository at its registry', () => {
   it('gives the rest of a blob, whether or not it knows ranges', async () => {
     const rest = async () => {
       const chunks: Uint8Array[] = [];
-      for await (const chunk of open().blob(sha256(BLOB), 4)) chunks.push(chunk);
+      for await (const chunk of open().blob({ digest: sha256(BLOB) }, 4)) chunks.push(chunk);
       return Buffer.concat(chunks).toString();
     };
     handler = (request, response) => {

@@ -7,7 +7,7 @@ import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
-import { parsePlatform, platformText } from '../../runtime/image/platform.ts';
+import { parsePlatform, platformText, runsOn } from '../../runtime/image/platform.ts';
 import type { StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
 import { cgroupParent } from '../../runtime/oci/cgroups-path.ts';
@@ -18,6 +18,7 @@ import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import { resolveLogConfig } from '../logs/settings.ts';
+import { platformManifest } from '../image/view.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
@@ -197,6 +198,7 @@ export class Creator {
       hostConfig,
       networks,
       imageId: image.id,
+      imageManifest: platformManifest(image),
       mounts,
       injected,
       taskId: task?.taskId ?? '',
@@ -263,11 +265,10 @@ export class Creator {
     const image = await runtime.images.resolve(reference);
     if (platform) {
       const wanted = parsePlatform(platform, runtime.platform);
-      const { architecture, os } = image.config;
       // A 404 makes the CLI pull the image for the requested platform.
-      if (architecture !== wanted.architecture || os !== wanted.os) {
+      if (!runsOn(image.config, wanted)) {
         const message =
-          `image with reference ${reference} was found but its platform (${platformText({ os, architecture })}) ` +
+          `image with reference ${reference} was found but its platform (${platformText(image.config)}) ` +
           `does not match the specified platform (${platformText(wanted)})`;
         throw new SwarmError('SWM_NOT_FOUND', message);
       }
@@ -276,11 +277,10 @@ export class Creator {
   }
 
   #warnings(image: StoredImage, platform: string | undefined): string[] {
-    const host = this.#parts.runtime.platform;
-    const { architecture, os } = image.config;
-    if (platform || (architecture === host.architecture && os === host.os)) return [];
+    const host = this.#parts.runtime.cpuPlatform;
+    if (platform || runsOn(image.config, host)) return [];
     return [
-      `The requested image's platform (${platformText({ os, architecture })}) does not match the ` +
+      `The requested image's platform (${platformText(image.config)}) does not match the ` +
         `detected host platform (${platformText(host)}) and no specific platform was requested`,
     ];
   }

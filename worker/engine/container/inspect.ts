@@ -34,6 +34,7 @@ export function inspectContainer(
     Args: command.slice(1),
     State: stateView(record),
     Image: record.imageId,
+    ...(record.imageManifest ? { ImageManifestDescriptor: record.imageManifest } : {}),
     ResolvConfPath: `${context.filesDir}/resolv.conf`,
     HostnamePath: `${context.filesDir}/hostname`,
     HostsPath: `${context.filesDir}/hosts`,

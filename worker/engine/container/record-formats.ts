@@ -54,6 +54,7 @@ export const CONTAINER_FORMAT = new StoredFormat({
     hostConfig: is.opaque(),
     networks: is.opaque(),
     imageId: is.string,
+    imageManifest: is.optional(is.opaque()),
     mounts: is.listOf(mount),
     injected: is.listOf(is.object<InjectedPath>({ source: is.string, target: is.string })),
     taskId: is.string,

@@ -1,4 +1,5 @@
 import type { EndpointConfig, SandboxState } from '../../../netdriver/index.ts';
+import type { Descriptor } from '../../runtime/image/types.ts';
 import type {
   ContainerConfig,
   ContainerState,
@@ -41,6 +42,8 @@ export interface ContainerRecord {
   /** By network name or ID, as the user specified them. */
   readonly networks: Readonly<Record<string, EndpointSettings>>;
   readonly imageId: string;
+  /** Missing in containers that 0.1.0 created. */
+  readonly imageManifest?: Descriptor;
   readonly mounts: readonly MountPoint[];
   readonly injected: readonly InjectedPath[];
   readonly taskId: string;

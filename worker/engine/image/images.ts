@@ -46,11 +46,10 @@ export class Images implements ImagesApi {
   async pull(reference: string, options: Parameters<ImagesApi['pull']>[1]): Promise<ImageDetail> {
     const { runtime } = this.#parts;
     const parsed = parseReference(reference);
-    const { auth, onPullState, progress, signal } = options;
     const platform = options.platform
       ? parsePlatform(options.platform, runtime.platform)
-      : runtime.platform;
-    const work = { platform, auth, onPullState, progress, signal };
+      : runtime.cpuPlatform;
+    const work = { ...options, platform, isPlatformRequired: Boolean(options.platform) };
     const image = await runtime.puller.pull(parsed, work);
     this.#event('pull', familiarReference(parsed), familiarName(parsed));
     return this.inspect(image.id);
@@ -63,10 +62,14 @@ export class Images implements ImagesApi {
     this.#event('push', parsed.tag ? familiarReference(parsed) : name, name);
   }
 
-  async load(tar: AsyncIterable<Buffer>): Promise<string[]> {
+  async load(
+    tar: AsyncIterable<Buffer>,
+    options?: Parameters<ImagesApi['load']>[1],
+  ): Promise<string[]> {
     const { clock, runtime } = this.#parts;
-    const components = { ...parts(runtime), now: () => clock.now() };
-    const loaded = await loadArchive(components, tar, { leaseId: runtime.newLeaseId() });
+    const components = { ...parts(runtime), platform: runtime.cpuPlatform, now: () => clock.now() };
+    const init = { ...options, leaseId: runtime.newLeaseId() };
+    const loaded = await loadArchive(components, tar, init);
     for (const name of loaded) {
       const { id } = await runtime.images.resolve(name);
       this.#event('load', id, name);
@@ -140,6 +143,7 @@ export class Images implements ImagesApi {
     const entry = table.get(container);
     const name = options.repo ? nameFor(options.repo, options.tag) : undefined;
     const image = await commitContainer(this.#parts, entry, options);
+    await runtime.images.setParent(image, entry.record.imageId);
     const imageRef = name ? familiarReference(parseReference(name)) : '';
     const attributes = { comment: options.comment ?? '', imageID: image.id, imageRef };
     events.container('commit', entry.record, attributes);

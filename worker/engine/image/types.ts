@@ -9,6 +9,8 @@ import type {
 
 export interface ImageSummary {
   readonly id: string; // sha256:<hex> of the config
+  /** The ID of the image that this one was committed from, while the node has it. */
+  readonly parent?: string | undefined;
   readonly repoTags: readonly string[];
   readonly repoDigests: readonly string[];
   /** When each tag was last set to this image on this node, in ms since the epoch. */
@@ -62,6 +64,8 @@ export interface ImagesApi {
     options: {
       auth?: RegistryAuth;
       platform?: string;
+      /** A registry's refusal of a digest is final, even if this node or a peer has the image. */
+      asksRegistryFirst?: boolean;
       progress?: Progress;
       onPullState?: (pullState: PullState) => void;
       signal?: AbortSignal;
@@ -72,8 +76,11 @@ export interface ImagesApi {
     reference: string,
     options: { auth?: RegistryAuth; progress: Progress; signal?: AbortSignal },
   ): Promise<void>;
-  /** Loads a docker save or OCI archive. Returns the references, or IDs for untagged images. */
-  load(tar: AsyncIterable<Buffer>, progress?: Progress): Promise<string[]>;
+  /**
+   * Loads a docker save or OCI archive; with `platforms`, only the images for one of those. Returns
+   * the references, or IDs for untagged images.
+   */
+  load(tar: AsyncIterable<Buffer>, options?: { platforms: readonly Platform[] }): Promise<string[]>;
   /** Imports a root filesystem as a single layer. */
   import(
     tar: AsyncIterable<Buffer>,

@@ -1,21 +1,20 @@
 import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
-import type { ImageName, NamedImage } from '../../runtime/image/store.ts';
+import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
 import type { ImageDetail, ImageSummary } from '../types.ts';
 
 /** An image as `docker images` lists it. `size` is the unpacked size of its layers. */
 export function imageSummary(image: NamedImage, size: number): ImageSummary {
   const { config, manifest, manifestDescriptor } = image;
-  const { architecture, os, variant } = config;
-  const platform = { architecture, os, ...(variant ? { variant } : {}) };
   return {
     id: image.id,
+    ...(image.parent ? { parent: image.parent } : {}),
     repoTags: image.names.flatMap(tagOf),
     repoDigests: [...new Set(image.names.flatMap(digestOf))],
     taggedAt: Object.fromEntries(
       image.names.flatMap((name) => tagOf(name).map((tag) => [tag, name.setAt])),
     ),
-    manifest: { ...manifestDescriptor, platform },
+    manifest: platformManifest(image),
     createdAt: config.created ? Date.parse(config.created) : 0,
     size,
     contentSize: [manifestDescriptor, manifest.config, ...manifest.layers].reduce(
@@ -24,6 +23,13 @@ export function imageSummary(image: NamedImage, size: number): ImageSummary {
     ),
     labels: config.config?.Labels ?? {},
   };
+}
+
+/** The descriptor of the image's manifest, with the platform from its config. */
+export function platformManifest(image: StoredImage): ImageSummary['manifest'] {
+  const { architecture, os, variant } = image.config;
+  const platform = { architecture, os, ...(variant ? { variant } : {}) };
+  return { ...image.manifestDescriptor, platform };
 }
 
 /** `sizes` are the layer sizes, lowest layer first. */

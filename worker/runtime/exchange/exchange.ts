@@ -101,7 +101,7 @@ export class Exchange {
   async *blob(blob: Descriptor, start: number, init: BlobInit): AsyncGenerator<Uint8Array> {
     const { digest, size } = blob;
     const { repository, survey, signal, onSource } = init;
-    if (repository && size - start < SMALL_BYTES) return yield* repository.blob(digest, start);
+    if (repository && size - start < SMALL_BYTES) return yield* repository.blob(blob, start);
     const components = { ...this.#parts, client: this.#client, tracker: this.#tracker };
     const route = new Route(components, {
       digest,
@@ -119,7 +119,7 @@ export class Exchange {
       const leaving = new AbortController();
       const forget = signal && onAbort(signal, () => leaving.abort(signal.reason));
       const source = isRegistry
-        ? repository.blob(digest, at)
+        ? repository.blob(blob, at)
         : this.#client.blob(from, digest, at, leaving.signal);
       try {
         for await (const piece of this.#along(route, source, at)) {

@@ -1,89 +1,128 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { readAnswer } from './documents.ts';
-import type { RegistryConnection } from './registry-connection.ts';
+import { hasCredentials } from '../../../common/docker/registry-auth.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { httpUrl, type RegistryConnection } from './registry-connection.ts';
+import { readErrors } from './registry-errors.ts';
+import type { RegistryResponse } from './registry-response.ts';
 import type { RegistryAuth } from './types.ts';
 
-/** A registry's `WWW-Authenticate` answer. */
+/** One challenge of a `WWW-Authenticate` header. */
 export interface Challenge {
   readonly scheme: 'basic' | 'bearer';
   readonly parameters: Readonly<Record<string, string>>;
 }
 
-/** Undefined for schemes that are not known. */
-export function parseChallenge(header: string): Challenge | undefined {
-  const [, scheme = '', rest = ''] = /^\s*(\w+)\s*(.*)$/s.exec(header) ?? [];
-  const lower = scheme.toLowerCase();
-  if (lower !== 'basic' && lower !== 'bearer') return undefined;
-  const parameters: Record<string, string> = {};
-  for (const [, key = '', quoted, plain] of rest.matchAll(/\b(\w+)=(?:"([^"]*)"|([^\s,]+))/g)) {
-    parameters[key.toLowerCase()] = quoted ?? plain ?? '';
-  }
-  return { scheme: lower, parameters };
+export interface TokenRequest {
+  readonly auth: RegistryAuth | undefined;
+  /** Such as `repository:app:pull`. */
+  readonly scopes: readonly string[];
 }
 
-/** The credentials' `Authorization` value for HTTP basic, or undefined for anonymous access. */
+/** A scheme, or a parameter with a quoted or a plain value. */
+const CHALLENGE_PART = /([\w-]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*)))?/g;
+
+/** The header's Bearer challenge, or else its Basic one; undefined if it has neither. */
+export function parseChallenge(header: string): Challenge | undefined {
+  const offered = new Map<string, Record<string, string>>();
+  let parameters: Record<string, string> = {};
+  for (const [, name = '', quoted, plain] of header.matchAll(CHALLENGE_PART)) {
+    const key = name.toLowerCase();
+    const value = quoted?.replace(/\\(.)/g, '$1') ?? plain;
+    if (value !== undefined) parameters[key] = value;
+    else if (/^(basic|bearer|digest|negotiate|ntlm)$/.test(key)) {
+      parameters = {};
+      if (!offered.has(key)) offered.set(key, parameters);
+    }
+  }
+  const scheme = (['bearer', 'basic'] as const).find((one) => offered.has(one));
+  return scheme && { scheme, parameters: offered.get(scheme) ?? {} };
+}
+
+export const challengeOf = (response: RegistryResponse): Challenge | undefined =>
+  parseChallenge(response.header('www-authenticate'));
+
+/** The `Authorization` value for Basic authentication; undefined for anonymous access. */
 export function basicAuthorization(auth: RegistryAuth | undefined): string | undefined {
   if (!auth?.username) return undefined;
   const pair = `${auth.username}:${auth.password ?? ''}`;
   return `Basic ${Buffer.from(pair).toString('base64')}`;
 }
 
-/**
- * Gets a bearer token from the realm that a registry named, for `scopes` like `repository:app:pull`.
- * Throws SWM_UNAUTHENTICATED when the credentials are refused.
- */
+/** Gets a bearer token from the challenge's realm. Throws SWM_UNAUTHENTICATED if it refuses. */
 export async function fetchToken(
   connection: RegistryConnection,
   challenge: Challenge,
-  init: { auth: RegistryAuth | undefined; scopes: readonly string[] },
+  request: TokenRequest,
 ): Promise<string> {
-  const { auth, scopes } = init;
-  const { realm = '', service } = challenge.parameters;
-  if (!URL.canParse(realm)) {
+  const { realm = '', service = '' } = challenge.parameters;
+  if (realm === '') {
     throw new SwarmError('SWM_UNAUTHENTICATED', 'the registry did not specify a token server');
   }
-  const response = auth?.identitytoken
-    ? await connection.fetch(realm, {
-        method: 'POST',
-        body: new URLSearchParams({
-          grant_type: 'refresh_token',
-          service: service ?? '',
-          client_id: 'swarmd',
-          scope: scopes.join(' '),
-          refresh_token: auth.identitytoken,
-        }),
-      })
-    : await connection.fetch(tokenUrl(realm, service, scopes, auth), {
-        headers: basicHeader(auth),
-      });
-  if (response.status === 401 || response.status === 403) {
-    await response.body?.cancel();
-    throw new SwarmError('SWM_UNAUTHENTICATED', 'unauthorized: incorrect username or password');
+  const url = httpUrl(realm, await connection.origin());
+  const { auth } = request;
+  const [first, second] = auth?.identitytoken ? [postGrant, getToken] : [getToken, postGrant];
+  let response = await first(connection, url, { ...request, service });
+  // Some token servers implement only one of the two methods.
+  if ((response.status === 404 || response.status === 405) && auth?.password) {
+    response.discard();
+    response = await second(connection, url, { ...request, service });
   }
-  if (!response.ok) {
-    const text = await readAnswer(response).catch(errorMessage);
-    throw new SwarmError('SWM_UNAVAILABLE', `token server ${realm}: ${response.status} ${text}`);
-  }
-  const body = JSON.parse(await readAnswer(response)) as { token?: string; access_token?: string };
-  const token = body.token ?? body.access_token;
+  if (!response.ok) throw await tokenFailure(response, realm, auth);
+  const token = tokenIn(await response.text());
   if (token) return token;
   throw new SwarmError('SWM_UNAUTHENTICATED', `token server ${realm} returned no token`);
 }
 
-function tokenUrl(
-  realm: string,
-  service: string | undefined,
-  scopes: readonly string[],
-  auth: RegistryAuth | undefined,
-): string {
+function getToken(
+  connection: RegistryConnection,
+  realm: URL,
+  { auth, scopes, service }: TokenRequest & { service: string },
+): Promise<RegistryResponse> {
   const url = new URL(realm);
   if (service) url.searchParams.set('service', service);
   for (const scope of scopes) url.searchParams.append('scope', scope);
   if (auth?.username) url.searchParams.set('account', auth.username);
-  return url.href;
+  const authorizations = new Map([[url.origin, basicAuthorization(auth) ?? '']]);
+  return connection.fetch(url.href, { authorizations });
 }
 
-function basicHeader(auth: RegistryAuth | undefined): Record<string, string> {
-  const authorization = basicAuthorization(auth);
-  return authorization ? { authorization } : {};
+/** OAuth 2. */
+function postGrant(
+  connection: RegistryConnection,
+  realm: URL,
+  { auth = {}, scopes, service }: TokenRequest & { service: string },
+): Promise<RegistryResponse> {
+  const { identitytoken, password = '', username = '' } = auth;
+  const grant: Record<string, string> = identitytoken
+    ? { grant_type: 'refresh_token', refresh_token: identitytoken }
+    : { grant_type: 'password', username, password };
+  const form = { ...grant, service, client_id: 'swarmd', scope: scopes.join(' ') };
+  return connection.fetch(realm.href, {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-www-form-urlencoded' },
+    body: new URLSearchParams(form).toString(),
+  });
+}
+
+async function tokenFailure(
+  response: RegistryResponse,
+  realm: string,
+  auth: RegistryAuth | undefined,
+): Promise<SwarmError> {
+  const { first, unexpected } = await readErrors(response);
+  // OAuth answers an expired refresh token with 400.
+  const isRefused = [401, 403, ...(auth?.identitytoken ? [400] : [])].includes(response.status);
+  if (!isRefused) {
+    return new SwarmError('SWM_UNAVAILABLE', `token server ${realm}: ${unexpected().message}`);
+  }
+  const usual = hasCredentials(auth) ? 'incorrect username or password' : 'authentication required';
+  return new SwarmError('SWM_UNAUTHENTICATED', `unauthorized: ${first?.message || usual}`);
+}
+
+function tokenIn(body: string): string | undefined {
+  try {
+    const { access_token, token } = JSON.parse(body);
+    return [access_token, token].find((one) => typeof one === 'string' && one !== '')?.trim();
+  } catch {
+    return undefined;
+  }
 }

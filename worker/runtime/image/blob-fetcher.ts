@@ -59,7 +59,7 @@ export class BlobFetcher {
     const { exchange } = this.#parts;
     const { repository, survey } = init;
     if (!exchange || !survey) {
-      return this.#write(blob, init, (offset) => registryBlob(repository, blob, offset));
+      return this.#fromRegistry(blob, init);
     }
     const download = exchange.begin(blob);
     let isWhole = false;
@@ -80,9 +80,20 @@ export class BlobFetcher {
     } catch (error) {
       // A member sent something else, by mistake or not.
       if (!repository || !isSwarmError(error, 'SWM_INVALID_ARGUMENT')) throw error;
-      await this.#write(blob, init, (offset) => registryBlob(repository, blob, offset));
+      await this.#fromRegistry(blob, init);
     } finally {
       exchange.end(download, { isWhole });
+    }
+  }
+
+  async #fromRegistry(blob: Descriptor, init: FetchInit): Promise<void> {
+    const { repository } = init;
+    try {
+      await this.#write(blob, init, (offset) => registryBlob(repository, blob, offset));
+    } catch (error) {
+      // A mirror may have cached a corrupt blob.
+      if (!isSwarmError(error, 'SWM_INVALID_ARGUMENT') || !repository?.skipMirror()) throw error;
+      await this.#fromRegistry(blob, init);
     }
   }
 
@@ -116,11 +127,14 @@ export class BlobFetcher {
 
 function registryBlob(
   repository: Repository | undefined,
-  { digest }: Descriptor,
+  blob: Descriptor,
   offset: number,
 ): AsyncIterable<Uint8Array> {
-  if (repository) return repository.blob(digest, offset);
-  throw new SwarmError('SWM_NOT_FOUND', `image blob ${digest} is not available from any registry`);
+  if (repository) return repository.blob(blob, offset);
+  throw new SwarmError(
+    'SWM_NOT_FOUND',
+    `image blob ${blob.digest} is not available from any registry`,
+  );
 }
 
 async function* counted(

@@ -17,6 +17,9 @@ const MAGIC: readonly (readonly [Format, readonly number[]])[] = [
   ['xz', [0xfd, 0x37, 0x7a, 0x58, 0x5a]],
 ];
 
+/** Enough for `formatOf`. */
+export const HEAD_BYTES = 8;
+
 /** Tells a stream's compression by its first bytes; everything without a known mark is a tar. */
 export function formatOf(head: Uint8Array): Format {
   for (const [format, magic] of MAGIC) {
@@ -60,7 +63,7 @@ export async function peek(
   const iterator = source[Symbol.asyncIterator]();
   const first: Uint8Array[] = [];
   let size = 0;
-  while (size < 8) {
+  while (size < HEAD_BYTES) {
     const next = await iterator.next();
     if (next.done) break;
     first.push(next.value);

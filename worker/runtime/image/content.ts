@@ -67,9 +67,10 @@ export class ContentStore {
     return parseDocument(await this.read(digest), digest) as T;
   }
 
-  async *stream(digest: string): AsyncGenerator<Buffer> {
+  /** The first `size` bytes of a blob; 0 means all. */
+  async *stream(digest: string, size = 0): AsyncGenerator<Buffer> {
     const { content } = this.#client;
-    const request = { digest, offset: 0, size: 0 };
+    const request = { digest, offset: 0, size };
     for await (const { data } of this.#client.stream(content, content.read, request)) {
       yield Buffer.from(data);
     }

@@ -1,11 +1,56 @@
-import type { Response } from 'undici';
+import { createHash } from 'node:crypto';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
 import { checkDocumentLimits } from './image-limits.ts';
-import type { Descriptor, ImageConfig, Index, Manifest } from './types.ts';
+import {
+  type Descriptor,
+  type ImageConfig,
+  type Index,
+  isIndexType,
+  isManifestType,
+  type Manifest,
+  MediaType,
+} from './types.ts';
+
+/** A manifest or an index. */
+export interface FetchedManifest {
+  readonly descriptor: Descriptor;
+  readonly data: Buffer;
+}
+
+export function manifestOf(data: Buffer): FetchedManifest {
+  const digest = `sha256:${createHash('sha256').update(data).digest('hex')}`;
+  const mediaType = documentType(data, `manifest ${digest}`);
+  return { descriptor: { mediaType, digest, size: data.length }, data };
+}
+
+/**
+ * The media type of a manifest or index. Its content decides, because `contentType` is often missing
+ * or wrong. Throws SWM_INVALID_ARGUMENT, or SWM_NOT_IMPLEMENTED for schema 1.
+ */
+export function documentType(data: Buffer, name: string, contentType = ''): string {
+  const document = (parseDocument(data, name) ?? {}) as Record<string, unknown>;
+  if (document['schemaVersion'] === 1) {
+    throw new SwarmError(
+      'SWM_NOT_IMPLEMENTED',
+      'the image has a schema version 1 manifest, which is not supported',
+      { hint: 'Push it again with a current tool.' },
+    );
+  }
+  const isIndex = Boolean(document['manifests']);
+  if (!isIndex && !document['config']) {
+    throw new SwarmError(
+      'SWM_INVALID_ARGUMENT',
+      `${name} is neither an image manifest nor an index`,
+    );
+  }
+  const stated = [String(document['mediaType']), contentType.split(';', 1)[0]?.trim() ?? ''];
+  const usual = isIndex ? MediaType.ociIndex : MediaType.ociManifest;
+  return stated.find(isIndex ? isIndexType : isManifestType) ?? usual;
+}
 
 /** A document of an image, which is kept in memory. Throws SWM_INVALID_ARGUMENT when it is too large. */
 export function readDocument(source: AsyncIterable<Uint8Array>, name: string): Promise<Buffer> {
@@ -45,8 +90,11 @@ export function parseManifest(data: Buffer): Manifest {
   } catch {
     // Told below.
   }
-  const { config, layers } = manifest ?? {};
-  if (Array.isArray(layers) && [config, ...layers].every(isDescriptor)) return manifest as Manifest;
+  // Go writes the layers of an empty image as null.
+  const layers = manifest?.layers ?? [];
+  if (Array.isArray(layers) && [manifest?.config, ...layers].every(isDescriptor)) {
+    return { ...manifest, layers } as Manifest;
+  }
   throw new SwarmError('SWM_INVALID_ARGUMENT', 'the image manifest is malformed');
 }
 
@@ -93,21 +141,4 @@ function isDescriptor(value: Partial<Descriptor> | null | undefined): boolean {
   const { digest, size } = value ?? {};
   const isSize = Number.isSafeInteger(size) && (size as number) >= 0;
   return isSize && typeof digest === 'string' && /^[a-z0-9]+:[0-9a-f]{32,}$/.test(digest);
-}
-
-/** The body of an answer; counted as it is unpacked, since a few bytes may stand for very many. */
-export function bytesOf({ body }: Response): AsyncIterable<Uint8Array> {
-  return (body ?? new Blob([]).stream()) as unknown as AsyncIterable<Uint8Array>;
-}
-
-/** The text of a small answer of a registry. Throws SWM_UNAVAILABLE when it is none. */
-export async function readAnswer(response: Response): Promise<string> {
-  const tooLong = () =>
-    new SwarmError(
-      'SWM_UNAVAILABLE',
-      `the response from ${new URL(response.url).host} is too large`,
-    );
-  return (await readAtMost(bytesOf(response), IMAGE_LIMITS.registryReply.max, tooLong)).toString(
-    'utf8',
-  );
 }

@@ -5,12 +5,24 @@ import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.t
 import { PRIVATE_LABEL } from '../exchange/blob-source.ts';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { ContentStore } from './content.ts';
-import { parseManifest } from './documents.ts';
-import { documentType, type FetchedManifest, type Repository } from './registry.ts';
-import { isIndexType } from './types.ts';
+import { type FetchedManifest, manifestOf, parseDocument, parseManifest } from './documents.ts';
+import type { Repository } from './registry.ts';
+import { isRefusal } from './registry-errors.ts';
+import { isIndexType, type Platform } from './types.ts';
 
 /** After this, members are asked too. */
 const REGISTRY_TIMEOUT_MS = 1_000;
+/** The same with `asksRegistryFirst`. */
+const REGISTRY_FIRST_TIMEOUT_MS = 15_000;
+
+export interface ImageSourceInit {
+  readonly repository: Repository | undefined;
+  /**
+   * A registry's refusal is final. Tasks do without this: a local-only image has a name that its
+   * registry does not know.
+   */
+  readonly asksRegistryFirst?: boolean | undefined;
+}
 
 export interface ImageSourceComponents {
   readonly clock: Clock;
@@ -24,12 +36,14 @@ export interface ImageSourceComponents {
  */
 export class ImageSource {
   readonly #parts: ImageSourceComponents;
+  readonly #asksRegistryFirst: boolean;
   #repository: Repository | undefined;
   #origin: string | undefined;
 
-  constructor(components: ImageSourceComponents, init: { repository: Repository | undefined }) {
+  constructor(components: ImageSourceComponents, init: ImageSourceInit) {
     this.#parts = components;
     this.#repository = init.repository;
+    this.#asksRegistryFirst = init.asksRegistryFirst ?? false;
   }
 
   /** Undefined for an image that only members have. */
@@ -52,8 +66,9 @@ export class ImageSource {
     }
     const asked = this.#repository.manifest(digest ?? tag ?? 'latest');
     if (!digest) return asked;
-    const answered = endsWithin(this.#parts.clock, REGISTRY_TIMEOUT_MS, asked);
-    if (await answered.catch(() => false)) return asked;
+    const ms = this.#asksRegistryFirst ? REGISTRY_FIRST_TIMEOUT_MS : REGISTRY_TIMEOUT_MS;
+    const isFinal = (error: unknown) => this.#asksRegistryFirst && isRefusal(error);
+    if (await endsWithin(this.#parts.clock, ms, asked).catch(isFinal)) return asked;
     const held = await this.#held(digest);
     if (held) this.#repository = undefined;
     return held ?? asked.catch((error) => withExchangeReason(error, this.#exchangeReason));
@@ -70,6 +85,19 @@ export class ImageSource {
     );
   }
 
+  /** The platform in an image config, before the image is stored. */
+  async config(digest: string): Promise<Partial<Platform> | null> {
+    const { content, exchange } = this.#parts;
+    if (await content.has(digest)) return content.readJson(digest);
+    if (this.#repository) return this.#repository.json(digest);
+    const found = await exchange?.document(digest);
+    if (found) return parseDocument(found.data, `config ${digest}`) as Partial<Platform> | null;
+    throw new SwarmError(
+      'SWM_NOT_FOUND',
+      `config ${digest} is missing, and ${this.#exchangeReason}`,
+    );
+  }
+
   get #exchangeReason(): string {
     return this.#parts.exchange
       ? 'no other node could provide the image'
@@ -83,7 +111,7 @@ export class ImageSource {
     if (!found) return undefined;
     const { data, nodeId } = found;
     this.#origin = nodeId ?? this.#origin;
-    return { descriptor: { mediaType: documentType(data), digest, size: data.length }, data };
+    return manifestOf(data);
   }
 
   /** Not the manifest of a pull that was cut off: it says nothing of who has the layers. */
@@ -92,7 +120,9 @@ export class ImageSource {
     const info = await content.info(digest);
     if (!info || info.labels[PRIVATE_LABEL]) return undefined;
     const data = await content.read(digest);
-    const layers = isIndexType(documentType(data)) ? [] : parseManifest(data).layers;
+    const layers = isIndexType(manifestOf(data).descriptor.mediaType)
+      ? []
+      : parseManifest(data).layers;
     const present = await Promise.all(layers.map((layer) => content.has(layer.digest)));
     return present.every(Boolean) ? data : undefined;
   }

@@ -10,7 +10,7 @@ import type { Assembler } from './assemble.ts';
 import type { ContentStore } from './content.ts';
 import { explainDiskFull } from './disk-full.ts';
 import { parseDocument, parseIndex } from './documents.ts';
-import { selectManifest } from './platform.ts';
+import { isBuiltFor, platformText, rankManifests } from './platform.ts';
 import { parseReference } from './reference.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import {
@@ -44,18 +44,23 @@ interface DockerImage {
 export async function loadArchive(
   components: LoadComponents,
   tar: AsyncIterable<Buffer>,
-  init: { leaseId: string },
+  init: { leaseId: string; platforms?: readonly Platform[] },
 ): Promise<string[]> {
   const { client, content, now } = components;
   const loading = withLease(client, init.leaseId, now(), async (lease) => {
     const archive = await readArchive(content, tar, lease);
     const docker = dockerImages(archive);
     const index = archive.documents.get('index.json');
-    const loader = new Loader(components, archive, lease);
+    const { platforms = [] } = init;
+    const loader = new Loader(components, archive, { lease, platforms });
     const loaded = index
       ? await loader.fromIndex(parseIndex(index, 'index.json in the archive'), docker)
       : await loader.fromDockerManifest(docker);
     if (loaded.length > 0) return loaded;
+    if (platforms.length > 0 && (index || docker.length > 0)) {
+      const wanted = platforms.map(platformText).join(' or ');
+      throw new SwarmError('SWM_NOT_FOUND', `the archive contains no image for ${wanted}`);
+    }
     const message = 'the archive has neither manifest.json nor index.json: it contains no image';
     throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
       hint: 'Create the archive with docker save. For a tar of a root filesystem, use import.',
@@ -68,11 +73,18 @@ class Loader {
   readonly #parts: LoadComponents;
   readonly #archive: ArchiveContent;
   readonly #lease: string;
+  /** Empty for any platform, with a preference for the node's. */
+  readonly #platforms: readonly Platform[];
 
-  constructor(components: LoadComponents, archive: ArchiveContent, lease: string) {
+  constructor(
+    components: LoadComponents,
+    archive: ArchiveContent,
+    init: { lease: string; platforms: readonly Platform[] },
+  ) {
     this.#parts = components;
     this.#archive = archive;
-    this.#lease = lease;
+    this.#lease = init.lease;
+    this.#platforms = init.platforms;
   }
 
   /** An OCI layout; names may stand in Docker's file beside it. */
@@ -94,6 +106,7 @@ class Loader {
     const loaded: string[][] = [];
     for (const { Config, RepoTags, Layers } of docker) {
       const config = await this.#document(Config);
+      if (!this.#isWanted(config)) continue;
       const layers = Layers.map((path) => this.#layer(path));
       const image = await this.#parts.assembler.build(config, layers, this.#lease);
       loaded.push(await this.#name(image, RepoTags ?? []));
@@ -102,20 +115,42 @@ class Loader {
   }
 
   /** The manifest for this machine; undefined for what is no image, as attestations. */
-  async #manifestOf(descriptor: Descriptor, depth = 1): Promise<Descriptor | undefined> {
+  async #manifestOf(
+    descriptor: Descriptor,
+    depth = 1,
+    seen = new Set<string>(),
+  ): Promise<Descriptor | undefined> {
     const { content, platform } = this.#parts;
     const { digest, mediaType, size } = descriptor;
-    if (!(await content.has(digest))) return undefined;
+    if (seen.has(digest) || !(await content.has(digest))) return undefined;
     if (isIndexType(mediaType)) {
       checkLimit(IMAGE_LIMITS.indexDepth, `index ${digest}`, depth + 1);
       const index = parseIndex(await content.read(digest));
-      const chosen = selectManifest(index.manifests, platform) ?? index.manifests[0];
-      return chosen && this.#manifestOf(chosen, depth + 1);
+      const wanted = this.#platforms.length > 0 ? this.#platforms : [platform];
+      const ranked = wanted.flatMap((one) => rankManifests(index.manifests, one));
+      // An archive often has the blobs of only one of its index's platforms.
+      const others = index.manifests.filter((one) => one.platform?.os !== 'unknown');
+      for (const entry of new Set([...ranked, ...others])) {
+        const found = await this.#manifestOf(entry, depth + 1, seen);
+        if (found) return found;
+        seen.add(entry.digest);
+      }
+      return undefined;
     }
     if (!isManifestType(mediaType)) return undefined;
     const manifest = await content.readJson<Partial<Manifest> | null>(digest);
     const isImage = /image\.config|container\.image/.test(manifest?.config?.mediaType ?? '');
-    return isImage ? { digest, mediaType, size } : undefined;
+    if (!isImage) return undefined;
+    const isFiltered = this.#platforms.length > 0;
+    if (isFiltered && !this.#isWanted(await content.read(manifest?.config?.digest ?? '')))
+      return undefined;
+    return { digest, mediaType, size };
+  }
+
+  #isWanted(config: Buffer): boolean {
+    if (this.#platforms.length === 0) return true;
+    const image = (parseDocument(config, 'image config') ?? {}) as Partial<Platform>;
+    return this.#platforms.some((platform) => isBuiltFor(image, platform));
   }
 
   async #name(image: StoredImage, tags: readonly string[]): Promise<string[]> {

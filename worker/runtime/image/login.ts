@@ -2,8 +2,9 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { isDomain } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { basicAuthorization, fetchToken, parseChallenge } from './auth.ts';
+import { basicAuthorization, challengeOf, fetchToken } from './auth.ts';
 import { RegistryConnection } from './registry-connection.ts';
+import { readErrors } from './registry-errors.ts';
 import { type RegistryHostInit, registryDomain } from './registry-host.ts';
 import type { RegistryAuth } from './types.ts';
 
@@ -38,9 +39,9 @@ async function tryLogin(
   auth: RegistryAuth,
 ): Promise<void> {
   const first = await connection.fetch('/v2/');
-  await first.body?.cancel();
+  const challenge = first.ok ? undefined : challengeOf(first);
+  if (first.ok || challenge) first.discard();
   if (first.ok) return;
-  const challenge = parseChallenge(first.headers.get('www-authenticate') ?? '');
   if (challenge && !auth.username && !auth.identitytoken) {
     throw new SwarmError('SWM_UNAUTHENTICATED', `login to ${domain} requires a username`);
   }
@@ -48,12 +49,12 @@ async function tryLogin(
     await fetchToken(connection, challenge, { auth, scopes: [] });
     return;
   }
-  const answer = challenge ? await connection.fetch('/v2/', {}, basicAuthorization(auth)) : first;
-  await answer.body?.cancel();
-  if (answer.ok) return;
-  const reason = answer.status === 401 ? ': unauthorized: incorrect username or password' : '';
-  throw new SwarmError(
-    'SWM_UNAUTHENTICATED',
-    `login attempt to ${domain} failed with status: ${answer.status} ${answer.statusText}${reason}`,
-  );
+  const authorizations = new Map([[await connection.origin(), basicAuthorization(auth) ?? '']]);
+  const answer = challenge ? await connection.fetch('/v2/', { authorizations }) : first;
+  if (answer.ok) return answer.discard();
+  const stated = (await readErrors(answer)).first?.message ?? '';
+  const isWrong = answer.status === 401 && /^(authentication required)?$/i.test(stated);
+  const reason = isWrong ? 'unauthorized: incorrect username or password' : stated;
+  const message = `login attempt to ${domain} failed with status: ${answer.statusLine}`;
+  throw new SwarmError('SWM_UNAUTHENTICATED', reason ? `${message}: ${reason}` : message);
 }

@@ -14,23 +14,25 @@ import { LOCAL_ONLY_LABEL, PRIVATE_LABEL } from '../exchange/blob-source.ts';
 import type { Exchange } from '../exchange/exchange.ts';
 import { ActivePulls } from './active-pulls.ts';
 import type { Assembler } from './assemble.ts';
+import { Backoff } from './backoff.ts';
 import { BlobFetcher } from './blob-fetcher.ts';
 import { type ContentStore, sha256 } from './content.ts';
 import { explainDiskFull } from './disk-full.ts';
-import { parseIndex, parseManifest } from './documents.ts';
+import { type FetchedManifest, manifestOf, parseIndex, parseManifest } from './documents.ts';
 import { CONTENT_REFERENCE } from './gc-labels.ts';
 import { checkDocumentLimits, checkManifestLimits } from './image-limits.ts';
 import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
-import { platformText, selectManifest } from './platform.ts';
+import { platformText } from './platform.ts';
 import { PullLeases } from './pull-leases.ts';
 import { idIn, isIdAsName, parseReference } from './reference.ts';
-import { documentType, type FetchedManifest, Repository } from './registry.ts';
+import { Repository } from './registry.ts';
 import type { RegistryHostInit } from './registry-host.ts';
+import { isAttachment, type Selection, selectManifest } from './select-manifest.ts';
 import { SharedWork } from './shared-work.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import type { Progress, ProgressMessage, PullState, RegistryAuth } from './types.ts';
-import { type Descriptor, type ImageConfig, isIndexType, type Platform } from './types.ts';
+import { type ImageConfig, isIndexType, type Platform } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
 
 const PARALLEL_DOWNLOADS = 4;
@@ -59,6 +61,10 @@ export interface Distribution {
 
 export interface PullOptions {
   readonly platform: Platform;
+  /** The user named the platform, so an image for another one is an error. */
+  readonly isPlatformRequired?: boolean;
+  /** As in `ImageSourceInit`. */
+  readonly asksRegistryFirst?: boolean;
   readonly auth?: RegistryAuth | undefined;
   readonly progress?: Progress | undefined;
   readonly onPullState?: ((pullState: PullState) => void) | undefined;
@@ -71,6 +77,7 @@ type PullEvent = ProgressMessage | { readonly pullState: PullState };
 export class Puller {
   readonly #parts: PullerComponents;
   readonly #hosts: RegistryHostInit;
+  readonly #backoff: Backoff;
   readonly #fetcher: BlobFetcher;
   readonly #leases: PullLeases;
   readonly #shared = new SharedWork<PullEvent, StoredImage>({
@@ -80,22 +87,30 @@ export class Puller {
   constructor(components: PullerComponents, init: RegistryHostInit) {
     this.#parts = components;
     this.#hosts = init;
+    this.#backoff = new Backoff(components);
     this.#fetcher = new BlobFetcher(components);
     this.#leases = new PullLeases(components);
   }
 
   pull(reference: Reference, options: PullOptions): Promise<StoredImage> {
-    const { auth, onPullState, platform, progress, signal } = options;
+    const { asksRegistryFirst, auth, isPlatformRequired, onPullState, platform, progress, signal } =
+      options;
     const listener = (event: PullEvent) =>
       'pullState' in event ? onPullState?.(event.pullState) : progress?.(event);
     // Credentials are part of the key: nobody gets an image through somebody else's.
     const identity = auth ? sha256(Buffer.from(JSON.stringify(auth))) : '';
-    const key = [canonicalName(reference), platformText(platform), identity].join(' ');
+    const key = [
+      canonicalName(reference),
+      platformText(platform),
+      identity,
+      Boolean(isPlatformRequired),
+      Boolean(asksRegistryFirst),
+    ].join(' ');
     return this.#shared.join(
       key,
       (notify, shared) => {
         const onPullState = (pullState: PullState) => notify({ pullState });
-        const work = { auth, platform, progress: notify, onPullState, signal: shared };
+        const work = { ...options, progress: notify, onPullState, signal: shared };
         return this.#pull(reference, work);
       },
       { listener, ...(signal ? { signal } : {}) },
@@ -113,7 +128,7 @@ export class Puller {
     const text = `${reference.domain} did not return the manifest of ${familiarReference(reference)} within ${ms / 1000} s`;
     const late = () => new SwarmError('SWM_TIMEOUT', text);
     return within(this.#parts.clock, { ms, late }, (signal) =>
-      this.#look(reference, new Repository(reference, { ...this.#hosts, auth, signal })),
+      this.#look(reference, this.#open(reference, auth, signal)),
     );
   }
 
@@ -127,9 +142,13 @@ export class Puller {
     if (!target) return undefined;
     const repoDigest = named?.repoDigest;
     const digest = repoDigest && (await content.has(repoDigest)) ? repoDigest : target.digest;
-    const data = await content.read(digest);
-    const descriptor = { mediaType: documentType(data), digest, size: data.length };
-    return describe({ data, descriptor }, (config) => content.readJson(config));
+    return describe(manifestOf(await content.read(digest)), (config) => content.readJson(config));
+  }
+
+  #open(reference: Reference, auth: RegistryAuth | undefined, signal: AbortSignal): Repository {
+    const { content, logger } = this.#parts;
+    const backoff = this.#backoff;
+    return new Repository(reference, { ...this.#hosts, auth, backoff, content, logger, signal });
   }
 
   async #look(reference: Reference, repository: Repository): Promise<Distribution> {
@@ -145,23 +164,27 @@ export class Puller {
     options: PullOptions & Pick<FetchContext, 'onPullState' | 'progress' | 'signal'>,
   ): Promise<StoredImage> {
     const { images } = this.#parts;
-    const { auth, onPullState, platform, progress, signal } = options;
-    const repository = isIdAsName(reference)
-      ? undefined
-      : new Repository(reference, { ...this.#hosts, auth, signal });
-    const source = new ImageSource(this.#parts, { repository });
+    const { asksRegistryFirst, auth, onPullState, platform, progress, signal } = options;
+    const repository = isIdAsName(reference) ? undefined : this.#open(reference, auth, signal);
+    const source = new ImageSource(this.#parts, { repository, asksRegistryFirst });
     const name = canonicalName(reference);
     const before = await images.get(name);
     const top = await source.top(reference);
+    const isRequired = options.isPlatformRequired ?? false;
+    const selection = await selectManifest(source, top, { platform, isRequired });
     // Not before: some clients see a failure only when it is the first that they hear.
     const wanted = reference.digest ?? reference.tag ?? 'latest';
     progress({ status: `Pulling from ${reference.path}`, id: wanted });
+    if (repository && !source.repository) {
+      progress({
+        status: `${reference.domain} did not supply the image: using a copy in the swarm`,
+      });
+    }
     const pulled = this.#leases.run(top.descriptor.digest, async (lease) => {
-      const manifest = await this.#selectManifest(source, top, platform);
-      const labels = originLabels(source, auth);
+      const labels = originLabels(source);
       const context = { source, labels, lease, onPullState, progress, signal };
-      const stored = await this.#fetchImage(manifest, context);
-      if (top !== manifest) await this.#keepIndex(top, manifest, { labels, lease });
+      const stored = await this.#fetchImage(selection.manifest, context);
+      await this.#keepIndexes(selection, { labels, lease });
       await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
       return stored;
     });
@@ -179,31 +202,17 @@ export class Puller {
     return image;
   }
 
-  /** Members that cannot ask the registry get it from here. It goes with the manifest. */
-  async #keepIndex(
-    { data, descriptor }: FetchedManifest,
-    manifest: FetchedManifest,
+  /** Keeps the indexes as long as the manifest: for peers, and to compare a tag without a GET. */
+  async #keepIndexes(
+    { indexes, manifest }: Selection,
     init: { labels: Record<string, string>; lease: string },
   ): Promise<void> {
     const { content } = this.#parts;
-    const { digest } = await content.writeBuffer(data, descriptor.mediaType, init);
-    await content.label(manifest.descriptor.digest, { [`${CONTENT_REFERENCE}.index`]: digest });
-  }
-
-  async #selectManifest(
-    source: ImageSource,
-    top: FetchedManifest,
-    platform: Platform,
-  ): Promise<FetchedManifest> {
-    if (!isIndexType(top.descriptor.mediaType)) return top;
-    const index = parseIndex(top.data);
-    const chosen = selectManifest(index.manifests, platform);
-    if (chosen) return source.manifest(chosen.digest);
-    throw new SwarmError(
-      'SWM_NOT_FOUND',
-      `no matching manifest for ${platformText(platform)} in the manifest list entries`,
-      { hint: `Available platforms: ${index.manifests.flatMap(platformOf).join(', ') || 'none'}.` },
-    );
+    for (const [depth, { data, descriptor }] of indexes.entries()) {
+      const { digest } = await content.writeBuffer(data, descriptor.mediaType, init);
+      const label = `${CONTENT_REFERENCE}.index${depth > 0 ? `.${depth}` : ''}`;
+      await content.label(manifest.descriptor.digest, { [label]: digest });
+    }
   }
 
   async #fetchImage(fetched: FetchedManifest, context: FetchContext): Promise<StoredImage> {
@@ -224,6 +233,7 @@ export class Puller {
     await this.#fetcher.fetch(manifest.config, init);
     await content.writeBuffer(fetched.data, fetched.descriptor.mediaType, { labels, lease });
     const image = await assembler.admit(fetched.descriptor);
+    checkOs(image.config);
     const chain = chainIds(image.config.rootfs.diff_ids);
     const limit = new Semaphore(PARALLEL_DOWNLOADS);
     const downloads = manifest.layers.map((layer, index) =>
@@ -266,9 +276,12 @@ async function describe(
 ): Promise<Distribution> {
   const { mediaType, digest, size } = descriptor;
   if (isIndexType(mediaType)) {
-    const platforms = parseIndex(data).manifests.flatMap(({ platform }) =>
-      platform ? [platform] : [],
+    const { manifests } = parseIndex(data);
+    // An entry without a platform may hold any, so the list must not restrict where tasks run.
+    const isComplete = manifests.every(
+      (entry) => entry.platform?.architecture || isAttachment(entry),
     );
+    const platforms = isComplete ? manifests.flatMap(({ platform }) => platform ?? []) : [];
     return { mediaType, digest, size, platforms };
   }
   const { architecture, os, variant } = await readConfig(parseManifest(data).config.digest);
@@ -276,18 +289,16 @@ async function describe(
   return { mediaType, digest, size, platforms };
 }
 
-function platformOf({ platform }: Descriptor): string[] {
-  return platform && platform.os !== 'unknown' ? [platformText(platform)] : [];
+function checkOs({ os }: ImageConfig): void {
+  if (!os || os.toLowerCase() === 'linux') return;
+  const message = `image operating system "${os}" cannot be used on this platform`;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
 /** What is not private to the member that gave it is not private here. */
-function originLabels(
-  { repository }: ImageSource,
-  auth: RegistryAuth | undefined,
-): Record<string, string> {
-  const isPrivate = repository && hasCredentials(auth);
-  return { [PRIVATE_LABEL]: isPrivate ? 'yes' : '', [LOCAL_ONLY_LABEL]: repository ? '' : 'yes' };
+function originLabels({ repository }: ImageSource): Record<string, string> {
+  return {
+    [PRIVATE_LABEL]: repository?.isPrivate ? 'yes' : '',
+    [LOCAL_ONLY_LABEL]: repository ? '' : 'yes',
+  };
 }
-
-const hasCredentials = (auth: RegistryAuth | undefined): boolean =>
-  Boolean(auth?.username || auth?.identitytoken || auth?.registrytoken);

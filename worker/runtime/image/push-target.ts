@@ -1,8 +1,9 @@
-import type { Response } from 'undici';
 import { familiarName, type Reference } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { parseChallenge } from './auth.ts';
+import { challengeOf } from './auth.ts';
+import { httpUrl } from './registry-connection.ts';
 import { errorText, readErrors } from './registry-errors.ts';
+import type { RegistryResponse } from './registry-response.ts';
 import { RegistrySession, type SessionInit } from './registry-session.ts';
 import type { Descriptor } from './types.ts';
 
@@ -26,13 +27,13 @@ export class PushTarget {
   /** Throws when the registry cannot be reached, or gives no access to these credentials. */
   async connect(): Promise<void> {
     const response = await this.#session.request('/v2/');
-    await response.body?.cancel();
+    response.discard();
   }
 
   /** False also when the registry does not tell: then it says why when the upload begins. */
   async has(digest: string): Promise<boolean> {
     const response = await this.#session.request(`blobs/${digest}`, { method: 'HEAD' });
-    await response.body?.cancel();
+    response.discard();
     return response.ok;
   }
 
@@ -44,10 +45,10 @@ export class PushTarget {
     const query = source ? `?${new URLSearchParams({ mount: digest, from: source })}` : '';
     const response = await this.#session.request(`blobs/uploads/${query}`, { method: 'POST' });
     await this.#check(response);
-    await response.body?.cancel();
+    response.discard();
     if (response.status === 201) return undefined;
-    const location = response.headers.get('location');
-    if (location) return location;
+    const location = response.header('location');
+    if (location) return httpUrl(location, response.url.href).href;
     const message = `${this.#reference.domain} did not return an upload location`;
     throw new SwarmError('SWM_UNAVAILABLE', message);
   }
@@ -63,22 +64,22 @@ export class PushTarget {
     const headers = { 'content-type': 'application/octet-stream', 'content-length': `${size}` };
     const response = await this.#session.request(url, { method: 'PUT', headers, body: content });
     await this.#check(response);
-    await response.body?.cancel();
+    response.discard();
   }
 
   async putManifest(tag: string, mediaType: string, data: Buffer): Promise<void> {
     const headers = { 'content-type': mediaType };
-    const request = { method: 'PUT', headers, body: () => data };
+    const request = { method: 'PUT', headers, body: data } as const;
     const response = await this.#session.request(`manifests/${tag}`, request);
     await this.#check(response);
-    await response.body?.cancel();
+    response.discard();
   }
 
   /** Throws what the registry says, if it refuses: SWM_PERMISSION_DENIED, SWM_UNAUTHENTICATED, … */
-  async #check(response: Response): Promise<void> {
+  async #check(response: RegistryResponse): Promise<void> {
     if (response.ok) return;
     const { first, unexpected } = await readErrors(response);
-    const { parameters } = parseChallenge(response.headers.get('www-authenticate') ?? '') ?? {};
+    const { parameters } = challengeOf(response) ?? {};
     const isShort = parameters?.['error'] === 'insufficient_scope';
     const hint = `Log in to ${this.#reference.domain} with an account that has push access to ${familiarName(this.#reference)}.`;
     if (response.status === 403 || isShort) {
@@ -91,7 +92,7 @@ export class PushTarget {
       const text = first ? errorText(first) : 'unauthorized: authentication required';
       throw new SwarmError('SWM_UNAUTHENTICATED', text, { hint });
     }
-    if (response.status >= 500 || response.status === 429 || !first) throw unexpected();
+    if (response.status >= 500 || response.status === 429 || !first?.code) throw unexpected();
     throw new SwarmError('SWM_INVALID_ARGUMENT', errorText(first));
   }
 }

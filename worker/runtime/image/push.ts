@@ -8,6 +8,7 @@ import {
 } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { Backoff } from './backoff.ts';
 import type { ContentStore } from './content.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { PushTarget } from './push-target.ts';
@@ -44,10 +45,12 @@ interface PushContext {
 export class Pusher {
   readonly #parts: PusherComponents;
   readonly #hosts: RegistryHostInit;
+  readonly #backoff: Backoff;
 
   constructor(components: PusherComponents, init: RegistryHostInit) {
     this.#parts = components;
     this.#hosts = init;
+    this.#backoff = new Backoff(components);
   }
 
   /** One tag, or all of the repository when `reference` has none. Throws SWM_NOT_FOUND for neither. */
@@ -65,6 +68,7 @@ export class Pusher {
     const target = new PushTarget(reference, {
       ...this.#hosts,
       auth,
+      backoff: this.#backoff,
       signal: end.signal,
       sources: [...new Set(sources.values())],
     });

@@ -1,13 +1,27 @@
 import { join } from 'node:path';
-import type { Agent, RequestInit, Response } from 'undici';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { readCertificates } from './registry-certificates.ts';
+import { unescape as unescapeUrl } from 'node:querystring';
+import { Readable } from 'node:stream';
+import type { SecureContext } from 'node:tls';
+import type { Dispatcher } from 'undici';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { proxyFor } from '../../../common/net/proxy.ts';
+import { VERSION } from '../../../common/version.ts';
+import type { Backoff } from './backoff.ts';
+import { readCertificates, secureContextOf } from './registry-certificates.ts';
 import { isInsecure, type RegistryHostInit, registryHost } from './registry-host.ts';
+import { RegistryResponse } from './registry-response.ts';
+import { trustedRoots } from './system-ca.ts';
+import type { RegistryAuth } from './types.ts';
 
 const CERTIFICATES_DIR = '/etc/docker/certs.d';
-/** Large, and a node that asks no registry does not need it. A bundle has it as one CommonJS module. */
+/** A download that stalls for this long is resumed on a new connection. */
+const BODY_TIMEOUT_MS = 60_000;
+const REDIRECTS = [301, 302, 303, 307, 308];
+/** Loaded on demand, because it is large. A bundle has it as one CommonJS module. */
 const http = async () => (await import('undici')).default;
-/** What OpenSSL says of a chain whose end it does not know. */
+/** OpenSSL's codes for a chain that ends in an untrusted CA. */
 const UNKNOWN_AUTHORITY = [
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
@@ -17,91 +31,201 @@ const UNKNOWN_AUTHORITY = [
 ];
 
 export interface ConnectionInit extends RegistryHostInit {
-  /** Ends all requests. */
-  readonly signal?: AbortSignal;
+  readonly auth?: RegistryAuth | undefined;
+  /** Without it, no request is retried. */
+  readonly backoff?: Backoff | undefined;
+  /** Aborts all requests. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-interface Route {
-  readonly base: string;
-  readonly dispatcher: Agent;
+export interface RegistryRequest {
+  readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT';
+  readonly headers?: Readonly<Record<string, string>>;
+  /** A function is called again when the request is repeated. */
+  readonly body?: string | Buffer | (() => AsyncIterable<Uint8Array>);
+  /** `Authorization` values by origin, so that a redirect never carries one to another server. */
+  readonly authorizations?: ReadonlyMap<string, string>;
+  /** For the response headers; the default is five minutes. */
+  readonly timeoutMs?: number | undefined;
+}
+
+interface TlsOptions {
+  readonly secureContext: SecureContext;
+  readonly rejectUnauthorized: boolean;
 }
 
 /**
- * HTTP to one registry, and to the token server that it names: by TLS with the certificates that the
- * operator has for it. An insecure one is asked by TLS without verification, and without TLS when it
- * has none.
+ * HTTP to one registry, and to the servers that it refers to, with its certificates and through the
+ * proxy. An insecure registry gets unverified TLS, or plain HTTP if it has no TLS. This does not use
+ * `fetch`, which bans ports such as 6000 and hides redirects.
  */
 export class RegistryConnection {
   readonly #host: string;
   readonly #init: ConnectionInit;
-  #route: Promise<Route> | undefined;
+  /** By the proxy's URL; '' for direct connections. */
+  readonly #dispatchers = new Map<string, Promise<Dispatcher>>();
+  #origin: Promise<string> | undefined;
+  #tls: Promise<TlsOptions> | undefined;
 
-  constructor(domain: string, init: ConnectionInit) {
-    this.#host = registryHost(domain);
+  /** `registry` is an image's domain, or a mirror's URL. */
+  constructor(registry: string | URL, init: ConnectionInit) {
+    const isPlain = registry instanceof URL && registry.protocol === 'http:';
+    this.#host = registry instanceof URL ? registry.host : registryHost(registry);
     this.#init = init;
+    if (isPlain) this.#origin = Promise.resolve(registry.origin);
+  }
+
+  origin(): Promise<string> {
+    this.#origin ??= this.#findOrigin();
+    return this.#origin;
   }
 
   /**
-   * `target` is a path at the registry, or a URL that it gave. `authorization` is shown to the registry
-   * alone. Throws SWM_UNAVAILABLE when there is no answer.
+   * `target` is a path at the registry, or a URL. Follows redirects. Throws SWM_UNAVAILABLE if there is
+   * no response.
    */
-  async fetch(target: string, init: RequestInit = {}, authorization = ''): Promise<Response> {
-    const { signal } = this.#init;
-    this.#route ??= this.#findRoute();
-    const { base, dispatcher } = await this.#route;
-    const { fetch } = await http();
-    const url = new URL(target, base);
-    const isRegistry = url.host === new URL(base).host;
-    const headers = {
-      ...(init.headers as Record<string, string> | undefined),
-      ...(authorization && isRegistry ? { authorization } : {}),
+  async fetch(target: string, request: RegistryRequest = {}): Promise<RegistryResponse> {
+    const { auth, backoff, signal } = this.#init;
+    const init = { account: auth?.username ?? '', signal };
+    const isRepeatable = typeof request.body !== 'function';
+    let url = httpUrl(target, await this.origin());
+    for (let redirects = 1; ; redirects++) {
+      const send = () => this.#send(url, request);
+      const response = await (backoff?.run({ ...init, host: url.host, isRepeatable }, send) ??
+        send());
+      const location = response.header('location');
+      if (!REDIRECTS.includes(response.status) || location === '') return response;
+      response.discard();
+      checkLimit(IMAGE_LIMITS.redirects, `redirects from ${this.#host}`, redirects);
+      url = httpUrl(location, url.href);
+    }
+  }
+
+  async #send(url: URL, request: RegistryRequest): Promise<RegistryResponse> {
+    const { proxy: settings, signal } = this.#init;
+    const { authorizations, body, method = 'GET', timeoutMs } = request;
+    const proxy = settings && proxyFor(url, settings);
+    const dispatcher = await this.#dispatcher(proxy);
+    const authorization = authorizations?.get(url.origin);
+    try {
+      signal?.throwIfAborted();
+      const data = await dispatcher.request({
+        origin: url.origin,
+        path: `${url.pathname}${url.search}`,
+        method,
+        headers: {
+          'user-agent': `swarmd/${VERSION}`,
+          'accept-encoding': 'identity',
+          ...request.headers,
+          ...(authorization ? { authorization } : {}),
+        },
+        body: typeof body === 'function' ? Readable.from(body(), { objectMode: false }) : body,
+        headersTimeout: timeoutMs,
+        bodyTimeout: BODY_TIMEOUT_MS,
+        signal,
+      });
+      return new RegistryResponse(url, data);
+    } catch (error) {
+      if (signal?.aborted) throw error;
+      throw this.#unreachable(url, proxy, error);
+    }
+  }
+
+  async #findOrigin(): Promise<string> {
+    const encrypted = new URL(`https://${this.#host}/v2/`);
+    if ((await this.#tlsOptions()).rejectUnauthorized) return encrypted.origin;
+    try {
+      (await this.#send(encrypted, {})).discard();
+      return encrypted.origin;
+    } catch (error) {
+      if (!isSwarmError(error, 'SWM_UNAVAILABLE')) throw error;
+      return new URL(`http://${this.#host}`).origin;
+    }
+  }
+
+  #tlsOptions(): Promise<TlsOptions> {
+    const read = async () => {
+      const { env = process.env, insecureRegistries } = this.#init;
+      const certificates = await readCertificates(this.#certificatesDir);
+      const rejectUnauthorized = !(await isInsecure(this.#host, insecureRegistries));
+      const roots = rejectUnauthorized ? await trustedRoots(env) : undefined;
+      return { secureContext: await secureContextOf(roots, certificates), rejectUnauthorized };
     };
-    try {
-      return await fetch(url, { ...init, headers, dispatcher, signal });
-    } catch (error) {
-      if (signal?.aborted) throw error;
-      throw this.#unreachable(isRegistry ? `${base}/v2/` : `${url.origin}${url.pathname}`, error);
-    }
+    this.#tls ??= read();
+    return this.#tls;
   }
 
-  async #findRoute(): Promise<Route> {
-    const { certificatesDir = CERTIFICATES_DIR, insecureRegistries, signal } = this.#init;
-    const secureContext = await readCertificates(join(certificatesDir, this.#host));
-    const verified = !(await isInsecure(this.#host, insecureRegistries));
-    const { Agent, fetch } = await http();
-    const dispatcher = new Agent({ connect: { secureContext, rejectUnauthorized: verified } });
-    const encrypted = { base: `https://${this.#host}`, dispatcher };
-    if (verified) return encrypted;
-    try {
-      const answer = await fetch(`${encrypted.base}/v2/`, { dispatcher, signal });
-      await answer.body?.cancel();
-      return encrypted;
-    } catch (error) {
-      if (signal?.aborted) throw error;
-      return { base: `http://${this.#host}`, dispatcher };
-    }
+  #dispatcher(proxy: URL | undefined): Promise<Dispatcher> {
+    const key = proxy?.href ?? '';
+    const dispatcher = this.#dispatchers.get(key) ?? this.#newDispatcher(proxy);
+    this.#dispatchers.set(key, dispatcher);
+    return dispatcher;
   }
 
-  #unreachable(url: string, error: unknown): SwarmError {
-    const cause = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
-    const text = errorMessage(cause) || (cause.code ?? 'no response');
-    const remedy = this.#remedy(text, cause.code ?? '');
-    return new SwarmError('SWM_UNAVAILABLE', `Get "${url}": ${remedy ?? text}`, {
-      cause: error,
-      ...(remedy
-        ? {}
-        : { hint: 'Check that the registry is running and reachable from this node.' }),
+  async #newDispatcher(proxy: URL | undefined): Promise<Dispatcher> {
+    const { Agent, ProxyAgent } = await http();
+    const tls = await this.#tlsOptions();
+    if (!proxy) return new Agent({ connect: tls });
+    const [username, password] = [unescapeUrl(proxy.username), unescapeUrl(proxy.password)];
+    const token = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
+    return new ProxyAgent({
+      uri: `${proxy.protocol}//${proxy.host}`,
+      ...(username ? { token, username, password } : {}),
+      requestTls: tls,
+      ...(proxy.protocol === 'https:' ? { proxyTls: await this.#proxyTls() } : {}),
+      // Proxies usually allow CONNECT only to port 443, so plain HTTP is forwarded instead.
+      proxyTunnel: false,
     });
   }
 
-  /** Part of the message, not a hint: of a task that could not pull, managers hear the message alone. */
+  /** A proxy is always verified, even on the way to an insecure registry. */
+  async #proxyTls(): Promise<{ secureContext: SecureContext }> {
+    const { env = process.env } = this.#init;
+    return { secureContext: await secureContextOf(await trustedRoots(env)) };
+  }
+
+  get #certificatesDir(): string {
+    return join(this.#init.certificatesDir ?? CERTIFICATES_DIR, this.#host);
+  }
+
+  #unreachable(url: URL, proxy: URL | undefined, error: unknown): SwarmError {
+    const cause = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
+    const text = errorMessage(cause) || (cause.code ?? 'no response');
+    const remedy = this.#remedy(text, cause.code ?? '');
+    // A query may hold a signature.
+    const path = url.pathname.startsWith('/v2/') ? '/v2/' : url.pathname;
+    const via = proxy ? ` through the proxy ${proxy.host}` : '';
+    const hint = 'Check that the registry is running and reachable from this node.';
+    return new SwarmError(
+      'SWM_UNAVAILABLE',
+      `Get "${url.origin}${path}"${via}: ${remedy ?? text}`,
+      {
+        cause,
+        ...(remedy ? {} : { hint }),
+      },
+    );
+  }
+
+  /** Part of the message, not a hint, because a task's status carries only the message. */
   #remedy(text: string, code: string): string | undefined {
-    const host = this.#host;
     if (UNKNOWN_AUTHORITY.includes(code)) {
-      const file = join(this.#init.certificatesDir ?? CERTIFICATES_DIR, host, 'ca.crt');
+      const file = join(this.#certificatesDir, 'ca.crt');
       return `x509: certificate signed by unknown authority; put the CA certificate in ${file} on this node`;
     }
+    const [, status] = /^Proxy .*\((\d{3})\)/.exec(text) ?? [];
+    if (status === '407') {
+      return 'the proxy requires authentication (407); put a valid user:password@ in its URL';
+    }
+    if (status) return `the proxy refused the connection (${status}); to bypass it, set no-proxy`;
     if (!/wrong version number|packet length too long/.test(text)) return undefined;
-    return `http: server gave HTTP response to HTTPS client; start swarmd with --insecure-registry ${host} to allow that`;
+    return `http: server gave HTTP response to HTTPS client; start swarmd with --insecure-registry ${this.#host} to allow that`;
   }
+}
+
+/** Resolves a URL that a registry gave. Throws SWM_INVALID_ARGUMENT unless it is HTTP or HTTPS. */
+export function httpUrl(target: string, base: string): URL {
+  const url = URL.canParse(target, base) ? new URL(target, base) : undefined;
+  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url;
+  const message = `${new URL(base).host} referred to ${target.split('?', 1)[0]}, which is not an HTTP URL`;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

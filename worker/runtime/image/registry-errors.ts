@@ -1,43 +1,58 @@
-import type { Response } from 'undici';
-import { SwarmError } from '../../../common/errors.ts';
-import { readAnswer } from './documents.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import type { RegistryResponse } from './registry-response.ts';
 
-interface RegistryError {
+const REASON_LENGTH_MAX = 1_000;
+
+export interface RegistryError {
+  /** '' if the server does not use the error format of the distribution spec. */
   readonly code: string;
   readonly message: string;
 }
 
-/** What a registry says of a request that it did not fulfil. */
+/** A server's explanation of a failed request. */
 export interface RegistryErrors {
   readonly first: RegistryError | undefined;
-  /** For a status that nothing more is known of. */
+  /** For a status that has no particular meaning to the caller. */
   unexpected(): SwarmError;
 }
 
-export async function readErrors(response: Response): Promise<RegistryErrors> {
-  const text = await readAnswer(response).catch(() => '');
-  const first = firstError(text);
+export async function readErrors(response: RegistryResponse): Promise<RegistryErrors> {
+  const first = firstError(await response.text().catch(() => ''));
   return {
     first,
     unexpected() {
-      const detail = first ? errorText(first) : text.slice(0, 200);
-      const message = `received unexpected HTTP status: ${response.status} ${response.statusText} ${detail}`;
+      const detail = first ? errorText(first) : '';
+      const message = `received unexpected HTTP status: ${response.statusLine} ${detail}`;
       return new SwarmError('SWM_UNAVAILABLE', message.trim());
     },
   };
 }
 
+/** Whether the registry answered that it lacks the content, or denies access to it. */
+export const isRefusal = (error: unknown): boolean =>
+  isSwarmError(error, 'SWM_NOT_FOUND', 'SWM_UNAUTHENTICATED', 'SWM_PERMISSION_DENIED');
+
 /** `denied: requested access to the resource is denied` */
 export function errorText({ code, message }: RegistryError): string {
-  return `${code.toLowerCase().replaceAll('_', ' ')}: ${message}`;
+  return [code.toLowerCase().replaceAll('_', ' '), message].filter(Boolean).join(': ');
 }
 
-function firstError(text: string): RegistryError | undefined {
+/** Reads the spec's `errors`, the JSON of OAuth and token servers, a page's title, or plain text. */
+function firstError(body: string): RegistryError | undefined {
+  let found: { code?: unknown; message?: unknown };
   try {
-    const { errors } = JSON.parse(text) as { errors?: Partial<RegistryError>[] };
-    const [first] = errors ?? [];
-    return first && { code: first.code ?? '', message: first.message ?? '' };
+    const json = JSON.parse(body);
+    const message = json.details ?? json.error_description ?? json.message ?? json.error;
+    found = json.errors?.[0] ?? { message };
   } catch {
-    return undefined;
+    const isMarkup = body.trimStart().startsWith('<');
+    found = { message: isMarkup ? /<(?:title|Message)>([^<]*)/i.exec(body)?.[1] : body };
   }
+  const [code, message] = [oneLine(found.code), oneLine(found.message)];
+  return code || message ? { code, message } : undefined;
+}
+
+function oneLine(value: unknown): string {
+  if (typeof value !== 'string') return '';
+  return value.slice(0, REASON_LENGTH_MAX).replace(/\s+/g, ' ').trim();
 }

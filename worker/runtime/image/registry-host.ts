@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import ipaddr from 'ipaddr.js';
 import { DOCKER_HUB } from '../../../common/docker/image-reference.ts';
+import type { ProxySettings } from '../../../common/net/proxy.ts';
 
 const DOCKER_HUB_HOST = 'registry-1.docker.io';
 /** Where logins at Docker Hub are for, in the words of clients. */
@@ -16,6 +17,19 @@ export interface RegistryHostInit {
   readonly insecureRegistries: readonly string[];
   /** Has a folder `host[:port]` for each registry with certificates of its own. */
   readonly certificatesDir?: string;
+  /** Tried in order, before their registry. */
+  readonly mirrors?: readonly Mirror[];
+  /** The NAME of `docker-credential-NAME`, by registry domain. */
+  readonly credentialHelpers?: ReadonlyMap<string, string>;
+  readonly proxy?: ProxySettings;
+  /** For the location of the CA store, and for credential helpers; by default the daemon's. */
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+export interface Mirror {
+  /** The domain of the images that it serves. */
+  readonly registry: string;
+  readonly url: URL;
 }
 
 /** `host[:port]` of the registry behind a reference's domain. */

@@ -1,129 +1,174 @@
-import type { Response } from 'undici';
-import { familiarName, type Reference } from '../../../common/docker/image-reference.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { sha256 } from './content.ts';
-import { bytesOf, parseDocument, readDocument } from './documents.ts';
-import { checkDocumentLimits } from './image-limits.ts';
-import { readErrors } from './registry-errors.ts';
-import { RegistrySession, type SessionInit } from './registry-session.ts';
-import { type Descriptor, MediaType } from './types.ts';
+import { CredentialHelper, HUB_SERVER } from '../../../common/docker/credential-helper.ts';
+import { DOCKER_HUB, type Reference } from '../../../common/docker/image-reference.ts';
+import { hasCredentials } from '../../../common/docker/registry-auth.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import { type ContentStore, sha256 } from './content.ts';
+import { type FetchedManifest, manifestOf, parseDocument, readDocument } from './documents.ts';
+import { PullEndpoint, type WantedBlob } from './pull-endpoint.ts';
+import { isDigest } from './reference.ts';
+import type { ConnectionInit } from './registry-connection.ts';
+import { isRefusal } from './registry-errors.ts';
+import { registryDomain } from './registry-host.ts';
+import type { RegistryAuth } from './types.ts';
 
-const ACCEPT = [
-  MediaType.ociIndex,
-  MediaType.dockerIndex,
-  MediaType.ociManifest,
-  MediaType.dockerManifest,
-].join(', ');
+const HELPER_TIMEOUT_MS = 30_000;
 
-export interface FetchedManifest {
-  readonly descriptor: Descriptor;
-  readonly data: Buffer;
+export interface RepositoryInit extends ConnectionInit {
+  /** Manifests that are stored here are not downloaded again. */
+  readonly content?: Pick<ContentStore, 'has' | 'read'>;
+  readonly logger?: Logger;
 }
 
-/** One repository at its registry: the OCI distribution protocol, read only. */
+/** One way to reach the repository. */
+interface Candidate {
+  readonly mirror?: URL;
+  /** Opens the endpoint on first use. */
+  readonly open: () => Promise<PullEndpoint>;
+}
+
+/**
+ * A repository to pull from. Requests go to its mirrors in order, then to its registry with the given
+ * login, and, if that is refused or missing, with the login from the node's credential helper.
+ */
 export class Repository {
   readonly #reference: Reference;
-  readonly #session: RegistrySession;
+  readonly #init: RepositoryInit;
+  readonly #candidates: readonly Candidate[];
+  /** The candidates before this index have failed. */
+  #current = 0;
+  #usedLogin = false;
+  #helperFailure = '';
 
-  constructor(reference: Reference, init: SessionInit) {
+  constructor(reference: Reference, init: RepositoryInit) {
     this.#reference = reference;
-    this.#session = new RegistrySession(reference, init);
+    this.#init = init;
+    const { domain } = reference;
+    const mirrors = (init.mirrors ?? []).filter(({ registry }) => registry === domain);
+    const hasHelper = init.credentialHelpers?.has(domain) ?? false;
+    this.#candidates = [
+      // The registry's login is never shown to a mirror.
+      ...mirrors.map(({ url }) =>
+        this.#candidate(() => this.#askHelper(registryDomain(url.host)), url),
+      ),
+      ...(hasCredentials(init.auth) || !hasHelper ? [this.#candidate(async () => init.auth)] : []),
+      ...(hasHelper ? [this.#candidate(() => this.#askHelper(domain))] : []),
+    ];
   }
 
-  /** By tag or digest. Throws SWM_NOT_FOUND with Docker's words. */
-  async manifest(tagOrDigest: string): Promise<FetchedManifest> {
-    const headers = { accept: ACCEPT };
-    const response = await this.#session.request(`manifests/${tagOrDigest}`, { headers });
-    if (!response.ok) throw await this.#failure(response, tagOrDigest);
-    const data = await readDocument(bytesOf(response), `manifest ${tagOrDigest}`);
-    checkDocumentLimits(data, `manifest ${tagOrDigest}`);
-    const digest = sha256(data);
-    const wanted = tagOrDigest.startsWith('sha256:') ? tagOrDigest : digest;
-    if (digest !== wanted) {
-      throw new SwarmError('SWM_INTERNAL', `manifest verification failed for digest ${wanted}`);
-    }
-    const mediaType = mediaTypeOf(response, data);
-    return { descriptor: { mediaType, digest, size: data.length }, data };
+  /** Whether a manifest was read with a login, so that it must not be shared with other nodes. */
+  get isPrivate(): boolean {
+    return this.#usedLogin;
+  }
+
+  /** By tag or digest; the registry is always asked. Throws SWM_NOT_FOUND with Docker's message. */
+  manifest(tagOrDigest: string): Promise<FetchedManifest> {
+    return this.#withFallback(async (endpoint) => {
+      const { content } = this.#init;
+      const mayBeStored = content && (!isDigest(tagOrDigest) || (await content.has(tagOrDigest)));
+      const digest = mayBeStored ? await endpoint.resolve(tagOrDigest) : undefined;
+      const stored = digest
+        ? await content
+            ?.read(digest)
+            .then(manifestOf)
+            .catch(() => undefined)
+        : undefined;
+      const manifest = stored ?? (await endpoint.manifest(tagOrDigest));
+      this.#usedLogin ||= hasCredentials(endpoint.init.auth);
+      return manifest;
+    });
   }
 
   /** The bytes of a blob from `offset` on. */
-  async *blob(digest: string, offset: number): AsyncGenerator<Uint8Array> {
-    const headers: Record<string, string> = offset > 0 ? { range: `bytes=${offset}-` } : {};
-    let response = await this.#session.request(`blobs/${digest}`, { headers });
-    let start = startOf(response, offset);
-    if (start === undefined) {
-      await response.body?.cancel();
-      response = await this.#session.request(`blobs/${digest}`);
-      start = 0;
-    }
-    if (!response.ok || !response.body) throw await this.#failure(response, digest);
-    let skip = offset - start;
-    for await (const chunk of bytesOf(response)) {
-      const part = skip > 0 ? chunk.subarray(skip) : chunk;
-      skip = Math.max(0, skip - chunk.length);
-      if (part.length > 0) yield part;
+  async *blob(blob: WantedBlob, offset: number): AsyncGenerator<Uint8Array> {
+    const { first, rest } = await this.#withFallback(async (endpoint) => {
+      const rest = endpoint.blob(blob, offset);
+      return { first: await rest.next(), rest };
+    });
+    const index = this.#current;
+    try {
+      if (!first.done) yield first.value;
+      yield* rest;
+    } catch (error) {
+      // The caller's retry resumes at the next candidate.
+      if (index === this.#current) this.skipMirror();
+      throw error;
+    } finally {
+      await rest.return(undefined);
     }
   }
 
-  /** A blob that is a small document, as an image's config. */
+  /** A blob that is a small document, such as an image config. */
   async json<T>(digest: string): Promise<T> {
-    const data = await readDocument(this.blob(digest, 0), `config ${digest}`);
+    const data = await readDocument(this.blob({ digest }, 0), `config ${digest}`);
     if (sha256(data) === digest) return parseDocument(data, `config ${digest}`) as T;
     throw new SwarmError('SWM_INTERNAL', `blob verification failed for digest ${digest}`);
   }
 
-  async #failure(response: Response, wanted: string): Promise<SwarmError> {
-    const errors = await readErrors(response);
-    if (response.status === 401 || response.status === 403) return this.#denied();
-    if (response.status !== 404) return errors.unexpected();
-    if (errors.first?.code === 'NAME_UNKNOWN') return this.#denied();
-    const name = familiarName(this.#reference);
-    const separator = wanted.startsWith('sha256:') ? '@' : ':';
-    const message = `manifest for ${name}${separator}${wanted} not found: manifest unknown: ${errors.first?.message ?? 'manifest unknown'}`;
-    return new SwarmError('SWM_NOT_FOUND', message);
+  /** Gives up the current mirror. False if requests already go to the registry. */
+  skipMirror(): boolean {
+    if (!this.#candidates[this.#current]?.mirror) return false;
+    this.#current++;
+    return true;
   }
 
-  #denied(): SwarmError {
-    const name = familiarName(this.#reference);
-    return new SwarmError(
-      'SWM_NOT_FOUND',
-      `pull access denied for ${name}, repository does not exist or may require 'docker login'`,
-    );
+  async #withFallback<T>(work: (endpoint: PullEndpoint) => Promise<T>): Promise<T> {
+    const { logger, signal } = this.#init;
+    const notes: string[] = [];
+    for (let index = this.#current; ; index++) {
+      const { mirror, open } = this.#candidates[index] as Candidate;
+      try {
+        const result = await work(await open());
+        this.#current = index;
+        return result;
+      } catch (error) {
+        if (signal?.aborted) throw error;
+        const err = errorMessage(error);
+        if (mirror) {
+          logger?.info(
+            { mirror: mirror.href, err },
+            'registry mirror failed, trying the next source',
+          );
+          if (!isRefusal(error)) notes.push(`mirror ${mirror.host}: ${err}`);
+        } else if (index + 1 < this.#candidates.length && isRefusal(error)) {
+          notes.push(`with the given login: ${err}`);
+        } else {
+          // A retry starts with the mirrors again: the registry may never be reachable.
+          this.#current = 0;
+          throw withNotes(error, [...notes, this.#helperFailure]);
+        }
+      }
+    }
+  }
+
+  #candidate(login: () => Promise<RegistryAuth | undefined>, mirror?: URL): Candidate {
+    let endpoint: Promise<PullEndpoint> | undefined;
+    const create = async () =>
+      new PullEndpoint(this.#reference, { ...this.#init, auth: await login(), mirror });
+    return { mirror, open: () => (endpoint ??= create()) };
+  }
+
+  /** A helper that fails means anonymous access, which is enough for public images. */
+  async #askHelper(domain: string): Promise<RegistryAuth | undefined> {
+    const { credentialHelpers, env = process.env, logger } = this.#init;
+    const name = credentialHelpers?.get(domain);
+    if (!name) return undefined;
+    const helper = new CredentialHelper(name, { env, timeoutMs: HELPER_TIMEOUT_MS });
+    try {
+      return await helper.get(domain === DOCKER_HUB ? HUB_SERVER : domain);
+    } catch (error) {
+      this.#helperFailure = errorMessage(error);
+      logger?.warn({ registry: domain, err: this.#helperFailure }, 'credential helper failed');
+      return undefined;
+    }
   }
 }
 
-/**
- * Where the body of an answer to a request for all from `offset` on begins: some registries send
- * another range, or know none and send all. Undefined when what is wanted is not in it.
- */
-function startOf({ headers, status }: Response, offset: number): number | undefined {
-  if (status === 416) return undefined;
-  if (status !== 206) return 0;
-  const [, first] = /^bytes (\d+)-/.exec(headers.get('content-range') ?? '') ?? [];
-  const start = first === undefined ? offset : Number(first);
-  return start <= offset ? start : undefined;
-}
-
-/** Some registries send manifests as plain JSON; the document knows better. */
-function mediaTypeOf(response: Response, data: Buffer): string {
-  const header = response.headers.get('content-type')?.split(';', 1)[0]?.trim() ?? '';
-  const known: readonly string[] = Object.values(MediaType);
-  return known.includes(header) ? header : documentType(data);
-}
-
-/** Of a manifest or index, by what it says. Throws SWM_NOT_IMPLEMENTED for one that is too old. */
-export function documentType(data: Buffer): string {
-  const document = JSON.parse(data.toString('utf8')) as {
-    mediaType?: string;
-    manifests?: unknown;
-    schemaVersion?: number;
-  };
-  if (document.schemaVersion !== 2) {
-    throw new SwarmError(
-      'SWM_NOT_IMPLEMENTED',
-      'the image has a schema version 1 manifest, which is not supported',
-      { hint: 'Push it again with a current tool.' },
-    );
-  }
-  return document.mediaType ?? (document.manifests ? MediaType.ociIndex : MediaType.ociManifest);
+function withNotes(error: unknown, notes: readonly string[]): unknown {
+  const text = notes.filter((note) => note && !note.endsWith(errorMessage(error))).join('; ');
+  if (text === '' || !isSwarmError(error)) return error;
+  return new SwarmError(error.code, `${error.message} (${text})`, {
+    hint: error.hint,
+    cause: error,
+  });
 }

@@ -11,6 +11,7 @@ const FINAL = [
   'SWM_UNAUTHENTICATED',
   'SWM_PERMISSION_DENIED',
   'SWM_INVALID_ARGUMENT',
+  'SWM_RESOURCE_EXHAUSTED',
 ] as const;
 
 /** Whether another attempt would fail as well. */

@@ -16,6 +16,8 @@ import type { Descriptor, ImageConfig, Manifest } from './types.ts';
 
 /** On a name that was pulled: the digest it had at the registry, of an index often. */
 const PULLED_LABEL = 'swarm/repo-digest';
+/** On the record of a committed image's ID: the ID of its container's image. */
+const PARENT_LABEL = 'swarm/parent';
 
 /** One image: everything that follows from its config's digest. */
 export interface StoredImage {
@@ -38,6 +40,8 @@ export interface ImageName {
 
 export interface NamedImage extends StoredImage {
   readonly names: readonly ImageName[];
+  /** The ID of the image that it was committed from, if that is still stored. */
+  readonly parent?: string;
 }
 
 export interface ImageStoreComponents {
@@ -74,8 +78,14 @@ export class ImageStore {
         if (!isDigest(record.name)) entry.names.push(nameOf(record));
       }),
     );
+    const parents = new Map(records.map(({ name, labels }) => [name, labels[PARENT_LABEL] ?? '']));
+    const parentOf = ({ id }: StoredImage) => {
+      const parent = parents.get(id) ?? '';
+      return byId.has(parent) ? { parent } : {};
+    };
     return [...byId.values()].map(({ image, names }) => ({
       ...image,
+      ...parentOf(image),
       names: names.sort((a, b) => (a.name < b.name ? -1 : 1)),
     }));
   }
@@ -134,6 +144,16 @@ export class ImageStore {
   /** Keeps an image by its id; every image that was stored has this. */
   async setId(image: StoredImage): Promise<void> {
     await this.setName(image.id, image.manifestDescriptor, '');
+  }
+
+  async setParent({ id }: StoredImage, parentId: string): Promise<void> {
+    const { images } = this.#client;
+    const image = { name: id, labels: { [PARENT_LABEL]: parentId } };
+    const request = UpdateImageRequest.fromPartial({
+      image,
+      updateMask: [`labels.${PARENT_LABEL}`],
+    });
+    await this.#client.call(images, images.update, request);
   }
 
   async removeName(name: string, init: { collect: boolean }): Promise<void> {

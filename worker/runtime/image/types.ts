@@ -1,5 +1,7 @@
 import type { ContainerConfig } from '../config-types.ts';
 
+export type { RegistryAuth } from '../../../common/docker/registry-auth.ts';
+
 /** JSON shapes of the OCI image specification, and of Docker's manifest schema 2, which it grew from. */
 
 export interface Descriptor {
@@ -7,6 +9,9 @@ export interface Descriptor {
   readonly digest: string;
   readonly size: number;
   readonly platform?: Platform;
+  /** Where a foreign layer can be downloaded, if its registry does not have it. */
+  readonly urls?: readonly string[];
+  readonly artifactType?: string;
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
@@ -74,14 +79,6 @@ export interface ProgressMessage {
   stream?: string;
   /** For programs: what a push has left at the registry. */
   aux?: { Tag: string; Digest: string; Size: number };
-}
-
-export interface RegistryAuth {
-  username?: string;
-  password?: string;
-  identitytoken?: string;
-  registrytoken?: string;
-  serveraddress?: string;
 }
 
 export type Progress = (message: ProgressMessage) => void;

@@ -1,9 +1,15 @@
 import { createHash } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 import { SwarmError } from '../../../common/errors.ts';
 import { ApplyRequest } from '../../../proto/gen/containerd/diff.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { ignoreNotFound, isAlreadyExists, isNotFound } from '../containerd/errors.ts';
+import { decompressed, formatOf, HEAD_BYTES } from './compression.ts';
+import type { ContentStore } from './content.ts';
 import type { Descriptor } from './types.ts';
+
+/** For this media type alone, containerd detects gzip and zstd from the content. */
+const ANY_LAYER = 'application/vnd.docker.image.rootfs.diff.tar';
 
 /** The snapshot name of each layer with all below it (OCI image spec, "Layer ChainID"). */
 export function chainIds(diffIds: readonly string[]): string[] {
@@ -17,18 +23,21 @@ export function chainIds(diffIds: readonly string[]): string[] {
 
 export interface UnpackerComponents {
   readonly client: ContainerdClient;
+  readonly content: ContentStore;
   readonly snapshotter: string;
 }
 
 /** Turns layers in the content store into committed snapshots. */
 export class Unpacker {
   readonly #client: ContainerdClient;
+  readonly #content: ContentStore;
   readonly #snapshotter: string;
   /** Layers being applied, by chain id: images that share them wait for each other. */
   readonly #active = new Map<string, Promise<void>>();
 
   constructor(components: UnpackerComponents) {
     this.#client = components.client;
+    this.#content = components.content;
     this.#snapshotter = components.snapshotter;
   }
 
@@ -71,6 +80,15 @@ export class Unpacker {
     return this.has(chainId);
   }
 
+  /** The layer in a form that containerd reads. Its media type is ignored, because it is often wrong. */
+  async #readable(layer: Descriptor, lease: string): Promise<{ digest: string; size: number }> {
+    const content = this.#content;
+    const format = formatOf(await buffer(content.stream(layer.digest, HEAD_BYTES)));
+    if (format !== 'bzip2' && format !== 'xz') return layer;
+    const tar = await decompressed(content.stream(layer.digest));
+    return content.write(tar, { ref: `decompress-${lease}-${layer.digest}`, lease });
+  }
+
   async #applyOnce(
     layer: Descriptor,
     { chainId, parent, diffId }: { chainId: string; parent: string; diffId: string },
@@ -87,13 +105,14 @@ export class Unpacker {
     const prepare = { snapshotter, key, parent, labels: {} };
     const { mounts } = await this.#client.call(snapshots, snapshots.prepare, prepare, init);
     try {
-      const { mediaType, digest, size } = layer;
-      const request = ApplyRequest.fromPartial({ diff: { mediaType, digest, size }, mounts });
+      const { digest, size } = await this.#readable(layer, lease);
+      const blob = { mediaType: ANY_LAYER, digest, size };
+      const request = ApplyRequest.fromPartial({ diff: blob, mounts });
       const { applied } = await this.#client.call(diff, diff.apply, request, init);
       if (applied?.digest !== diffId) {
         throw new SwarmError(
           'SWM_INTERNAL',
-          `layer ${digest} has diff ID ${applied?.digest}, but the image config declares ${diffId}`,
+          `layer ${layer.digest} has diff ID ${applied?.digest}, but the image config declares ${diffId}`,
         );
       }
       const commit = { snapshotter, name: chainId, key, labels: {} };
