@@ -90,6 +90,7 @@ const PROGRAM: Table = {
     },
   },
   'pull push rmi tag': () => import('./commands/image/image.ts'),
+  'login logout': () => import('./commands/image/login.ts'),
   images: () => import('./commands/image/list.ts'),
   ...IMAGES,
   volume: () => import('./commands/volume.ts'),
