@@ -154,7 +154,7 @@ describe('run in the foreground', () => {
       },
     });
     const running = run(engine, ['run', 'alpine'], { terminal });
-    await eventually(() => assert.ok(terminal.signals.listenerCount('SIGTERM') > 0));
+    await eventually(() => assert.equal(terminal.signals.listenerCount('SIGTERM') > 0, true));
     terminal.signals.emit('SIGTERM');
     assert.equal((await running).code, 143);
     assert.ok(engine.asked.includes(`POST /containers/${ID}/kill?signal=SIGTERM`));
@@ -172,7 +172,7 @@ describe('run in the foreground', () => {
       }),
     );
     const running = run(engine, ['run', '--sig-proxy=false', 'alpine'], { terminal });
-    await eventually(() => assert.ok(engine.asked.includes(`POST /containers/${ID}/start`)));
+    await eventually(() => assert.equal(engine.asked.includes(`POST /containers/${ID}/start`), true));
     assert.equal(terminal.signals.listenerCount('SIGTERM'), 0);
     client?.end();
     await running;
