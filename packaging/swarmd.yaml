@@ -60,7 +60,7 @@
 # OCI runtime of tasks and of new containers
 #default-runtime: runc
 
-# parent cgroup of all containers
+# parent cgroup of all containers, or a systemd slice
 #cgroup-parent: /swarm
 
 # load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module

@@ -133,7 +133,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption('--default-runtime <name>', 'OCI runtime of tasks and of new containers', {
     value: 'runc',
   }),
-  new DaemonOption('--cgroup-parent <path>', 'parent cgroup of all containers', {
+  new DaemonOption('--cgroup-parent <path>', 'parent cgroup of all containers, or a systemd slice', {
     value: '/swarm',
   }),
   new DaemonOption(

@@ -92,15 +92,11 @@ describe('what containers can ask for', { skip: skipReason }, () => {
   });
 
   it('shows cAdvisor a running container as soon as its cgroup exists', async () => {
-    const { client } = lab.engine.runtime;
+    const MOBY = { namespace: 'moby' };
+    const containers = () => lab.engine.runtime.client.containers;
     const stubs = async () => {
-      const { containers } = client;
-      const list = await client.call(
-        containers,
-        containers.list,
-        { filters: [] },
-        { namespace: 'moby' },
-      );
+      const { client } = lab.engine.runtime;
+      const list = await client.call(containers(), containers().list, { filters: [] }, MOBY);
       return list.containers.map((stub) => stub.id);
     };
     const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['sleep', '60'] }, {});
@@ -113,6 +109,10 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.equal(State.Running, true);
     assert.ok((await stubs()).includes(id));
     await started;
+    // As for a container of an older release.
+    await lab.engine.runtime.client.call(containers(), containers().delete, { id }, MOBY);
+    await lab.restartEngine();
+    assert.ok((await stubs()).includes(id), 'the stub was not restored');
     await lab.engine.remove(id, { force: true, volumes: true });
     assert.ok(!(await stubs()).includes(id));
   });
