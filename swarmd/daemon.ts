@@ -101,6 +101,7 @@ export class Daemon implements Startable {
     const groups = await readFile('/etc/group', 'utf8').catch(() => '');
     const listen = apiAddresses(this.#options, { passed: passedSockets, groups });
     const metrics = metricsAddr ? metricsAddress(metricsAddr) : undefined;
+    const cdiSpecDirs = this.#options.cdiSpecDir;
     const ociRuntimes = ociRuntimesOf(this.#options);
     for (const address of listen.filter(isPlainTcp)) {
       this.#logger.warn(
@@ -140,6 +141,7 @@ export class Daemon implements Startable {
         cgroupParent,
         logDefaults: logDefaults(this.#options),
         ociRuntimes,
+        ...(cdiSpecDirs.length > 0 ? { cdiSpecDirs } : {}),
         registries: registrySettings(this.#options, process.env),
         ...(containerd ? { containerdAddress: containerd } : {}),
       },

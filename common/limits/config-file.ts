@@ -20,6 +20,8 @@ export const CONFIG_FILE_LIMITS = {
     subject: 'amount of a generic resource of a node',
     max: Number.MAX_SAFE_INTEGER,
   },
+  cdiSpec: { subject: 'CDI spec file', max: MIB, unit: 'bytes' },
+  cdiSpecs: { subject: 'CDI spec files in one directory', max: 1_024 },
   clientFile: {
     subject: "env file, label file, seccomp profile, PEM file or Docker's `config.json`",
     max: 4 * MIB,

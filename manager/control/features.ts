@@ -1,3 +1,4 @@
+import { devicesIn } from '../../common/docker/devices.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
@@ -26,6 +27,7 @@ export const FEATURES: readonly Feature[] = [
   feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
   ...logFeatures('a log driver other than json-file', isNewLogDriver),
   ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
+  feature(2, 'nodes', 'service', 'a service with devices', hasDevices),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -78,4 +80,9 @@ function prefersLocal({ preferLocal }: PortConfig): boolean {
 function hasFixedVip({ spec }: Service): boolean {
   const networks = spec ? networksOf(spec) : [];
   return networks.some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
+}
+
+function hasDevices({ spec }: Service): boolean {
+  const runtime = spec?.task?.runtime;
+  return runtime?.$case === 'container' && devicesIn(runtime.container.labels).length > 0;
 }

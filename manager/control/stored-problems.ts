@@ -1,4 +1,5 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { DEVICES_LABEL } from '../../common/docker/devices.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
@@ -85,6 +86,9 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   }
   const runtime = spec.task?.runtime;
   if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);
+  if (spec.annotations?.labels[DEVICES_LABEL]) {
+    yield `The service label ${DEVICES_LABEL} is ignored: set it as a container label`;
+  }
   yield* attachmentWarnings(attachments);
   yield* logDriverWarnings(spec.task?.logDriver);
 }

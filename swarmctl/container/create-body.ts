@@ -1,3 +1,4 @@
+import { deviceConfig } from '../../common/docker/devices.ts';
 import { CliError } from '../cli-error.ts';
 import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';
@@ -82,6 +83,7 @@ function hostConfig(flags: CreateFlags): object {
 
 function securityConfig(flags: CreateFlags): object {
   // The API has lists of these paths, and no option.
+  const { Devices, DeviceRequests = [] } = deviceConfig(flags.device);
   const open = flags.securityOpt.includes(SYSTEM_PATHS);
   const options = flags.securityOpt.filter((option) => option !== SYSTEM_PATHS);
   return {
@@ -94,7 +96,8 @@ function securityConfig(flags: CreateFlags): object {
     SecurityOpt: some(options.map(securityOption)),
     ...(open ? { MaskedPaths: [], ReadonlyPaths: [] } : {}),
     Sysctls: flags.sysctl.length > 0 ? toMap(flags.sysctl) : undefined,
-    Devices: some(flags.device),
+    Devices,
+    DeviceRequests: some([...DeviceRequests, ...(flags.gpus ? [flags.gpus] : [])]),
   };
 }
 

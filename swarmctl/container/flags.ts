@@ -1,9 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { DeviceRequest } from '../../common/docker/devices.ts';
 import { type NetworkOption, parseContainerNetwork } from '../options/container-networks.ts';
 import { type PortMapping, parseExpose, parseMapping } from '../options/container-ports.ts';
 import {
-  type Device,
-  parseDevice,
   parseHost,
   parseRestart,
   parseStream,
@@ -11,6 +10,8 @@ import {
   type RestartPolicy,
   type VolumeOption,
 } from '../options/container-values.ts';
+import { DEVICE_SYNTAX, parseDevice, parseGpus } from '../options/devices.ts';
+
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
   collect,
@@ -40,7 +41,8 @@ export interface CreateFlags extends HealthFlags {
   cpus?: number;
   cpusetCpus?: string;
   cpusetMems?: string;
-  device: Device[];
+  device: string[];
+  gpus?: DeviceRequest;
   dns: string[];
   dnsOption: string[];
   dnsSearch: string[];
@@ -230,12 +232,8 @@ const collectMappings = (value: string, before: PortMapping[] = []) => [
 
 function addStorageFlags(command: Command): void {
   command
-    .option(
-      '--device <device>',
-      'add a host device: HOST[:CONTAINER][:rwm]',
-      collectParsed(parseDevice),
-      [],
-    )
+    .option('--device <device>', `add a device: ${DEVICE_SYNTAX}`, collectParsed(parseDevice), [])
+    .option('--gpus <gpus>', 'add GPUs through CDI: all, a count, or device=ID[,ID…]', parseGpus)
     .option(
       '--mount <mount>',
       'add a mount: type=…,source=…,target=…',

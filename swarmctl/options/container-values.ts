@@ -38,23 +38,6 @@ export function parseVolume(text: string): VolumeOption {
   return { bind: [path, target, ...(options === undefined ? [] : [options])].join(':') };
 }
 
-export interface Device {
-  readonly PathOnHost: string;
-  readonly PathInContainer: string;
-  readonly CgroupPermissions: string;
-}
-
-/** HOST[:CONTAINER][:PERMISSIONS] */
-export function parseDevice(text: string): Device {
-  const [host = '', ...rest] = text.split(':');
-  const permissions = rest.length > 0 && /^[rwm]+$/.test(rest.at(-1) ?? '') ? rest.pop() : 'rwm';
-  const [container = host, ...more] = rest;
-  if (!host.startsWith('/') || !container.startsWith('/') || more.length > 0) {
-    throw new InvalidArgumentError(`"${text}": use HOST[:CONTAINER][:PERMISSIONS].`);
-  }
-  return { PathOnHost: host, PathInContainer: container, CgroupPermissions: permissions as string };
-}
-
 /** HOST:IP or HOST=IP, as the API wants it. */
 export function parseHost(text: string): string {
   const [, host, address] = /^([^:=]+)[:=](.+)$/.exec(text) ?? [];

@@ -1,20 +1,28 @@
+import { deviceSource, namesDevice } from '../../common/docker/devices.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';
 
-const TERM = /^([^=\s]+)=([^=\s]+)$/;
+const TERM = /^([^=\s]+)=(\S+)$/;
 const AMOUNT = /^\d+$/;
 
 /**
  * What a node offers beside CPUs and memory. `disk=3` is an amount; every other term of a kind names one
- * thing: `gpu=GPU-1`, `gpu=GPU-2`. Throws an Error for a term that is neither, and for a kind that is both.
+ * thing: `seat=A1`, or a device: `gpu=vendor.com/gpu=0`. Throws an Error for a term that is neither,
+ * for a kind that is both, and for a device that is offered twice.
  */
 export function parseGenericResources(terms: readonly string[]): GenericResource[] {
   const values = new Map<string, string[]>();
+  const devices = new Set<string>();
   for (const term of terms) {
     const [, kind, value] = TERM.exec(term) ?? [];
-    if (!kind || !value) {
+    if (!kind || !value || (value.includes('=') && !namesDevice(value))) {
       throw new Error(`Expected kind=value (gpu=GPU-1, disk=3), not ${term}.`);
+    }
+    if (namesDevice(value)) {
+      const device = deviceSource(value);
+      if (devices.has(device)) throw new Error(`The device ${device} is offered twice.`);
+      devices.add(device);
     }
     const known = values.get(kind);
     if (known) known.push(value);

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import ipaddr from 'ipaddr.js';
 import { DEFAULT_LOG_DRIVER, LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
 import { VERSION } from '../../common/version.ts';
-import { OciRuntimes } from '../../worker/index.ts';
+import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
@@ -25,6 +25,7 @@ export interface DaemonOptions extends RegistryOptions {
   /** `name=path` or `name=shim`, checked. */
   readonly addRuntime: readonly string[];
   readonly defaultRuntime: string;
+  readonly cdiSpecDir: readonly string[];
   readonly balancer: (typeof BALANCERS)[number];
   readonly gossipPort: number;
   readonly logLevel: string;
@@ -113,13 +114,18 @@ export const daemonOptions: readonly DaemonOption[] = [
   }),
   new DaemonOption(
     '--node-generic-resource <kind=value>',
-    'generic resource that services can reserve on this node: named (gpu=GPU-1) or counted (disk=3)',
+    'generic resource that services can reserve on this node: a device (gpu=vendor.com/gpu=0, tty=/dev/ttyUSB0), another name (seat=A1) or a count (disk=3)',
     {
       isList: true,
       isLive: true,
       check: (_, all) => void parseGenericResources(all),
       example: '{gpu: [GPU-1, GPU-2], disk: 3}',
     },
+  ),
+  new DaemonOption(
+    '--cdi-spec-dir <path>',
+    `directory of CDI specs; a later one takes precedence (default: ${CDI_SPEC_DIRS.join(', ')})`,
+    { isList: true, check: checkAbsolute, example: '[/etc/cdi, /opt/cdi]' },
   ),
   new DaemonOption(
     '--add-runtime <name=path>',
@@ -191,6 +197,10 @@ export function createDaemonCommand(): Command {
     );
   for (const option of daemonOptions) command.addOption(option);
   return command;
+}
+
+function checkAbsolute(value: string): void {
+  if (!value.startsWith('/')) throw new Error('Expected an absolute path.');
 }
 
 function checkLabel(value: string): void {

@@ -57,6 +57,9 @@ export function hostSamples(
     CpusetCpus: '0-0',
     CpusetMems: '0-0',
     DeviceCgroupRules: ['c 1:1000 r'],
+    DeviceRequests: [
+      { Driver: 'cdi', Count: 0, DeviceIDs: [], Capabilities: [['gpu']], Options: {} },
+    ],
     Devices: [{ PathOnHost: '/dev/null', PathInContainer: '/dev/d1000', CgroupPermissions: 'r' }],
     Dns: [address],
     DnsOptions: ['ndots:1'],

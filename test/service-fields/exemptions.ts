@@ -50,7 +50,7 @@ export const NOT_IN_CLI: Exemptions = {
   networks: 'deprecated in favour of task.networks',
   'task.placement.platforms': "taken from the image's manifest",
   'task.resources.limits.generic': 'generic resources can only be reserved',
-  'task.resources.reservations.generic': API_ONLY,
+  'task.resources.reservations.generic.named': 'a service reserves a count, never a name',
   'task.resources.swapBytes': API_ONLY,
   'task.resources.memorySwappiness': API_ONLY,
   [`${CONTAINER}.isolation`]: 'Windows only',

@@ -16,6 +16,7 @@ const COMMON = `
 const LISTS = `
   --config source=c,uid=1,gid=2 --secret source=s,uid=1,gid=2 --constraint node.role==worker
   --container-label k=v --dns 10.0.0.2 --dns-option ndots:2 --dns-search example --env A=1
+  --device /dev/zero --generic-resource gpu=1
   --group g --host db:10.0.0.1 --label k=v --sysctl k=v --ulimit nofile=1:2
   --network name=net,alias=a,driver-opt=k=v --placement-pref spread=node.labels.a
   --mount type=bind,source=/a,target=/a,readonly,consistency=cached,bind-propagation=shared

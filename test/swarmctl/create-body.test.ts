@@ -166,6 +166,17 @@ describe('options of its host', () => {
       { LogConfig: { Type: 'json-file', Config: { 'max-size': '1m' } } },
     ],
     [
+      ['--device', 'vendor.com/gpu=0', '--gpus', '"device=1,2"', '--runtime', 'crun'],
+      {
+        DeviceRequests: [
+          { Driver: 'cdi', DeviceIDs: ['vendor.com/gpu=0'] },
+          { DeviceIDs: ['1', '2'], Capabilities: [['gpu']] },
+        ],
+        Runtime: 'crun',
+      },
+    ],
+    [['--gpus', 'all'], { DeviceRequests: [{ Count: -1, Capabilities: [['gpu']] }] }],
+    [
       ['--device', '/dev/fuse', '--device', '/dev/a:/dev/b:r'],
       { Devices: [device('/dev/fuse', '/dev/fuse', 'rwm'), device('/dev/a', '/dev/b', 'r')] },
     ],

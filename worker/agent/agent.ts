@@ -15,6 +15,7 @@ import { AttachmentController } from './attachment-controller.ts';
 import { Backoff } from './backoff.ts';
 import type { Dial, ManagerConnection } from './connection.ts';
 import { ContainerController } from './container/container-controller.ts';
+import { ReservedDevices } from './container/devices.ts';
 import { ImagePuller } from './container/image-puller.ts';
 import { sweepContainers } from './container/sweep.ts';
 import type { Controller } from './controller.ts';
@@ -72,6 +73,7 @@ export class Agent implements AgentApi {
   readonly #worker: Worker;
   readonly #logs: LogPublisher;
   readonly #puller: ImagePuller;
+  readonly #devices: ReservedDevices;
   readonly #stopping = new AbortController();
   readonly #listeners = new Set<(state: SessionState) => void>();
   readonly attacher: Attacher;
@@ -95,6 +97,7 @@ export class Agent implements AgentApi {
     this.#remotes = new Remotes({ random, onChange }, { peers: init.peers });
     this.#reporter = new Reporter(components);
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
+    this.#devices = new ReservedDevices(engine);
     this.#worker = new Worker({
       db,
       clock,
@@ -348,6 +351,7 @@ export class Agent implements AgentApi {
     return {
       ...this.#components,
       puller: this.#puller,
+      devices: this.#devices,
       dependencies: this.#worker.assigned,
       node: () => ({ id: nodeId, description: this.#description }),
     };

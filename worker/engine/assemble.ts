@@ -4,6 +4,7 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
+import { CdiRegistry } from '../runtime/cdi/registry.ts';
 import type { Members } from '../runtime/exchange/members.ts';
 import type { RegistryHostInit } from '../runtime/image/registry-host.ts';
 import { OciRuntimes } from '../runtime/oci/runtimes.ts';
@@ -59,6 +60,8 @@ export interface EngineInit extends Pick<ContainerLogsInit, 'journalSocket' | 'l
   readonly cgroupParent?: string;
   /** Without it, runc alone. */
   readonly ociRuntimes?: OciRuntimes;
+  /** Directories of CDI specs, in rising priority. */
+  readonly cdiSpecDirs?: readonly string[];
   readonly registries?: RegistryHostInit;
 }
 
@@ -101,7 +104,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const sandboxes = new Sandboxes({ ...base, attachments }, { dir: containersDir });
   const sharedMemory = new SharedMemory({ dir: join(runDir, 'shm') });
   const starter = new Starter(
-    { ...base, sandboxes, sharedMemory, volumes },
+    { ...base, cdi: new CdiRegistry(init.cdiSpecDirs), sandboxes, sharedMemory, volumes },
     { containersDir, ioDir, cgroupParent, labels },
   );
   const execs = new Execs(base, { ioDir });

@@ -1,3 +1,4 @@
+export { CDI_SPEC_DIRS } from '../runtime/cdi/registry.ts';
 export type { Members } from '../runtime/exchange/members.ts';
 export { trackersOf as nodeOrder } from '../runtime/exchange/proof.ts';
 export { isBuiltFor, platformText } from '../runtime/image/platform.ts';

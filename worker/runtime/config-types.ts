@@ -1,3 +1,5 @@
+import type { DeviceMapping, DeviceRequest } from '../../common/docker/devices.ts';
+
 /**
  * What a container is made of, as POST /containers/create of the Docker Engine API has it: the field
  * names are its JSON keys, so that the API server passes them through and the agent speaks the same
@@ -116,7 +118,7 @@ export interface HostConfig {
   ShmSize?: number;
   Sysctls?: Record<string, string> | null;
   Ulimits?: { Name: string; Soft: number; Hard: number }[] | null;
-  Devices?: { PathOnHost: string; PathInContainer: string; CgroupPermissions: string }[] | null;
+  Devices?: DeviceMapping[] | null;
   /** `c 1:3 rwm`: type, numbers and access; `*` is any number. */
   DeviceCgroupRules?: string[] | null;
   SecurityOpt?: string[] | null;
@@ -138,7 +140,7 @@ export interface HostConfig {
   Runtime?: string;
   Isolation?: string;
   UsernsMode?: string;
-  DeviceRequests?: unknown[] | null;
+  DeviceRequests?: DeviceRequest[] | null;
   StorageOpt?: Record<string, string> | null;
   /** Other containers' names, with `:ro` or without: their volumes are mounted too. */
   VolumesFrom?: string[] | null;

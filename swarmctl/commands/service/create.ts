@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
 import { type Context, print } from '../../context.ts';
+import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import type { PortConfig } from '../../options/publish.ts';
@@ -13,6 +14,13 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
+import {
+  changeDevices,
+  changeGenericResources,
+  type GenericResource,
+  parseGenericResource,
+  parseServiceDevice,
+} from '../../service/devices.ts';
 import {
   addCommonFlags,
   addUpdateFlags,
@@ -31,11 +39,13 @@ interface CreateFlags extends CommonFlags {
   config: FileFlag[];
   constraint: string[];
   containerLabel: string[];
+  device: string[];
   dns: string[];
   dnsOption: string[];
   dnsSearch: string[];
   env: string[];
   envFile: string[];
+  genericResource: GenericResource[];
   group: string[];
   host: string[];
   label: string[];
@@ -74,6 +84,12 @@ export function register(service: Command, context: Context): void {
       [],
     )
     .option('--container-label <key=value>', 'set a label on the containers', collect, [])
+    .option(
+      '--device <device>',
+      `add a device: ${DEVICE_SYNTAX}`,
+      collectParsed(parseServiceDevice),
+      [],
+    )
     .option('--dns <ip>', 'add a DNS server', collect, [])
     .option('--dns-option <option>', 'add a resolv.conf option', collect, [])
     .option('--dns-search <domain>', 'add a DNS search domain', collect, [])
@@ -84,6 +100,12 @@ export function register(service: Command, context: Context): void {
       [],
     )
     .option('--env-file <file>', 'read environment variables from a file', collect, [])
+    .option(
+      '--generic-resource <kind=count>',
+      'reserve generic resources per task, e.g. gpu=1',
+      collectParsed(parseGenericResource),
+      [],
+    )
     .option('--group <group>', 'add a supplementary group', collect, [])
     .option('--host <host:ip>', 'add an /etc/hosts entry', collect, [])
     .option('-l, --label <key=value>', 'set a label on the service', collect, [])
@@ -166,7 +188,7 @@ async function bareSpec(
     TaskTemplate: {
       ContainerSpec: {
         Image: image,
-        Labels: toMap(flags.containerLabel),
+        Labels: changeDevices(toMap(flags.containerLabel), flags.device),
         ...(args.length > 0 ? { Args: [...args] } : {}),
         Env: environment(flags.envFile, flags.env, context),
         Groups: flags.group,
@@ -184,6 +206,7 @@ async function bareSpec(
         CapabilityDrop: flags.capDrop,
         Ulimits: flags.ulimit,
       },
+      ...changeGenericResources(undefined, flags.genericResource),
       Placement: { Constraints: flags.constraint, Preferences: flags.placementPref },
       Networks: networks,
       ForceUpdate: 0,

@@ -7,6 +7,7 @@ import type {
 } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
 import { type PortConfig, type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
@@ -19,6 +20,13 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
+import {
+  changeDevices,
+  changeGenericResources,
+  type GenericResource,
+  parseGenericResource,
+  parseServiceDevice,
+} from '../../service/devices.ts';
 import {
   addCommonFlags,
   addUpdateFlags,
@@ -50,6 +58,9 @@ interface UpdateFlags extends CommonFlags {
   image?: string;
   rollback?: boolean;
   configAdd: FileFlag[];
+  deviceAdd: string[];
+  deviceRm: string[];
+  genericResourceAdd: GenericResource[];
   mountAdd: Record<string, unknown>[];
   networkAdd: NetworkFlag[];
   placementPrefAdd: Preference[];
@@ -89,6 +100,25 @@ export function register(service: Command, context: Context): void {
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
     .option('--config-add <config>', 'add a config', collectParsed(parseFile), [])
     .option('--config-rm <name>', 'remove a config', collect, [])
+    .option(
+      '--device-add <device>',
+      `add or update a device: ${DEVICE_SYNTAX}`,
+      collectParsed(parseServiceDevice),
+      [],
+    )
+    .option(
+      '--device-rm <device>',
+      'remove a device, by host path or CDI name',
+      collectParsed(parseServiceDevice),
+      [],
+    )
+    .option(
+      '--generic-resource-add <kind=count>',
+      'add or update a generic resource reservation',
+      collectParsed(parseGenericResource),
+      [],
+    )
+    .option('--generic-resource-rm <kind>', 'remove a generic resource reservation', collect, [])
     .option('--mount-add <mount>', 'add a mount', collectParsed(parseMount), [])
     .option('--mount-rm <target>', 'remove a mount', collect, [])
     .option('--network-add <network>', 'attach to a network', collectParsed(parseNetwork), [])
@@ -203,6 +233,11 @@ async function changeTask(
   return {
     ...task,
     ContainerSpec: await changeContainer(context, container, flags),
+    ...changeGenericResources(
+      task.Resources,
+      flags.genericResourceAdd,
+      strings(flags, 'genericResourceRm'),
+    ),
     Placement: {
       ...placement,
       Constraints: changeKeyed(
@@ -260,7 +295,7 @@ async function changeContainer(
     ...(flags.image === undefined ? {} : { Image: flags.image }),
     ...(flags.args === undefined ? {} : { Args: splitCommand(flags.args) }),
     Env: changeKeyed(container.Env, variables, strings(flags, 'envRm'), (e) => splitPair(e)[0]),
-    Labels: map(container.Labels, 'containerLabel'),
+    Labels: changeDevices(map(container.Labels, 'containerLabel'), flags.deviceAdd, flags.deviceRm),
     Sysctls: map(container.Sysctls, 'sysctl'),
     Groups: list(container.Groups, 'group'),
     Hosts: changeList(

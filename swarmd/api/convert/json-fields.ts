@@ -32,6 +32,11 @@ export const integers: Field<number[]> = (json, name) => {
   return isRight ? (list as number[]) : json.fail(name, 'a list of integers');
 };
 export const texts: Field<string[]> = (json, name) => json.strings(name);
+export const textLists: Field<string[][]> = (json, name) => {
+  const lists = json.value(name);
+  if (!Array.isArray(lists)) return json.fail(name, 'a list of lists of strings');
+  return lists.map((list) => new JsonReader({ [name]: list }).strings(name));
+};
 export const words: Field<string[]> = (json, name) => json.words(name);
 export const textMap: Field<Record<string, string>> = (json, name) => json.stringMap(name);
 

@@ -63,6 +63,21 @@ for (const [name, request] of Object.entries(REQUESTS)) {
   });
 }
 
+test('a service with devices is checked, and waits for workers that would ignore them', async () => {
+  const old = nodeOfRelease('worker-1', '333c462d');
+  const { control } = await benchWith(old);
+  const create = (devices: string) => {
+    const container = { image: 'busybox', labels: { 'swarm.devices': devices } };
+    return control.createService(
+      serviceSpec('gpu', { task: { runtime: { $case: 'container', container } } }),
+    );
+  };
+  await assert.rejects(create('/dev/zero'), /with devices requires feature level 2 on all nodes/);
+  await control.removeNode(old.id, true);
+  await assert.rejects(create('/dev/zero,gpu'), /invalid device "gpu"/);
+  await create('/dev/zero,vendor.com/gpu=0');
+});
+
 test('no feature is above the level of this release', () => {
   assert.ok(FEATURES.every(({ level }) => level <= FEATURE_LEVEL));
 });

@@ -15,6 +15,8 @@ test('what a node offers is named one by one, or an amount', () => {
   refuses(/Expected kind=value/, 'gpu');
   refuses(/Expected kind=value/, 'gpu=1=2');
   refuses(/gpu must be one count or a list of distinct names, not GPU-1, 2/, 'gpu=GPU-1', 'gpu=2');
+  assert.deepEqual(parseGenericResources(['gpu=vendor.com/gpu=0']), [gpu('vendor.com/gpu=0')]);
+  refuses(/device \/dev\/a is offered twice/, 'gpu=/dev/a', 'big=/dev/a:/dev/b');
   refuses(/not GPU-1, GPU-1/, 'gpu=GPU-1', 'gpu=GPU-1');
 });
 

@@ -76,7 +76,7 @@ describe('isolation that this engine does not have', () => {
   const refused: [HostConfig, RegExp][] = [
     [{ Isolation: 'hyperv' }, /invalid isolation 'hyperv'/],
     [{ UsernsMode: 'private' }, /invalid user namespace mode: private/],
-    [{ DeviceRequests: [{ Driver: 'nvidia' }] }, /devices can only be specified by path/],
+    [{ DeviceRequests: [{ Driver: 'tpu' }] }, /could not select device driver "tpu"/],
     [{ DeviceCgroupRules: ['all'] }, /invalid device cgroup rule format/],
   ];
   for (const [host, message] of refused) {

@@ -12,6 +12,7 @@ import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import { type Controller, TaskExitError, TemporaryError } from '../controller.ts';
 import { createBody } from './create-body.ts';
+import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
 import { type Dependencies, injectedFiles } from './files.ts';
 import { healthOf, UnhealthyError, watchHealth } from './health.ts';
@@ -23,6 +24,7 @@ export interface ContainerControllerComponents {
   readonly engine: EngineApi;
   readonly netdriver: Pick<NetDriverApi, 'enableService' | 'disableService'>;
   readonly puller: ImagePuller;
+  readonly devices: ReservedDevices;
   readonly dependencies: Dependencies;
   readonly random: Random;
   readonly logger: Logger;
@@ -69,12 +71,12 @@ export class ContainerController implements Controller {
   }
 
   async start(signal: AbortSignal): Promise<void> {
-    const { engine, netdriver } = this.#components;
+    const { devices, engine, netdriver } = this.#components;
     const container = this.#require();
     const localOnlyImageBytes = this.#localOnlyBytes();
     // One that ran and ended is left to `wait`, which tells how.
     if (container.state.status === 'created') {
-      await retryable(engine.startContainer(container.id, signal)).catch((error: unknown) => {
+      await retryable(devices.start(container, signal)).catch((error: unknown) => {
         // A start that was cancelled has not failed.
         signal.throwIfAborted();
         throw error;

@@ -15,6 +15,7 @@ import {
   PortConfig_Protocol as Protocol,
 } from '../../../proto/gen/swarm/types.ts';
 import type { ContainerCreateBody, HealthcheckConfig, HostConfig } from '../../engine/types.ts';
+import { taskDevices } from './devices.ts';
 import { isPredefined } from './endpoints.ts';
 import { mountConfig } from './mounts.ts';
 import { systemLabels } from './task-context.ts';
@@ -97,6 +98,7 @@ function hostConfig(task: Task, spec: ContainerSpec, scope: TemplateScope): Host
     ...(spec.pidsLimit ? { PidsLimit: spec.pidsLimit } : {}),
     ...(spec.oomScoreAdj ? { OomScoreAdj: spec.oomScoreAdj } : {}),
     ...resources(task),
+    ...taskDevices(task, spec),
     ...(task.logDriver
       ? { LogConfig: { Type: task.logDriver.name, Config: { ...task.logDriver.options } } }
       : {}),

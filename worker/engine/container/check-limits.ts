@@ -19,6 +19,7 @@ const ENTRY_LIMITS: EntryLimits = {
   'HostConfig.BlkioDeviceWriteBps': LIMITS.devices,
   'HostConfig.BlkioDeviceWriteIOps': LIMITS.devices,
   'HostConfig.BlkioWeightDevice': LIMITS.devices,
+  'HostConfig.DeviceRequests': LIMITS.devices,
   'HostConfig.Devices': LIMITS.devices,
   'HostConfig.Links': LIMITS.links,
   'HostConfig.MaskedPaths': LIMITS.mounts,

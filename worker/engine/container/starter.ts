@@ -4,6 +4,7 @@ import { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { SandboxInfo } from '../../../netdriver/index.ts';
+import type { CdiRegistry } from '../../runtime/cdi/registry.ts';
 import { callMessage, isInterrupted } from '../../runtime/containerd/errors.ts';
 import type { LogFile } from '../../runtime/io/log-file.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
@@ -18,6 +19,7 @@ import type { Sandboxes } from '../network/sandboxes.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { Accounts } from './accounts.ts';
+import { withCdiEdits } from './cdi-edits.ts';
 import type { ContainerEntry } from './container.ts';
 import { linkVariables } from './links.ts';
 import { type ContainerRecord, volumesOf } from './record.ts';
@@ -32,6 +34,7 @@ export interface StarterComponents {
   readonly logs: ContainerLogs;
   readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
+  readonly cdi: CdiRegistry;
   readonly sandboxes: Sandboxes;
   readonly sharedMemory: SharedMemory;
   readonly table: ContainerTable;
@@ -110,6 +113,7 @@ export class Starter {
     const ociRuntime = this.#parts.ociRuntimes.get(record.hostConfig.Runtime || RUNC);
     // Support for time namespaces was probed for runc alone.
     const timeNamespaces = runtime.features.timeNamespaces && ociRuntime.binary === RUNC;
+    const cdiEdits = await this.#parts.cdi.editsFor(record.hostConfig);
     const undo = new UndoStack({ logger });
     try {
       await runtime.applyUpgrades();
@@ -143,7 +147,7 @@ export class Starter {
           features: { ...runtime.features, timeNamespaces },
         },
       );
-      const spec = buildSpec(input);
+      const spec = buildSpec(await withCdiEdits(input, cdiEdits));
       await runtime.apparmor.ensureDefault();
       const io = this.io(record);
       undo.push(() => io.remove());

@@ -1,11 +1,11 @@
 import { SwarmError } from '../../../common/errors.ts';
+import { checkDeviceRequest } from '../cdi/requests.ts';
 import type { HostConfig } from '../config-types.ts';
 import { parseDeviceRule } from './resources.ts';
 
 /**
- * Refuses what asks for another kind of isolation, or for devices, that this engine does not
- * have: a container that was to run in a virtual machine must not run without one. Throws
- * SWM_INVALID_ARGUMENT or SWM_NOT_IMPLEMENTED.
+ * Refuses isolation modes and device requests that this engine does not have: a container that asks
+ * for a VM must not run without one. Throws SWM_INVALID_ARGUMENT.
  */
 export function checkIsolation(host: HostConfig): void {
   for (const rule of host.DeviceCgroupRules ?? []) parseDeviceRule(rule);
@@ -16,11 +16,5 @@ export function checkIsolation(host: HostConfig): void {
   if (!['', 'host'].includes(UsernsMode)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid user namespace mode: ${UsernsMode}`);
   }
-  if (DeviceRequests && DeviceRequests.length > 0) {
-    throw notImplemented(
-      'devices can only be specified by path (--device), not by driver or capability (--gpus)',
-    );
-  }
+  for (const request of DeviceRequests ?? []) checkDeviceRequest(request);
 }
-
-const notImplemented = (message: string) => new SwarmError('SWM_NOT_IMPLEMENTED', message);

@@ -27,7 +27,9 @@ function deviceRules(
   devices: readonly { device: OciDevice; access: string }[],
 ): OciDeviceRule[] {
   if (host.Privileged) return [{ allow: true, access: 'rwm' }];
-  const granted = devices.map(({ device: { type, major, minor }, access }) => ({
+  // The device cgroup has no rules for FIFOs.
+  const controlled = devices.filter(({ access, device }) => access !== '' && device.type !== 'p');
+  const granted = controlled.map(({ device: { type, major, minor }, access }) => ({
     allow: true,
     type,
     major,

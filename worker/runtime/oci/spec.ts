@@ -3,7 +3,7 @@ import { orderMounts, shmMount, systemMounts } from './mounts.ts';
 import { readOnlyThroughout } from './read-only.ts';
 import { resources } from './resources.ts';
 import { type ContainerSecurity, containerSecurity, type SecurityFeatures } from './security.ts';
-import type { OciBlockIo, OciDevice, OciMount, OciSpec, OciUser } from './types.ts';
+import type { OciBlockIo, OciDevice, OciHooks, OciMount, OciSpec, OciUser } from './types.ts';
 
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
@@ -40,6 +40,7 @@ export interface SpecInput {
   /** The user's mounts and the files under /etc, on top of the system's. */
   readonly mounts: readonly OciMount[];
   readonly devices: readonly { device: OciDevice; access: string }[];
+  readonly hooks?: OciHooks;
   /** '' is the host's own. */
   readonly netnsPath: string;
   /** Namespaces of other containers; '' is one of its own. */
@@ -71,6 +72,7 @@ export function buildSpec(input: SpecInput): OciSpec {
       readOnlyThroughout(input.mounts, hostConfig, features.recursiveReadOnly),
     ),
     annotations: { ...hostConfig.Annotations },
+    ...(input.hooks ? { hooks: input.hooks } : {}),
     linux: {
       cgroupsPath: input.cgroupsPath,
       namespaces: namespaces(input),

@@ -9,6 +9,7 @@ export interface OciSpec {
   root: { path: string; readonly: boolean };
   mounts: OciMount[];
   annotations: Record<string, string>;
+  hooks?: OciHooks;
   linux: {
     cgroupsPath: string;
     namespaces: { type: string; path?: string }[];
@@ -20,6 +21,26 @@ export interface OciSpec {
     seccomp?: OciSeccomp;
     rootfsPropagation?: string;
   };
+}
+
+export const HOOK_NAMES = [
+  'prestart',
+  'createRuntime',
+  'createContainer',
+  'startContainer',
+  'poststart',
+  'poststop',
+] as const;
+
+export type OciHookName = (typeof HOOK_NAMES)[number];
+
+export type OciHooks = Partial<Record<OciHookName, OciHook[]>>;
+
+export interface OciHook {
+  path: string;
+  args?: string[];
+  env?: string[];
+  timeout?: number; // seconds
 }
 
 export interface OciProcess {

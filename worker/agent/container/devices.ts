@@ -1,0 +1,72 @@
+import { unlessAborted } from '../../../common/async/abort.ts';
+import {
+  deviceConfig,
+  deviceSource,
+  devicesIn,
+  namesDevice,
+} from '../../../common/docker/devices.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { Container, EngineApi, HostConfig } from '../../engine/types.ts';
+
+/** Lists the devices that a container has exclusively. Unlike a label, no image or spec can set it. */
+const RESERVED_ANNOTATION = 'swarm.reserved-devices';
+
+/** The devices of a task: those that its spec names, and its generic resources that are devices. */
+export function taskDevices(task: Task, spec: ContainerSpec): HostConfig {
+  const reserved = task.assignedGenericResources
+    .map(({ resource }) => (resource?.$case === 'named' ? resource.named.value : ''))
+    .filter(namesDevice);
+  const Annotations = { [RESERVED_ANNOTATION]: reserved.map(deviceSource).join(' ') };
+  return {
+    ...deviceConfig([...devicesIn(spec.labels), ...reserved]),
+    ...(reserved.length > 0 ? { Annotations } : {}),
+  };
+}
+
+/**
+ * Keeps reserved devices exclusive. The scheduler reassigns one as soon as its task is told to stop,
+ * while that task's container may use it until its grace period ends.
+ */
+export class ReservedDevices {
+  readonly #engine: Pick<EngineApi, 'list' | 'startContainer' | 'wait'>;
+  /** Starts in progress, whose containers do not count as running yet. */
+  readonly #starts = new Map<Container, Promise<unknown>>();
+
+  constructor(engine: Pick<EngineApi, 'list' | 'startContainer' | 'wait'>) {
+    this.#engine = engine;
+  }
+
+  /** Starts a container once no other one has its reserved devices. */
+  async start(container: Container, signal: AbortSignal): Promise<void> {
+    for (let busy = this.#busy(container, signal); busy; busy = this.#busy(container, signal)) {
+      // A holder that failed to start or was removed has released its devices too.
+      await unlessAborted(
+        busy.catch(() => {}),
+        signal,
+      );
+    }
+    const start = this.#engine
+      .startContainer(container.id, signal)
+      .finally(() => this.#starts.delete(container));
+    this.#starts.set(container, start);
+    await start;
+  }
+
+  /** Settles when a holder of the container's devices may be gone; undefined if they are free. */
+  #busy(container: Container, signal: AbortSignal): Promise<unknown> | undefined {
+    const wanted = reservedBy(container);
+    if (wanted.length === 0) return undefined;
+    const conflicts = (other: Container) =>
+      other.id !== container.id && reservedBy(other).some((device) => wanted.includes(device));
+    for (const [other, start] of this.#starts) if (conflicts(other)) return start;
+    const holder = this.#engine
+      .list()
+      .find((other) => ['running', 'paused'].includes(other.state.status) && conflicts(other));
+    return holder && this.#engine.wait(holder.id, 'not-running', signal);
+  }
+}
+
+function reservedBy({ hostConfig }: Container): string[] {
+  return hostConfig.Annotations?.[RESERVED_ANNOTATION]?.split(' ') ?? [];
+}
