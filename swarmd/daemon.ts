@@ -41,6 +41,7 @@ import {
   metricsAddress,
 } from './options/api-addresses.ts';
 import { logDefaults } from './options/log-defaults.ts';
+import { imageGcPolicy } from './options/image-gc.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
 import { registrySettings } from './options/registry-options.ts';
@@ -169,6 +170,9 @@ export class Daemon implements Startable {
     node.onState(() => onState(node.state()));
     await this.#watch.start();
     await node.start();
+    engine.setNeededImages((keys) => node.neededImages(keys));
+    engine.onEvent((event) => this.#metrics.engineEvent(event));
+    engine.images.collector.configure(imageGcPolicy(this.#options));
     onState(node.state());
     await api.start();
     this.#api = api;
@@ -205,6 +209,8 @@ export class Daemon implements Startable {
     this.#logger.level = running.logLevel;
     this.#engine?.setLogDefaults(logDefaults(running));
     this.#engine?.setRegistries(registrySettings(running, process.env));
+    // Before the API is up, the node may not have read its membership; `start` applies the policy then.
+    if (this.#api) this.#engine?.images.collector.configure(imageGcPolicy(running));
     this.#systemInfo = await systemInfoWith(running);
     this.#node?.refreshDescription();
     this.#logger.info({ changed: taken.join(', ') || 'nothing' }, 'configuration reloaded');
@@ -214,6 +220,7 @@ export class Daemon implements Startable {
   /** Containers and networks stay as they are. */
   async stop(): Promise<void> {
     await this.#metricsListener?.stop();
+    this.#engine?.images.collector.stop();
     await this.#imageCopies?.stop();
     await this.#clusterApi?.stop();
     await this.#api?.stop();

@@ -93,6 +93,15 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#components.systemInfo();
   }
 
+  /** See `AgentApi`. A locked or damaged node is in a swarm without knowing what that needs. */
+  async neededImages(keys: readonly string[]): Promise<string[]> {
+    const { localNodeState } = this.state();
+    if (localNodeState === 'inactive') return [];
+    const agent = this.#status.membership?.agent;
+    if (agent) return agent.neededImages(keys);
+    throw new SwarmError('SWM_UNAVAILABLE', `the node's swarm state is ${localNodeState}`);
+  }
+
   /** To be called when `systemInfo` has changed. */
   refreshDescription(): void {
     this.#status.membership?.refreshDescription();

@@ -1,3 +1,5 @@
+import { SwarmError } from '../../common/errors.ts';
+
 export const DEFAULT_HEARTBEAT_PERIOD_MS = 5_000;
 /** A period is told to an agent with up to this part of it added or taken away, at random. */
 export const HEARTBEAT_SPREAD = 0.1;
@@ -27,3 +29,9 @@ export const SHARED_BATCH_MS = 20;
 export const SHARED_BATCH_MAX_MS = 1_000;
 export const STATUS_BATCH_MS = 20;
 export const STATUS_BATCH_MAX = 10_000;
+
+export const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change in cluster';
+
+export function stoppedError(): SwarmError {
+  return new SwarmError('SWM_UNAVAILABLE', 'dispatcher is stopped');
+}

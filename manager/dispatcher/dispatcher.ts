@@ -29,10 +29,13 @@ import {
   SESSION_BATCH_MS,
   SHARED_BATCH_MAX_MS,
   SHARED_BATCH_MS,
+  stoppedError,
+  UNKNOWN_MESSAGE,
 } from './constants.ts';
 import { Grants } from './grants.ts';
 import { heartbeatPeriodOf } from './heartbeat-period.ts';
 import { type GossipOpinion, Liveness } from './liveness.ts';
+import { neededImages } from './needed-images.ts';
 import { noteCondition } from './node-condition.ts';
 import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-records.ts';
 import { OrphanTimers } from './orphan-timers.ts';
@@ -233,6 +236,11 @@ export class Dispatcher implements Startable {
     }
   }
 
+  neededImages(keys: readonly string[]): string[] {
+    if (!this.#running) throw stoppedError();
+    return this.#components.store.view((tx) => neededImages(tx, keys));
+  }
+
   /** The node goes on purpose: no grace. */
   async leave(caller: Caller, sessionId: string): Promise<void> {
     this.#require(caller, sessionId);
@@ -388,10 +396,4 @@ export class Dispatcher implements Startable {
   #now(): Date {
     return new Date(this.#components.clock.now());
   }
-}
-
-const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change in cluster';
-
-function stoppedError(): SwarmError {
-  return new SwarmError('SWM_UNAVAILABLE', 'dispatcher is stopped');
 }

@@ -30,6 +30,9 @@ export function dispatcherService(components: {
     assignments: streamHandler((call, signal) =>
       dispatcher().assignments(callerOf(call), call.request, signal),
     ),
+    neededImages: unaryHandler(async (call) => ({
+      keys: dispatcher().neededImages(call.request.keys),
+    })),
     leave: unaryHandler(async (call) => {
       await dispatcher().leave(callerOf(call), call.request.sessionId);
       return {};

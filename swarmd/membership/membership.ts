@@ -113,6 +113,10 @@ export class Membership {
     return this.#record;
   }
 
+  get agent(): Pick<AgentApi, 'neededImages'> | undefined {
+    return this.#agent;
+  }
+
   get session(): SessionState | undefined {
     return this.#agent?.session;
   }

@@ -175,6 +175,18 @@ export function createInstruments(registry: Registry) {
       objects: gauge('swarm_store_objects', 'Number of objects in the store, by kind.', 'kind'),
       tasks: gauge('swarm_store_tasks', 'Number of tasks, by observed state.', 'state'),
     },
+    imageGc: {
+      removed: new Counter({
+        name: 'swarm_image_gc_removed_total',
+        help: 'Images removed by garbage collection.',
+        registers,
+      }),
+      reclaimed: new Counter({
+        name: 'swarm_image_gc_reclaimed_bytes_total',
+        help: 'Unpacked size of the layers removed by image garbage collection.',
+        registers,
+      }),
+    },
     network: {
       repairs: new Counter({
         name: 'swarm_network_repairs_total',

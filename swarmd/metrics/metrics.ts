@@ -3,6 +3,7 @@ import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import type { EngineEvent } from '../../worker/index.ts';
 import type { LoopPeriod } from './event-loop-watch.ts';
 import { createInstruments, type Instruments } from './instruments.ts';
 import type { LoopReading } from './loop-probe.ts';
@@ -53,6 +54,13 @@ export class Metrics {
 
   logsDropped(driver: string, lines: number): void {
     this.#instruments.logs.dropped.inc({ driver }, lines);
+  }
+
+  engineEvent({ action, attributes, type }: EngineEvent): void {
+    if (type !== 'image' || action !== 'gc') return;
+    const { reclaimed, removed } = this.#instruments.imageGc;
+    removed.inc();
+    reclaimed.inc(Number(attributes['reclaimed']));
   }
 
   loopPeriod({ longestMs, workMs, gcMs, cause }: LoopPeriod, { gcPauses }: LoopReading): void {

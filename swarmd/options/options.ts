@@ -6,10 +6,11 @@ import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
+import { checkPercent, type ImageGcOptions, minAgeMs } from './image-gc.ts';
 import { type RegistryOptions, registryOptions } from './registry-options.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
-export interface DaemonOptions extends RegistryOptions {
+export interface DaemonOptions extends ImageGcOptions, RegistryOptions {
   readonly stateDir: string;
   readonly runDir: string;
   /** unix:///path, tcp://host:port or fd://; the first is for `swarmctl`. */
@@ -161,6 +162,26 @@ export const daemonOptions: readonly DaemonOption[] = [
     '--image-exchange <true|false>',
     'exchange images with other nodes; if false, images are pulled ' + 'from registries only',
     { value: 'true', check: checkTruth },
+  ),
+  new DaemonOption(
+    '--image-gc <true|false>',
+    'remove unused images that a registry has when the disk fills up',
+    { value: 'true', isLive: true, check: checkTruth },
+  ),
+  new DaemonOption(
+    '--image-gc-high-threshold <percent>',
+    'disk usage at which image garbage collection starts',
+    { value: 85, isLive: true, check: checkPercent },
+  ),
+  new DaemonOption(
+    '--image-gc-low-threshold <percent>',
+    'disk usage below which image garbage collection stops',
+    { value: 80, isLive: true, check: checkPercent },
+  ),
+  new DaemonOption(
+    '--image-gc-min-age <duration>',
+    'how long an image must be unused before it is collected',
+    { value: '10m', isLive: true, check: (value) => void minAgeMs(value) },
   ),
   new DaemonOption(
     '--metrics-addr <host:port>',

@@ -21,6 +21,7 @@ import { sweepContainers } from './container/sweep.ts';
 import type { Controller } from './controller.ts';
 import { grantKeyOfAll, grantOn, hasOtherGrant, lacksGrant } from './grants.ts';
 import { LogPublisher } from './log-publisher.ts';
+import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
 import { Reporter } from './reporter.ts';
@@ -153,6 +154,12 @@ export class Agent implements AgentApi {
   onSession(listener: (state: SessionState) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  neededImages(keys: readonly string[]): Promise<string[]> {
+    const { clock } = this.#components;
+    const liveTasks = () => this.#worker.liveTasks();
+    return neededImages({ clock, connection: this.#connection, liveTasks }, keys);
   }
 
   describe(description: NodeDescription): void {

@@ -7,6 +7,8 @@ import type {
   HeartbeatRequest,
   HeartbeatResponse,
   LeaveRequest,
+  NeededImagesRequest,
+  NeededImagesResponse,
   SessionMessage,
   SessionRequest,
   UpdateTaskStatusRequest,
@@ -20,6 +22,7 @@ export interface ManagerConnection {
   updateTaskStatus(request: UpdateTaskStatusRequest, signal: AbortSignal): Promise<void>;
   assignments(request: AssignmentsRequest, signal: AbortSignal): AsyncIterable<AssignmentsMessage>;
   leave(request: LeaveRequest, signal: AbortSignal): Promise<void>;
+  neededImages(request: NeededImagesRequest, signal: AbortSignal): Promise<NeededImagesResponse>;
   attachNetwork(request: AttachNetworkRequest, signal: AbortSignal): Promise<AttachNetworkResponse>;
   detachNetwork(request: DetachNetworkRequest, signal: AbortSignal): Promise<void>;
   listenSubscriptions(signal: AbortSignal): AsyncIterable<SubscriptionMessage>;

@@ -51,6 +51,8 @@ function connect(
     async leave(request, signal) {
       await unary(signal, (done) => dispatcher.leave(request, done));
     },
+    neededImages: (request, signal) =>
+      unary(signal, (done) => dispatcher.neededImages(request, done)),
     attachNetwork: (request, signal) =>
       unary(signal, (done) => allocator.attachNetwork(request, done)),
     async detachNetwork(request, signal) {

@@ -29,6 +29,8 @@ export interface AgentApi {
   onSession(listener: (state: SessionState) => void): () => void;
   /** Standalone containers get their addresses on swarm networks through this. */
   readonly attacher: SwarmAttacher;
+  /** Those of the image keys that a task or service needs. Rejects when no manager answers. */
+  neededImages(keys: readonly string[]): Promise<string[]>;
   /** Refreshes what the node tells of itself at the next occasion. */
   describe(description: NodeDescription): void;
 }

@@ -33,6 +33,7 @@ import {
   type ContainerLogsComponents,
   type ContainerLogsInit,
 } from './logs/container-logs.ts';
+import { ImageUsage } from './image/usage.ts';
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
@@ -117,12 +118,16 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   );
   exits.after = lifecycle;
   const adoption: AdoptionComponents = { ...base, starter, exits, health, volumes };
-  const images = new Images({ ...base, pauses });
+  const imageUsage = new ImageUsage(components);
+  const images = new Images({ ...base, pauses, imageUsage }, { dir: stateDir });
   const builder = new Builder(
     { ...components, images, networks: new StepNetworks({ ...base, sandboxes }) },
     { dir: join(stateDir, 'build'), runDir: join(runDir, 'build'), platform: runtime.platform },
   );
-  const creator = new Creator({ ...base, volumes, files }, { dir: containersDir, cpus, labels });
+  const creator = new Creator(
+    { ...base, imageUsage, volumes, files },
+    { dir: containersDir, cpus, labels },
+  );
   return {
     dirs: { state: stateDir, run: runDir, containers: containersDir, io: ioDir },
     labels,
@@ -146,6 +151,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     pauses,
     adoption,
     images,
+    imageUsage,
     builder,
     creator,
     settings: new Settings({ ...base, sandboxes }, { cpus }),

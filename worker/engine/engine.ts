@@ -24,6 +24,7 @@ import { type ProcessTable, processesByPs, processTable } from './container/proc
 import { statsSample } from './container/stats.ts';
 import { attach } from './exec/attach.ts';
 import type { Images } from './image/images.ts';
+import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
 import type {
@@ -97,6 +98,7 @@ export class Engine implements EngineApi {
 
   async stop(): Promise<void> {
     this.#parts.fsHelper.stop();
+    this.images.collector.stop();
     this.#parts.health.stopAll();
     this.#parts.exits.stop();
     for (const entry of this.#parts.table.all()) {
@@ -121,6 +123,10 @@ export class Engine implements EngineApi {
   /** From the next pull, push or login on. */
   setRegistries(registries: RegistryHostInit): void {
     Object.assign(this.runtime.registries, registries);
+  }
+
+  setNeededImages(needed: NeededImages): void {
+    this.#parts.imageUsage.needed = needed;
   }
 
   setSwarmAttacher(attacher: SwarmAttacher | undefined): void {

@@ -14,4 +14,5 @@ export type { EngineComponents, EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';
 export { endContainers } from './container/end-containers.ts';
 export { Engine } from './engine.ts';
+export type { ImageGcPolicy } from './image/gc-policy.ts';
 export type * from './types.ts';

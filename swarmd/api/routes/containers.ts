@@ -57,9 +57,8 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
     const until = untilOf(filters, clock.now());
     const idle = engine.list().filter(
       ({ state, createdAt, config, taskId }) =>
-        // The agent removes the containers of tasks itself, when their history is over.
-        taskId === '' &&
-        ['created', 'exited', 'dead'].includes(state.status) &&
+        // A task's created container is about to be started by the agent.
+        (['exited', 'dead'].includes(state.status) || (state.status === 'created' && !taskId)) &&
         (until === undefined || createdAt <= until) &&
         keepsLabels(filters, config.Labels ?? {}),
     );

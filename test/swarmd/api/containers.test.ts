@@ -200,11 +200,26 @@ test('the status in words', () => {
   assert.equal(statusText(state({ status: 'created' }), now), 'Created');
 });
 
-test('pruning removes what has ended, and no task', async () => {
+test('pruning removes what has ended', async () => {
   const bench = await apiBench({ swarm: false });
   const id = await create(bench, 'ended');
   await create(bench, 'running');
   await bench.call('POST', '/containers/running/start');
+  const { json } = await bench.call('POST', '/containers/prune');
+  assert.deepEqual(json, { ContainersDeleted: [id], SpaceReclaimed: 5 });
+});
+
+test('pruning removes the container of a finished task, not that of a starting one', async () => {
+  const bench = await apiBench({ swarm: false });
+  const { engine } = bench.node;
+  const ofTask = (taskId: string) =>
+    engine.create(
+      { Image: 'busybox' },
+      { name: taskId, task: { taskId } },
+    );
+  const [{ id }] = [await ofTask('finished'), await ofTask('starting')];
+  await bench.call('POST', '/containers/finished/start');
+  await bench.call('POST', '/containers/finished/stop');
   const { json } = await bench.call('POST', '/containers/prune');
   assert.deepEqual(json, { ContainersDeleted: [id], SpaceReclaimed: 5 });
 });

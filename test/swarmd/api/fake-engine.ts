@@ -61,7 +61,7 @@ export class FakeEngine implements EngineApi {
   }
   async reattach(): Promise<void> {}
 
-  async create(body: ContainerCreateBody, options: { name?: string }) {
+  async create(body: ContainerCreateBody, options: { name?: string; task?: { taskId: string } }) {
     await this.images.inspect(body.Image);
     const id = randomBytes(32).toString('hex');
     const name = options.name ?? `box_${id.slice(0, 6)}`;
@@ -84,7 +84,7 @@ export class FakeEngine implements EngineApi {
       mounts: [],
       networks: {},
       ports: [{ protocol: 'tcp', containerPort: 80, hostPort: 8080, hostIp: '' }],
-      taskId: '',
+      taskId: options.task?.taskId ?? '',
     };
     this.#containers.set(id, { container, attached: [], log: [], exits: [], removals: [] });
     this.#emit('create', container);

@@ -36,6 +36,10 @@ export function directConnection(
       line(signal);
       await dispatcher().leave(caller, sessionId);
     },
+    async neededImages({ keys }, signal) {
+      line(signal);
+      return { keys: dispatcher().neededImages(keys) };
+    },
     attachNetwork: none,
     detachNetwork: none,
     async *listenSubscriptions(signal) {

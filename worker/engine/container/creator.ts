@@ -19,6 +19,7 @@ import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import { resolveLogConfig } from '../logs/settings.ts';
 import { platformManifest } from '../image/view.ts';
+import type { ImageUsage } from '../image/usage.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
@@ -50,6 +51,7 @@ export interface CreatorComponents {
   readonly fsHelper: FsHelper;
   readonly files: InjectedFiles;
   readonly events: EventBus;
+  readonly imageUsage: ImageUsage;
 }
 
 export interface CreatorInit {
@@ -263,6 +265,7 @@ export class Creator {
     if (!reference) throw new SwarmError('SWM_INVALID_ARGUMENT', 'no image specified');
     const { runtime } = this.#parts;
     const image = await runtime.images.resolve(reference);
+    this.#parts.imageUsage.touch(image.id);
     if (platform) {
       const wanted = parsePlatform(platform, runtime.platform);
       // A 404 makes the CLI pull the image for the requested platform.

@@ -1,6 +1,8 @@
 import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
 import { LOCAL_ONLY_LABEL } from '../../runtime/exchange/blob-source.ts';
+import { isDiskFull } from '../../runtime/image/disk-full.ts';
 import { importRootfs } from '../../runtime/image/import.ts';
 import { loadArchive } from '../../runtime/image/load.ts';
 import { registryLogin } from '../../runtime/image/login.ts';
@@ -12,6 +14,7 @@ import { chainIds } from '../../runtime/image/unpack.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { ContainerRecord } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
+import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import type {
   CommitOptions,
@@ -20,27 +23,38 @@ import type {
   ImagesApi,
   RegistryAuth,
 } from '../types.ts';
+import { ImageCollector } from './collector.ts';
 import { type CommitComponents, commitContainer } from './commit.ts';
 import { LayerSizes } from './layer-sizes.ts';
-import { isAmbiguous, nameFor, namesToRemove, namesToSave } from './names.ts';
+import { isAmbiguous, isTag, nameFor, namesToRemove, namesToSave } from './names.ts';
+import type { ImageUsage } from './usage.ts';
 import { digestOf, imageDetail, imageSummary } from './view.ts';
 
 export interface ImagesComponents extends CommitComponents {
   readonly events: EventBus;
   /** Existing containers keep their images from being removed. */
   readonly table: ContainerTable;
+  readonly imageUsage: ImageUsage;
+  readonly reserve: DiskReserve;
+  readonly logger: Logger;
 }
 
 type Removed = { Untagged?: string; Deleted?: string };
+type PruneOptions = Parameters<ImagesApi['prune']>[0];
 
 /** Docker's image operations. */
 export class Images implements ImagesApi {
   readonly #parts: ImagesComponents;
   readonly sizes: LayerSizes;
+  readonly collector: ImageCollector;
 
-  constructor(components: ImagesComponents) {
+  constructor(components: ImagesComponents, init: { dir: string }) {
     this.#parts = components;
     this.sizes = new LayerSizes(components.runtime);
+    this.collector = new ImageCollector(
+      { ...components, prune: (options) => this.#prune(options) },
+      init,
+    );
   }
 
   async pull(reference: string, options: Parameters<ImagesApi['pull']>[1]): Promise<ImageDetail> {
@@ -50,7 +64,10 @@ export class Images implements ImagesApi {
       ? parsePlatform(options.platform, runtime.platform)
       : runtime.cpuPlatform;
     const work = { ...options, platform, isPlatformRequired: Boolean(options.platform) };
-    const image = await runtime.puller.pull(parsed, work);
+    const image = await runtime.puller.pull(parsed, work).catch(async (error: Error) => {
+      if (!isDiskFull(error.cause) || !(await this.collector.makeRoom())) throw error;
+      return runtime.puller.pull(parsed, work);
+    });
     this.#event('pull', familiarReference(parsed), familiarName(parsed));
     return this.inspect(image.id);
   }
@@ -85,6 +102,7 @@ export class Images implements ImagesApi {
       const entry = saved.get(image.id) ?? { image, names: new Set() };
       saved.set(image.id, entry);
       for (const name of names) entry.names.add(name);
+      this.#parts.imageUsage.touch(image.id);
       this.#event('save', image.id, reference);
     };
     for (const reference of references) {
@@ -205,10 +223,8 @@ export class Images implements ImagesApi {
   }
 
   async localOnlyBytes(reference: string): Promise<number> {
-    const { content, images } = this.#parts.runtime;
-    const image = await images.resolve(reference);
-    const info = await content.info(image.manifestDescriptor.digest);
-    if (!info?.labels[LOCAL_ONLY_LABEL]) return 0;
+    const image = await this.#parts.runtime.images.resolve(reference);
+    if (!(await this.#isLocalOnly(image))) return 0;
     const packed = image.manifest.layers.reduce((sum, { size }) => sum + size, 0);
     return packed + (await this.#size(image));
   }
@@ -219,15 +235,17 @@ export class Images implements ImagesApi {
     return digest && exchange ? exchange.holders(digest, nodeIds) : [];
   }
 
-  async prune(
-    options: Parameters<ImagesApi['prune']>[0],
-  ): Promise<{ deleted: Removed[]; reclaimed: number }> {
-    const { images, puller } = this.#parts.runtime;
-    await puller.dropUnfinished();
+  async prune(options: PruneOptions): ReturnType<ImagesApi['prune']> {
+    await this.#parts.runtime.puller.dropUnfinished();
+    return this.#prune(options);
+  }
+
+  async #prune(options: PruneOptions): ReturnType<ImagesApi['prune']> {
+    const { images } = this.#parts.runtime;
     const deleted: Removed[] = [];
     const gone = new Set<string>();
     for (const image of await images.list()) {
-      if (options.dangling && image.names.length > 0) continue;
+      if (options.dangling && !(await this.#isDangling(image))) continue;
       if (!options.selects(imageSummary(image, await this.#size(image)))) continue;
       if (this.#users(image).length > 0) continue;
       deleted.push(...(await this.#untag(image, image.names)), await this.#delete(image));
@@ -237,6 +255,18 @@ export class Images implements ImagesApi {
       for (const chainId of layersOf(image)) gone.delete(chainId);
     }
     return { deleted, reclaimed: await this.sizes.sum(gone) };
+  }
+
+  /** Without a tag, and no local-only copy that a service needs: no registry could replace that. */
+  async #isDangling(image: NamedImage): Promise<boolean> {
+    if (image.names.some(isTag)) return false;
+    if (!(await this.#isLocalOnly(image))) return true;
+    return !(await this.#parts.imageUsage.isNeeded(image).catch(() => true));
+  }
+
+  async #isLocalOnly({ manifestDescriptor }: StoredImage): Promise<boolean> {
+    const info = await this.#parts.runtime.content.info(manifestDescriptor.digest);
+    return Boolean(info?.labels[LOCAL_ONLY_LABEL]);
   }
 
   /**
@@ -290,6 +320,7 @@ export class Images implements ImagesApi {
 
   async #delete(image: StoredImage): Promise<Removed> {
     await this.#parts.runtime.images.removeName(image.id, { collect: true });
+    this.#parts.imageUsage.forget(image.id);
     this.#event('delete', image.id);
     return { Deleted: image.id };
   }

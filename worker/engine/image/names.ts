@@ -47,6 +47,6 @@ export function isAmbiguous(names: readonly ImageName[]): boolean {
 const isId = (reference: string): boolean =>
   isDigest(reference) || /^[0-9a-f]{64}$/.test(reference);
 
-const isTag = ({ name }: ImageName): boolean => !name.includes('@');
+export const isTag = ({ name }: ImageName): boolean => !name.includes('@');
 
 const repositoryOf = ({ name }: ImageName): string => name.replace(/[:@][^/]*$/, '');

@@ -39,6 +39,9 @@ export interface ImageDetail extends ImageSummary {
   }[];
 }
 
+/** Selects the image keys (`imageKey`) that the swarm needs. Rejects when that is not known. */
+export type NeededImages = (keys: readonly string[]) => Promise<readonly string[]>;
+
 /** `docker commit`. */
 export interface CommitOptions {
   /** If absent, the image is untagged. */
@@ -105,7 +108,7 @@ export interface ImagesApi {
     reference: string,
     options: { force: boolean; noprune: boolean },
   ): Promise<{ Untagged?: string; Deleted?: string }[]>;
-  /** Removes unused images; with `dangling`, only untagged ones. */
+  /** Removes unused images; with `dangling`, only those without a tag: a digest is none. */
   prune(options: {
     dangling: boolean;
     selects: (image: ImageSummary) => boolean;

@@ -186,6 +186,8 @@ export class Puller {
       const stored = await this.#fetchImage(selection.manifest, context);
       await this.#keepIndexes(selection, { labels, lease });
       await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
+      const origin = canonicalName({ ...reference, digest: top.descriptor.digest });
+      if (source.repository) await images.setId(stored, origin);
       return stored;
     });
     const image = await pulled.catch((error: unknown) => {

@@ -18,6 +18,8 @@ import type { Descriptor, ImageConfig, Manifest } from './types.ts';
 const PULLED_LABEL = 'swarm/repo-digest';
 /** On the record of a committed image's ID: the ID of its container's image. */
 const PARENT_LABEL = 'swarm/parent';
+/** On the record of an ID: `name@digest`, if the image last arrived by a pull from that registry. */
+const ORIGIN_LABEL = 'swarm/pulled-from';
 
 /** One image: everything that follows from its config's digest. */
 export interface StoredImage {
@@ -42,6 +44,8 @@ export interface NamedImage extends StoredImage {
   readonly names: readonly ImageName[];
   /** The ID of the image that it was committed from, if that is still stored. */
   readonly parent?: string;
+  /** From which registry, as `name@digest`, and when; absent for every other origin. */
+  readonly pulled?: { readonly from: string; readonly at: number };
 }
 
 export interface ImageStoreComponents {
@@ -68,14 +72,17 @@ export class ImageStore {
   async list(): Promise<NamedImage[]> {
     const { images } = this.#client;
     const { images: records } = await this.#client.call(images, images.list, { filters: [] });
-    const byId = new Map<string, { image: StoredImage; names: ImageName[] }>();
+    type Entry = { image: Omit<NamedImage, 'names'>; names: ImageName[] };
+    const byId = new Map<string, Entry>();
     await Promise.all(
       records.map(async (record) => {
         const image = await this.load(descriptorOf(record)).catch(() => undefined);
         if (!image) return;
-        const entry = byId.get(image.id) ?? { image, names: [] };
+        const entry: Entry = byId.get(image.id) ?? { image, names: [] };
         byId.set(image.id, entry);
         if (!isDigest(record.name)) entry.names.push(nameOf(record));
+        const from = record.labels[ORIGIN_LABEL];
+        if (from) entry.image = { ...image, pulled: { from, at: nameOf(record).setAt } };
       }),
     );
     const parents = new Map(records.map(({ name, labels }) => [name, labels[PARENT_LABEL] ?? '']));
@@ -125,11 +132,14 @@ export class ImageStore {
    * which it had for the same image.
    */
   async setName(name: string, target: Descriptor, repoDigest?: string): Promise<void> {
+    const before = repoDigest === undefined ? await this.get(name) : undefined;
+    const known = before?.target.digest === target.digest ? before.repoDigest : repoDigest;
+    await this.#put(name, target, known ? { [PULLED_LABEL]: known } : {});
+  }
+
+  async #put(name: string, target: Descriptor, labels: Record<string, string>): Promise<void> {
     const { images } = this.#client;
     const { mediaType, digest, size } = target;
-    const before = repoDigest === undefined ? await this.get(name) : undefined;
-    const known = before?.target.digest === digest ? before.repoDigest : repoDigest;
-    const labels: Record<string, string> = known ? { [PULLED_LABEL]: known } : {};
     const image = { name, target: { mediaType, digest, size, annotations: {} }, labels };
     try {
       await this.#client.call(images, images.create, CreateImageRequest.fromPartial({ image }));
@@ -141,9 +151,13 @@ export class ImageStore {
     }
   }
 
-  /** Keeps an image by its id; every image that was stored has this. */
-  async setId(image: StoredImage): Promise<void> {
-    await this.setName(image.id, image.manifestDescriptor, '');
+  /** Keeps an image by its ID, as every stored image is. `pulledFrom` allows its garbage collection. */
+  async setId(image: StoredImage, pulledFrom?: string): Promise<void> {
+    await this.#put(
+      image.id,
+      image.manifestDescriptor,
+      pulledFrom ? { [ORIGIN_LABEL]: pulledFrom } : {},
+    );
   }
 
   async setParent({ id }: StoredImage, parentId: string): Promise<void> {

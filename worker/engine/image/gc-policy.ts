@@ -1,0 +1,52 @@
+import type { NamedImage } from '../../runtime/image/store.ts';
+
+export interface ImageGcPolicy {
+  readonly enabled: boolean;
+  /** Disk usage at which a collection starts, and below which it stops. */
+  readonly highPercent: number;
+  readonly lowPercent: number;
+  /** Since an image was last pulled or used. */
+  readonly minAgeMs: number;
+}
+
+/** Fields of statfs(2). */
+export interface DiskCounts {
+  readonly blocks: number;
+  readonly bfree: number;
+  readonly bavail: number;
+  readonly files: number;
+  readonly ffree: number;
+}
+
+export interface ImageFacts {
+  readonly image: Pick<NamedImage, 'names' | 'pulled'>;
+  /** A container has it, running or not. */
+  readonly hasContainer: boolean;
+  /** In ms since the epoch; 0 if not since the daemon started. */
+  readonly usedAt: number;
+}
+
+/** The higher of `df`'s figures for space and for inodes, which some file systems do not count. */
+export function usedPercent({ bavail, bfree, blocks, ffree, files }: DiskCounts): number {
+  const percent = (used: number, free: number) => (used > 0 ? (100 * used) / (used + free) : 0);
+  return Math.max(percent(blocks - bfree, bavail), percent(files - ffree, ffree));
+}
+
+/** The images that may be collected as far as this node can tell, least recently used first. */
+export function gcCandidates<T extends ImageFacts>(
+  all: readonly T[],
+  minAgeMs: number,
+  now: number,
+): T[] {
+  const lastUse = ({ image, usedAt }: T) => Math.max(usedAt, image.pulled?.at ?? 0);
+  return all
+    .filter(
+      (one) => isReplaceable(one.image) && !one.hasContainer && now - lastUse(one) >= minAgeMs,
+    )
+    .sort((a, b) => lastUse(a) - lastUse(b));
+}
+
+/** A pull would restore it under every name: it came from a registry, and nobody has tagged it since. */
+function isReplaceable({ names, pulled }: ImageFacts['image']): boolean {
+  return pulled !== undefined && names.every(({ repoDigest }) => repoDigest !== '');
+}
