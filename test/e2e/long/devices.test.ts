@@ -39,7 +39,18 @@ after(async () => {
 });
 
 const create = (name: string, ...flags: string[]) =>
-  swarmctl('service', 'create', '--name', name, '--stop-grace-period', '0s', ...flags, image('busybox'), 'sleep', '600');
+  swarmctl(
+    'service',
+    'create',
+    '--name',
+    name,
+    '--stop-grace-period',
+    '0s',
+    ...flags,
+    image('alpine'),
+    'sleep',
+    '600',
+  );
 
 test('each task gets its own GPU, and the devices of its service', { skip }, async () => {
   const flags = ['--generic-resource', 'gpu=1', '--device', '/dev/zero:/dev/gpu-control'];

@@ -213,10 +213,7 @@ test('pruning removes the container of a finished task, not that of a starting o
   const bench = await apiBench({ swarm: false });
   const { engine } = bench.node;
   const ofTask = (taskId: string) =>
-    engine.create(
-      { Image: 'busybox' },
-      { name: taskId, task: { taskId } },
-    );
+    engine.create({ Image: 'alpine' }, { name: taskId, task: { taskId } });
   const [{ id }] = [await ofTask('finished'), await ofTask('starting')];
   await bench.call('POST', '/containers/finished/start');
   await bench.call('POST', '/containers/finished/stop');
