@@ -40,8 +40,8 @@ import {
   isPlainTcp,
   metricsAddress,
 } from './options/api-addresses.ts';
-import { logDefaults } from './options/log-defaults.ts';
 import { imageGcPolicy } from './options/image-gc.ts';
+import { logDefaults } from './options/log-defaults.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
 import { registrySettings } from './options/registry-options.ts';

@@ -140,9 +140,13 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption('--default-runtime <name>', 'OCI runtime of tasks and of new containers', {
     value: 'runc',
   }),
-  new DaemonOption('--cgroup-parent <path>', 'parent cgroup of all containers, or a systemd slice', {
-    value: '/swarm',
-  }),
+  new DaemonOption(
+    '--cgroup-parent <path>',
+    'parent cgroup of all containers, or a systemd slice',
+    {
+      value: '/swarm',
+    },
+  ),
   new DaemonOption(
     '--balancer <nftables|ipvs>',
     'load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module',

@@ -28,12 +28,12 @@ import { EventBus } from './events.ts';
 import { Execs } from './exec/execs.ts';
 import { FsHelper } from './fs-helper/fs-helper.ts';
 import { Images } from './image/images.ts';
+import { ImageUsage } from './image/usage.ts';
 import {
   ContainerLogs,
   type ContainerLogsComponents,
   type ContainerLogsInit,
 } from './logs/container-logs.ts';
-import { ImageUsage } from './image/usage.ts';
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
