@@ -8,7 +8,8 @@ interface Row {
   readonly title: string;
 }
 
-const lines = readFileSync('docs/security.md', 'utf8').split('\n');
+const [, boundaries = ''] = readFileSync('docs/security.md', 'utf8').split('## Tested boundaries');
+const lines = boundaries.split('\n');
 const rows = lines
   .map((line) => line.split('|').map((cell) => cell.trim()))
   .filter(([, who = '', may = '']) => may !== '' && !/^(-+|Subject)$/.test(who))
