@@ -239,7 +239,8 @@ in_host() {
   pid=$(host_pid "$name")
   alive "$pid" || die "$name is off; start it with: ./cluster.sh restart $name"
   nsenter --target "$pid" --net --mount --uts --pid \
-    env "PATH=$DIR/hosts/$name/bin:$DIR/runtimes/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
+    env -u HTTP_PROXY -u HTTPS_PROXY -u NO_PROXY -u http_proxy -u https_proxy -u no_proxy \
+      "PATH=$DIR/hosts/$name/bin:$DIR/runtimes/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
       DOCKER_BUILDKIT=0 "$@"
 }
 
