@@ -7,6 +7,7 @@ import type { PortRelay } from './balancer/types.ts';
 import { Bridges } from './bridge/bridges.ts';
 import { Gateway } from './bridge/gateway.ts';
 import { HostFirewall } from './bridge/host-firewall.ts';
+import { forwardingFile, IpForwarding } from './bridge/ip-forwarding.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
 import { EncryptionWatch } from './diagnostics/encryption-watch.ts';
@@ -29,6 +30,7 @@ import { RepairLog } from './reconcile/repair-log.ts';
 import { Records } from './records/records.ts';
 import { Forwarder } from './resolver/forwarder.ts';
 import { HostResolvConf } from './resolver/host-resolv-conf.ts';
+import type { ResolvConf } from './resolver/resolv-conf.ts';
 import { Announcer } from './sandbox/announcer.ts';
 import { GossipFollower } from './sandbox/gossip-follower.ts';
 import { NameDirectory } from './sandbox/name-directory.ts';
@@ -61,6 +63,10 @@ export interface NetDriverInit {
   readonly measuresPaths?: boolean;
   /** Default /etc/resolv.conf. */
   readonly hostResolvConf?: string;
+  /** Defaults for containers; each non-empty list replaces the host's. */
+  readonly dns?: ResolvConf;
+  /** Forward all traffic, even where the daemon enabled IP forwarding. Default false. */
+  readonly ipForwardNoDrop?: boolean;
 }
 
 /** What a driver is made of. */
@@ -68,6 +74,7 @@ export interface Parts {
   /** This host has IPv6. What it had at the start counts as long as the driver lives. */
   readonly ipv6: boolean;
   readonly networks: LocalNetworks;
+  readonly forwarding: IpForwarding;
   readonly firewall: HostFirewall;
   readonly bridges: Bridges;
   readonly ports: PortPublisher;
@@ -106,7 +113,11 @@ export function compose(
   const { saved = false } = init;
   const ipv6 = hostHasIpv6(kernel);
   const networks = new LocalNetworks({ ...components, file, saved, ipv6 });
-  const firewall = new HostFirewall(components);
+  const forwarding = new IpForwarding(
+    { ...components, file: forwardingFile(init.stateDir) },
+    { noDrop: init.ipForwardNoDrop ?? false },
+  );
+  const firewall = new HostFirewall({ kernel, forwarding });
   const bridges = new Bridges({ kernel, firewall, networks });
   const gateway = new Gateway({ kernel, bridges, networks });
   const records = new Records(components);
@@ -130,10 +141,10 @@ export function compose(
     sandboxes: () => sandboxes.values(),
     ingressId: () => overlays.ingress?.network.id,
   });
-  const hostResolvConf = new HostResolvConf(
-    components,
-    init.hostResolvConf ? { path: init.hostResolvConf } : {},
-  );
+  const hostResolvConf = new HostResolvConf(components, {
+    path: init.hostResolvConf,
+    overrides: init.dns,
+  });
   const forwarder = new Forwarder(components);
   const wired = { ...components, overlays, networks, bridges, gateway, ports, records, names };
   const resolvers = new Resolvers({ ...wired, forwarder, hostResolvConf });
@@ -144,6 +155,7 @@ export function compose(
   return {
     ipv6,
     networks,
+    forwarding,
     firewall,
     bridges,
     ports,

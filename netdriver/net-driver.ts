@@ -52,6 +52,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.esp.start();
     this.#parts.wireguard.start();
     await this.#parts.wiring.start();
+    await this.#parts.forwarding.start();
     this.#parts.firewall.hold();
     await this.#parts.networks.start(networksIn(running));
     for (const state of running) await this.#adopt(state);
@@ -84,6 +85,7 @@ export class NetDriver implements NetDriverApi {
     for (const sandbox of this.#sandboxes.values()) sandbox.resolver?.server.stop();
     this.#parts.ports.stop();
     this.#parts.gate.stop();
+    await this.#parts.forwarding.saved;
     if (this.#parts.overlays.identity) await this.#components.gossip.stop({ leave: false });
   }
 
@@ -177,7 +179,8 @@ export class NetDriver implements NetDriverApi {
     if (this.#sandboxes.has(containerId)) {
       throw new SwarmError('SWM_CONFLICT', `container ${containerId} already has a sandbox`);
     }
-    const sandbox = new Sandbox(config);
+    const isHostDnsOnLoopback = this.#parts.hostResolvConf.isLoopbackOnly;
+    const sandbox = new Sandbox(config, { isHostDnsOnLoopback });
     this.#sandboxes.set(containerId, sandbox);
     try {
       if (mode === 'container') {
@@ -332,10 +335,9 @@ export class NetDriver implements NetDriverApi {
   }
 
   async #adopt(state: SandboxState): Promise<void> {
-    const sandbox = new Sandbox(state.config);
+    const isHostDnsOnLoopback = this.#parts.hostResolvConf.isLoopbackOnly;
+    const sandbox = Sandbox.restored(state, { isHostDnsOnLoopback });
     const { containerId, containerName } = state.config;
-    sandbox.serviceEnabled = state.serviceEnabled;
-    sandbox.serviceAnnounced = state.serviceEnabled;
     this.#sandboxes.set(containerId, sandbox);
     try {
       const owner = `container ${containerName} (${containerId.slice(0, 12)})`;

@@ -136,6 +136,7 @@ export interface SandboxInfo {
   /** The effective bindings, with host ports filled in. */
   readonly ports: readonly PortBinding[];
   readonly resolvConf: string;
+  /** In host mode, only the lines to append to the host's /etc/hosts. */
   readonly hosts: string;
   readonly endpoints: readonly EndpointInfo[];
 }

@@ -66,6 +66,19 @@
 # load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module
 #balancer: nftables
 
+# let the host route between its networks even if the daemon enabled IP forwarding; if false, such
+# a host forwards only the traffic of containers and VMs
+#ip-forward-no-drop: false
+
+# default DNS server of containers (default: the host's)
+#dns: [10.0.0.53]
+
+# default DNS search domain of containers; "." for none (default: the host's)
+#dns-search: [corp.example]
+
+# default resolv.conf option of containers (default: the host's)
+#dns-opt: ["timeout:2"]
+
 # port for gossip between nodes, 1 to 65535
 #gossip-port: 7946
 

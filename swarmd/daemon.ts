@@ -116,6 +116,7 @@ export class Daemon implements Startable {
     const log = (module: string) => this.#logger.child({ module });
     const links = new MemberLinks();
     const gossip = createGossip({ ...base, logger: log('gossip') }, { links });
+    const { dns, dnsOpt, dnsSearch, ipForwardNoDrop } = this.#options;
     const netdriver = new NetDriver(
       {
         ...base,
@@ -125,7 +126,13 @@ export class Daemon implements Startable {
         onRepair: (kind) => this.#metrics.repaired(kind),
         relay: new RelayProcess({ ...base, logger: log('relay') }, { runDir }),
       },
-      { stateDir: join(stateDir, 'network'), saved: hasStartedBefore(stateDir), balancer },
+      {
+        stateDir: join(stateDir, 'network'),
+        saved: hasStartedBefore(stateDir),
+        balancer,
+        dns: { nameservers: dns, search: dnsSearch, options: dnsOpt },
+        ipForwardNoDrop: ipForwardNoDrop === 'true',
+      },
     );
     const members = this.#options.imageExchange === 'true' && imageMembers(gossip, links);
     const engine = new Engine(

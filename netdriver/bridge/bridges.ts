@@ -134,6 +134,7 @@ export class Bridges {
         ({ endpointId }) => !this.#leaving.has(endpointId),
       );
       if (endpoints.length === 0) return [];
+      await this.#firewall.prepareForwarding();
       const state = this.#kernel.state(HOST);
       const present = new Set(state.links.map(({ name }) => name));
       const ports = endpoints.map((endpoint) => portOf(network, endpoint));

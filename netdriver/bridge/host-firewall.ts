@@ -3,23 +3,27 @@ import { isBindTarget } from '../../common/net/published-ports.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { TABLE } from '../base/names.ts';
+import type { Family } from '../kernel/nftables/rule-text.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel, type Link } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
+import { foreignBridges } from './forward-policy.ts';
 import { type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
+import { FORWARDING_SYSCTLS, type IpForwarding } from './ip-forwarding.ts';
 
-/** Settings of the host's namespace that every network of ours needs. */
-const HOST_SYSCTLS = { 'net.ipv4.ip_forward': '1' } as const;
-const IPV6_SYSCTLS = { 'net.ipv6.conf.all.forwarding': '1' } as const;
+const TABLE_FAMILIES: readonly Family[] = ['ip', 'ip6'];
 const IPV6_BRIDGE_FILTER = 'net.bridge.bridge-nf-call-ip6tables';
 const BRIDGE_SYSCTLS = {
   'net.bridge.bridge-nf-call-iptables': '0',
   [IPV6_BRIDGE_FILTER]: '0',
 } as const;
 
+type Forwarding = Pick<IpForwarding, 'prepare' | 'restricted'>;
+
 /** Keeps the host's table equal to what bridges, published ports and ingress ask for. */
 export class HostFirewall {
   readonly #kernel: Kernel;
+  readonly #ipForwarding: Forwarding;
   readonly #tables: TableWriter;
   readonly #bridges = new Map<string, HostBridge>();
   readonly #ports = new Map<string, readonly HostPort[]>();
@@ -28,7 +32,8 @@ export class HostFirewall {
   #forwardingDigest = '';
   #held = false;
 
-  constructor(components: { kernel: Kernel }) {
+  constructor(components: { kernel: Kernel; forwarding: Forwarding }) {
+    this.#ipForwarding = components.forwarding;
     this.#kernel = components.kernel;
     this.#tables = new TableWriter(components, { netns: HOST });
   }
@@ -41,9 +46,9 @@ export class HostFirewall {
   async release(): Promise<void> {
     this.#held = false;
     await this.#write();
-    const isEmpty = this.#bridges.size === 0 && this.#ports.size === 0;
-    if (isEmpty) await this.#kernel.removeNftTable(HOST, `ip ${TABLE}`);
-    if (!this.#hasIpv6) await this.#kernel.removeNftTable(HOST, `ip6 ${TABLE}`);
+    for (const family of TABLE_FAMILIES) {
+      if (!this.#needsTable(family)) await this.#kernel.removeNftTable(HOST, `${family} ${TABLE}`);
+    }
   }
 
   get bridges(): readonly HostBridge[] {
@@ -52,10 +57,16 @@ export class HostFirewall {
 
   async addBridge(bridge: HostBridge): Promise<void> {
     this.#bridges.set(bridge.device, bridge);
-    if (bridge.ipv6) this.#keepAdvertisements();
-    this.#kernel.setSysctls(HOST, this.sysctlsBeside(this.#kernel.links(HOST)));
+    const sysctls = this.sysctlsBeside(this.#kernel.links(HOST));
+    await this.prepareForwarding();
+    this.#kernel.setSysctls(HOST, sysctls);
     await this.#write();
     await this.#acceptForwarding();
+  }
+
+  /** Call before applying `sysctlsBeside`: where that enables forwarding, the restriction comes first. */
+  async prepareForwarding(): Promise<void> {
+    if (this.#ipForwarding.prepare(this.#families, [...this.#bridges.keys()])) await this.#write();
   }
 
   async removeBridge(device: string): Promise<void> {
@@ -74,9 +85,10 @@ export class HostFirewall {
     if (!this.#held) await this.#forgetFlows(old, ports);
   }
 
-  /** After addresses of the host may have changed. */
+  /** Call after the host's addresses or links may have changed. */
   async follow(): Promise<void> {
-    if ([...this.#ports.values()].flat().some(isOnDevice)) await this.#write();
+    const { ip, ip6 } = this.#ipForwarding.restricted;
+    if (ip || ip6 || [...this.#ports.values()].flat().some(isOnDevice)) await this.#write();
   }
 
   /** An address, or those that the interface of this name has now. */
@@ -135,8 +147,7 @@ export class HostFirewall {
     const bridges = links.filter(({ kind }) => kind === 'bridge');
     const alone = bridges.every(({ name }) => this.#bridges.has(name));
     return {
-      ...HOST_SYSCTLS,
-      ...(this.#hasIpv6 ? IPV6_SYSCTLS : {}),
+      ...Object.fromEntries(this.#families.map((family) => [FORWARDING_SYSCTLS[family], '1'])),
       ...(alone ? BRIDGE_SYSCTLS : {}),
     };
   }
@@ -145,24 +156,26 @@ export class HostFirewall {
     if (this.#held) return;
     const ports = this.resolved([...this.#ports.values()].flat());
     const filtersBridges = this.#kernel.sysctl(HOST, IPV6_BRIDGE_FILTER) === '1';
-    const state = { bridges: this.bridges, ports, filtersBridges };
-    const isEmpty = this.#bridges.size === 0 && this.#ports.size === 0;
-    await this.#tables.set(
-      isEmpty ? undefined : hostRuleset(state),
-      this.#hasIpv6 ? hostRuleset(state, 'ip6') : undefined,
-    );
+    const { restricted } = this.#ipForwarding;
+    const links = restricted.ip || restricted.ip6 ? this.#kernel.links(HOST) : [];
+    const policy = { restricted, foreignBridges: foreignBridges(links, [...this.#bridges.keys()]) };
+    const state = { bridges: this.bridges, ports, filtersBridges, policy };
+    const needed = TABLE_FAMILIES.filter((family) => this.#needsTable(family));
+    await this.#tables.set(...needed.map((family) => hostRuleset(state, family)));
   }
 
   get #hasIpv6(): boolean {
     return this.bridges.some(({ ipv6 }) => ipv6 !== undefined);
   }
 
-  /** Whoever forwards IPv6 hears no router any more, unless told to: the host could lose its address. */
-  #keepAdvertisements(): void {
-    for (const { name } of this.#kernel.links(HOST)) {
-      const key = `net/ipv6/conf/${name}/accept_ra`;
-      if (this.#kernel.sysctl(HOST, key) === '1') this.#kernel.setSysctls(HOST, { [key]: '2' });
-    }
+  get #families(): Family[] {
+    return this.#hasIpv6 ? ['ip', 'ip6'] : ['ip'];
+  }
+
+  /** Forwarding stays on after the last bridge is gone, so its restriction must stay too. */
+  #needsTable(family: Family): boolean {
+    if (this.#ipForwarding.restricted[family]) return true;
+    return family === 'ip6' ? this.#hasIpv6 : this.#bridges.size + this.#ports.size > 0;
   }
 
   /**

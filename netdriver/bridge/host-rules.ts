@@ -8,6 +8,7 @@ import {
   rule,
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
+import { type ForwardPolicy, forwardPolicyRules } from './forward-policy.ts';
 import { type HostPort, portRules } from './port-rules.ts';
 
 export type { HostPort };
@@ -31,6 +32,7 @@ export interface HostState {
   readonly ports: readonly HostPort[];
   /** Rules for IPv6 see packets inside bridges too (br_netfilter), as other software may need it. */
   readonly filtersBridges?: boolean;
+  readonly policy?: ForwardPolicy;
 }
 
 /**
@@ -70,7 +72,7 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
         ],
       },
       ...(refusesLoopback ? { loopback: loopbackRefusal(published.matches) } : {}),
-      forward: forwardChain(bridges, family),
+      forward: forwardChain(bridges, family, state.policy),
       postrouting: postroutingChain(bridges, family),
     },
   };
@@ -99,7 +101,11 @@ export function partOf({ bridges, ports }: HostState, family: Family): HostState
 }
 
 /** A container is reached from outside its bridge only through a published port. */
-function forwardChain(bridges: readonly HostBridge[], family: Family): NftChain {
+function forwardChain(
+  bridges: readonly HostBridge[],
+  family: Family,
+  policy: ForwardPolicy | undefined,
+): NftChain {
   const { ip, subnet } = FAMILIES[family];
   const hostSide = subnet(family === 'ip' ? HOST_SIDE : HOST_SIDE_IPV6);
   const internal = bridges.filter((bridge) => bridge.internal).map((b) => device(b.device));
@@ -112,6 +118,7 @@ function forwardChain(bridges: readonly HostBridge[], family: Family): NftChain 
       ...all.map((name) => rule`oifname ${name} iifname != ${name} ct status & dnat == 0 drop`),
       // The ingress sandbox is on a bridge with containers.
       rule`oifname @bridges ${ip} daddr ${hostSide} ct status & dnat == 0 drop`,
+      ...forwardPolicyRules(policy, family),
     ],
   };
 }

@@ -1,37 +1,54 @@
 import { readFileSync } from 'node:fs';
 import type { Clock } from '../../common/async/clock.ts';
-import { isLoopback, parseResolvConf, type ResolvConf } from './resolv-conf.ts';
+import { isLoopback, overridden, parseResolvConf, type ResolvConf } from './resolv-conf.ts';
 
 const REREAD_MS = 5000;
-/** Where systemd-resolved names the servers behind its own address. */
+const SYSTEMD_STUB = '127.0.0.53';
+/** Lists the upstream servers of systemd-resolved's stub. */
 const SYSTEMD_PATH = '/run/systemd/resolve/resolv.conf';
+const EMPTY: ResolvConf = { nameservers: [], search: [], options: [] };
 
-/** The host's resolv.conf, read again when it may have changed. */
+export interface HostResolvConfInit {
+  readonly path?: string | undefined;
+  readonly systemdPath?: string;
+  /** The daemon's `dns` options. Each non-empty list replaces the host's. */
+  readonly overrides?: ResolvConf | undefined;
+}
+
+/** The node's DNS defaults: the host's resolv.conf, reread periodically, and the daemon's options. */
 export class HostResolvConf {
   readonly #clock: Clock;
-  readonly #path: string;
+  readonly #init: HostResolvConfInit;
   #readAt = Number.NEGATIVE_INFINITY;
-  #conf: ResolvConf = { nameservers: [], search: [], options: [] };
+  #conf = EMPTY;
 
-  constructor(components: { clock: Clock }, init: { path?: string } = {}) {
+  constructor(components: { clock: Clock }, init: HostResolvConfInit = {}) {
     this.#clock = components.clock;
-    this.#path = init.path ?? '/etc/resolv.conf';
+    this.#init = init;
   }
 
   read(): ResolvConf {
     const now = this.#clock.monotonic();
     if (now - this.#readAt < REREAD_MS) return this.#conf;
     this.#readAt = now;
-    this.#conf = parseResolvConf(textOf(this.#path));
+    const { overrides = EMPTY, path = '/etc/resolv.conf' } = this.#init;
+    this.#conf = overridden(parseResolvConf(textOf(path)), overrides);
     return this.#conf;
   }
 
-  /** As containers without a resolver of their own need it: loopback is another place for them. */
+  /** For a container with its own loopback interface: replaces systemd-resolved's stub by its upstreams. */
   readForContainers(): ResolvConf {
     const conf = this.read();
-    if (!conf.nameservers.every(isLoopback)) return conf;
-    const behind = parseResolvConf(textOf(SYSTEMD_PATH));
-    return { ...conf, nameservers: behind.nameservers };
+    const { overrides = EMPTY, systemdPath = SYSTEMD_PATH } = this.#init;
+    const isStub = conf.nameservers.join() === SYSTEMD_STUB && overrides.nameservers.length === 0;
+    if (!isStub) return conf;
+    return { ...conf, nameservers: parseResolvConf(textOf(systemdPath)).nameservers };
+  }
+
+  /** There are servers, but containers can reach none of them directly. */
+  get isLoopbackOnly(): boolean {
+    const hasServers = this.read().nameservers.length > 0;
+    return hasServers && this.readForContainers().nameservers.every(isLoopback);
   }
 }
 

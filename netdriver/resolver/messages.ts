@@ -1,4 +1,5 @@
 import packet, { type Answer, type DecodedPacket, type OptAnswer, type Question } from 'dns-packet';
+import { HEADER, HEADER_SIZE, truncate } from './truncate.ts';
 
 export const RCODE = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, REFUSED: 5 } as const;
 
@@ -7,7 +8,11 @@ const UDP_SIZE_MIN = 512;
 const UDP_SIZE_MAX = 4096;
 /** No question is longer: it is one name, and a few words about the client. */
 export const QUERY_SIZE_MAX = 4096;
-const HEADER_SIZE = 12;
+const TCP_SIZE_MAX = 65_535;
+/** A compression pointer to the question's name. */
+const QUESTION_NAME = Buffer.of(0xc0, HEADER_SIZE);
+/** Our EDNS0 record: root name, type OPT, UDP_SIZE_MAX, no flags, no options (RFC 6891). */
+const OPT_RECORD = Buffer.of(0, 0, 41, UDP_SIZE_MAX >> 8, 0, 0, 0, 0, 0, 0, 0);
 const LABEL_MAX = 63;
 /** Beside the question: what EDNS and signatures add. */
 const ADDITIONALS_MAX = 2;
@@ -19,6 +24,7 @@ export interface Query {
   readonly bytes: Buffer;
   /** Bytes that the client takes in one UDP answer. */
   readonly udpSize: number;
+  readonly hasEdns: boolean;
   readonly recursionDesired: boolean;
 }
 
@@ -42,36 +48,39 @@ export function parseQuery(data: Buffer): Query | undefined {
     question,
     bytes,
     udpSize: Math.min(Math.max(asked, UDP_SIZE_MIN), UDP_SIZE_MAX),
+    hasEdns: edns !== undefined,
     recursionDesired: decoded.flag_rd,
   };
 }
 
+/** For TCP. All `answers` must have the question's name. */
 export function encodeAnswer(query: Query, answers: readonly Answer[]): Buffer {
-  return encode(query, RCODE.NOERROR, packet.AUTHORITATIVE_ANSWER, answers);
+  return fit(query, encode(query, packet.AUTHORITATIVE_ANSWER, answers), TCP_SIZE_MAX);
 }
 
 export function encodeError(query: Query, rcode: number): Buffer {
-  return encode(query, rcode, 0, []);
+  // The response code is the low four bits of the flags.
+  return fit(query, encode(query, rcode, []), query.udpSize);
 }
 
-/** As much of an answer as fits; the flag tells the client to ask again over TCP. */
+/** As many answers as fit; if some do not, TC tells the client to retry over TCP. */
 export function encodeForUdp(query: Query, answers: readonly Answer[]): Buffer {
-  const whole = encodeAnswer(query, answers);
-  if (whole.length <= query.udpSize) return whole;
-  const flags = packet.AUTHORITATIVE_ANSWER | packet.TRUNCATED_RESPONSE;
-  let count = answers.length;
-  for (;;) {
-    count = Math.floor(count / 2);
-    const part = encode(query, RCODE.NOERROR, flags, answers.slice(0, count));
-    if (part.length <= query.udpSize || count === 0) return part;
-  }
+  return fit(query, encode(query, packet.AUTHORITATIVE_ANSWER, answers), query.udpSize);
 }
 
-/** A foreign answer that is longer than the client takes becomes an empty, truncated one. */
+/** Truncates an upstream's response that exceeds the client's UDP size. */
 export function fitForwarded(query: Query, answer: Buffer): Buffer {
-  return answer.length <= query.udpSize
-    ? answer
-    : encode(query, RCODE.NOERROR, packet.TRUNCATED_RESPONSE, []);
+  return answer.length <= query.udpSize ? answer : fit(query, answer, query.udpSize);
+}
+
+/** Truncates to `size`, and appends an OPT record if the query had one. */
+function fit({ hasEdns }: Query, message: Buffer, size: number): Buffer {
+  const room = hasEdns ? size - OPT_RECORD.length : size;
+  const fitting = message.length <= room ? message : truncate(message, room);
+  if (!hasEdns) return fitting;
+  const whole = Buffer.concat([fitting, OPT_RECORD]);
+  whole.writeUInt16BE(1, HEADER.additionals);
+  return whole;
 }
 
 /** Whether it can be the answer to a query. Servers that understood nothing repeat no question. */
@@ -104,16 +113,20 @@ function isCountedLikeAQuery(data: Buffer): boolean {
   return questions === 1 && answers === 0 && authorities === 0 && additionals <= ADDITIONALS_MAX;
 }
 
-function encode(query: Query, rcode: number, flags: number, answers: readonly Answer[]): Buffer {
+/** dns-packet does not compress names, so each record gets its name here. */
+function encode(query: Query, flags: number, answers: readonly Answer[]): Buffer {
   const recursion = query.recursionDesired ? packet.RECURSION_DESIRED : 0;
-  const whole = packet.encode({
+  const header = packet.encode({
     type: 'response',
     id: query.id,
-    // The response code is the low four bits of the flags.
-    flags: packet.RECURSION_AVAILABLE | recursion | flags | rcode,
-    answers: [...answers],
+    flags: packet.RECURSION_AVAILABLE | recursion | flags,
   });
-  whole.writeUInt16BE(1, 4);
-  const [header, rest] = [whole.subarray(0, HEADER_SIZE), whole.subarray(HEADER_SIZE)];
-  return Buffer.concat([header, query.bytes, rest]);
+  header.writeUInt16BE(1, HEADER.questions);
+  header.writeUInt16BE(answers.length, HEADER.answers);
+  const records = answers.flatMap((answer) => {
+    const rooted = packet.encode({ answers: [{ ...answer, name: '.' }] });
+    // The root name is one byte.
+    return [QUESTION_NAME, rooted.subarray(HEADER_SIZE + 1)];
+  });
+  return Buffer.concat([header, query.bytes, ...records]);
 }

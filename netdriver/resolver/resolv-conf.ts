@@ -34,6 +34,13 @@ export function formatResolvConf(conf: ResolvConf): string {
   return `${lines.join('\n')}\n`;
 }
 
+/** Each non-empty list of `overrides` replaces that of `base`. The search domain `.` means none. */
+export function overridden(base: ResolvConf, overrides: ResolvConf): ResolvConf {
+  const pick = (key: keyof ResolvConf) => (overrides[key].length > 0 ? overrides : base)[key];
+  const search = pick('search').filter((domain) => domain !== '.');
+  return { nameservers: pick('nameservers'), search, options: pick('options') };
+}
+
 /**
  * A container's file. With a resolver of its own it asks that one, which asks `wanted.nameservers`;
  * without one (host, none, or the default bridge) it asks them itself.
@@ -43,8 +50,7 @@ export function containerResolvConf(
   wanted: ResolvConf,
   hasResolver: boolean,
 ): string {
-  const search = wanted.search.length > 0 ? wanted.search.filter((s) => s !== '.') : host.search;
-  const options = wanted.options.length > 0 ? wanted.options : host.options;
+  const { options, search } = overridden(host, wanted);
   if (hasResolver) {
     const dots = options.some((option) => option.startsWith('ndots:')) ? [] : ['ndots:0'];
     return formatResolvConf({

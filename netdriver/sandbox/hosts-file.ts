@@ -23,13 +23,18 @@ export function hostsFile(input: {
   const { domainname, hostname } = input;
   const fullName = domainname ? `${hostname}.${domainname}` : hostname;
   const names = [...new Set([fullName, fullName.split('.', 1)[0]])].join(' ');
-  const own = input.addresses.map((address) => `${address}\t${names}`);
-  const extra = input.extraHosts.flatMap((entry) => {
+  const own = input.addresses.map((address) => `${address}\t${names}\n`).join('');
+  return `${FIXED.join('\n')}\n${extraHostLines(input.extraHosts, input.gateway)}${own}`;
+}
+
+/** The lines for `--add-host`. */
+export function extraHostLines(extraHosts: readonly string[], gateway: string): string {
+  const lines = extraHosts.flatMap((entry) => {
     // "name:address", where the address may be IPv6 and hold colons itself.
     const at = entry.indexOf(':');
     const [name, address] = [entry.slice(0, at), entry.slice(at + 1)];
-    const ip = address === HOST_GATEWAY ? input.gateway : address;
-    return at > 0 && ip ? [`${ip}\t${name}`] : [];
+    const ip = address === HOST_GATEWAY ? gateway : address;
+    return at > 0 && ip ? [`${ip}\t${name}\n`] : [];
   });
-  return `${[...FIXED, ...extra, ...own].join('\n')}\n`;
+  return lines.join('');
 }

@@ -3,7 +3,12 @@ import { ipOf } from '../base/ipv4.ts';
 import { containerNetns } from '../base/names.ts';
 import type { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
-import { containerResolvConf, type ResolvConf } from '../resolver/resolv-conf.ts';
+import {
+  containerResolvConf,
+  parseResolvConf,
+  RESOLVER_ADDRESS,
+  type ResolvConf,
+} from '../resolver/resolv-conf.ts';
 import type { Resolver } from '../resolver/resolver.ts';
 import type {
   EndpointConfig,
@@ -14,7 +19,7 @@ import type {
   SandboxState,
   SubnetConfig,
 } from '../types.ts';
-import { hostsFile } from './hosts-file.ts';
+import { extraHostLines, hostsFile } from './hosts-file.ts';
 
 const SHORT_ID_LENGTH = 12;
 
@@ -64,8 +69,24 @@ export class Sandbox {
   /** Ingress endpoints that answers find their way back to. */
   clientRoutes: ReadonlySet<string> = new Set();
 
-  constructor(config: SandboxConfig) {
+  /** The host's DNS servers are on its loopback, which only the embedded resolver can reach. */
+  readonly #needsForwarder: boolean;
+
+  constructor(config: SandboxConfig, { isHostDnsOnLoopback = false } = {}) {
     this.config = config;
+    this.#needsForwarder = isHostDnsOnLoopback && config.dns.nameservers.length === 0;
+  }
+
+  /** Of a running container, without its endpoints. It keeps the resolver that its resolv.conf names. */
+  static restored(state: SandboxState, host: { isHostDnsOnLoopback: boolean }): Sandbox {
+    const { config, endpoints, info, serviceEnabled } = state;
+    const isHostDnsOnLoopback = endpoints.every(isDefaultBridge)
+      ? parseResolvConf(info.resolvConf).nameservers.includes(RESOLVER_ADDRESS)
+      : host.isHostDnsOnLoopback;
+    const sandbox = new Sandbox(config, { isHostDnsOnLoopback });
+    sandbox.serviceEnabled = serviceEnabled;
+    sandbox.serviceAnnounced = serviceEnabled;
+    return sandbox;
   }
 
   get id(): string {
@@ -81,10 +102,10 @@ export class Sandbox {
     return [...this.endpoints.values()].find((endpoint) => endpoint.config.network.ingress);
   }
 
-  /** On the default bridge alone there are no names, as with Docker. */
+  /** The default bridge has no names, as with Docker, so a resolver there only forwards. */
   get wantsResolver(): boolean {
     return [...this.endpoints.values()].some(
-      ({ ifname, config }) => ifname !== '' && !isDefaultBridge(config),
+      ({ ifname, config }) => ifname !== '' && (this.#needsForwarder || !isDefaultBridge(config)),
     );
   }
 
@@ -123,13 +144,7 @@ export class Sandbox {
       netnsPath: this.config.mode === 'host' ? '' : netnsPath,
       ports: this.ports,
       resolvConf: this.#resolvConf(host),
-      hosts: hostsFile({
-        hostname: this.config.hostname,
-        domainname: this.config.domainname ?? '',
-        addresses: endpoints.flatMap(namedAddressesOf).map(ipOf),
-        extraHosts: this.config.extraHosts,
-        gateway: this.egress?.gateway || (this.egress?.subnets[0]?.ipv6?.gateway ?? ''),
-      }),
+      hosts: this.#hosts(),
       endpoints: endpoints.map((endpoint) => this.endpointInfo(endpoint)),
     };
   }
@@ -141,6 +156,18 @@ export class Sandbox {
       info: this.info(host, netnsPath),
       serviceEnabled: this.serviceEnabled,
     };
+  }
+
+  #hosts(): string {
+    const { domainname = '', extraHosts, hostname, mode } = this.config;
+    if (mode === 'host') return extraHostLines(extraHosts, '127.0.0.1');
+    return hostsFile({
+      hostname,
+      domainname,
+      addresses: [...this.endpoints.values()].flatMap(namedAddressesOf).map(ipOf),
+      extraHosts,
+      gateway: this.egress?.gateway || (this.egress?.subnets[0]?.ipv6?.gateway ?? ''),
+    });
   }
 
   /** A container that shares the host's namespace resolves as the host does, loopback and all. */

@@ -6,11 +6,12 @@ import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
+import { type DnsOptions, dnsOptions } from './dns-options.ts';
 import { checkPercent, type ImageGcOptions, minAgeMs } from './image-gc.ts';
 import { type RegistryOptions, registryOptions } from './registry-options.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
-export interface DaemonOptions extends ImageGcOptions, RegistryOptions {
+export interface DaemonOptions extends DnsOptions, ImageGcOptions, RegistryOptions {
   readonly stateDir: string;
   readonly runDir: string;
   /** unix:///path, tcp://host:port or fd://; the first is for `swarmctl`. */
@@ -29,6 +30,8 @@ export interface DaemonOptions extends ImageGcOptions, RegistryOptions {
   readonly cdiSpecDir: readonly string[];
   readonly balancer: (typeof BALANCERS)[number];
   readonly gossipPort: number;
+  /** `true`: all traffic is forwarded, even where the daemon enabled IP forwarding. */
+  readonly ipForwardNoDrop: string;
   readonly logLevel: string;
   readonly logDriver: string;
   /** `key=value` */
@@ -152,6 +155,13 @@ export const daemonOptions: readonly DaemonOption[] = [
     'load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module',
     { value: 'nftables', check: checkBalancer },
   ),
+  new DaemonOption(
+    '--ip-forward-no-drop <true|false>',
+    'let the host route between its networks even if the daemon enabled IP forwarding; ' +
+      'if false, such a host forwards only the traffic of containers and VMs',
+    { value: 'false', check: checkTruth },
+  ),
+  ...dnsOptions,
   new DaemonOption('--gossip-port <port>', 'port for gossip between nodes, 1 to 65535', {
     value: 7946,
     check: checkPort,

@@ -10,6 +10,7 @@ import { decodeChecked, encodeChecked, encodeRecord } from '../../../common/stor
 import { KeyFile } from '../../../manager/ca/key-file.ts';
 import { parseUnlockKey } from '../../../manager/ca/unlock-key.ts';
 import { Vault } from '../../../manager/consensus/log/vault.ts';
+import { forwardingFile } from '../../../netdriver/bridge/ip-forwarding.ts';
 import { networksFile } from '../../../netdriver/bridge/local-networks.ts';
 import { AttachmentsFile } from '../../../netdriver/overlay/attachments-file.ts';
 import { espFile } from '../../../netdriver/overlay/esp.ts';
@@ -122,6 +123,8 @@ const JSON_FILES: Record<string, (dir: string) => Promise<unknown>> = {
   'network/esp.json': (dir) => espFile(join(dir, 'network')).loadUnlessDamaged(logger),
   'network/path-routes.json': (dir) =>
     pathRoutesFile(join(dir, 'network')).loadUnlessDamaged(logger),
+  'network/forwarding.json': (dir) =>
+    forwardingFile(join(dir, 'network')).loadUnlessDamaged(logger),
   'swarm/node.json': readNodeRecord,
   'swarm/raft/keys.json': keysIn,
 };

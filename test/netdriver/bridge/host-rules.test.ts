@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { HostFirewall } from '../../../netdriver/bridge/host-firewall.ts';
 import { hostRuleset } from '../../../netdriver/bridge/host-rules.ts';
 import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
+import { hostForwarding } from '../support/builders.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
 
 const bridge = { device: 'swarm0', subnet: '172.17.0.0/16', internal: false, masquerade: true };
@@ -35,7 +36,7 @@ describe('the rules of the host', () => {
 
   test('the table exists while there is something to say', async () => {
     const kernel = new FakeKernel();
-    const firewall = new HostFirewall({ kernel });
+    const firewall = new HostFirewall({ kernel, forwarding: hostForwarding });
     assert.deepEqual(await kernel.nftTables(''), []);
     await firewall.addBridge(bridge);
     await firewall.setPorts('a', [port]);
@@ -47,9 +48,9 @@ describe('the rules of the host', () => {
 
   test('what is held is written once, and replaces what was there', async () => {
     const kernel = new FakeKernel();
-    const before = new HostFirewall({ kernel });
+    const before = new HostFirewall({ kernel, forwarding: hostForwarding });
     await before.addBridge({ ...bridge, device: 'old0' });
-    const firewall = new HostFirewall({ kernel });
+    const firewall = new HostFirewall({ kernel, forwarding: hostForwarding });
     firewall.hold();
     await firewall.addBridge(bridge);
     const bridges = async () =>
@@ -61,8 +62,8 @@ describe('the rules of the host', () => {
 
   test('a table that an earlier life left goes with nothing to replace it', async () => {
     const kernel = new FakeKernel();
-    await new HostFirewall({ kernel }).addBridge(bridge);
-    const firewall = new HostFirewall({ kernel });
+    await new HostFirewall({ kernel, forwarding: hostForwarding }).addBridge(bridge);
+    const firewall = new HostFirewall({ kernel, forwarding: hostForwarding });
     firewall.hold();
     await firewall.release();
     assert.deepEqual(await kernel.nftTables(''), []);
@@ -75,10 +76,10 @@ describe('the rules of the host', () => {
       { op: 'add-bridge', name: 'docker0' },
       { op: 'add-bridge', name: 'swarm0' },
     ]);
-    await new HostFirewall({ kernel }).addBridge(bridge);
+    await new HostFirewall({ kernel, forwarding: hostForwarding }).addBridge(bridge);
     assert.equal(kernel.sysctl('', key), undefined);
     await kernel.deleteLinks('', ['docker0']);
-    await new HostFirewall({ kernel }).addBridge(bridge);
+    await new HostFirewall({ kernel, forwarding: hostForwarding }).addBridge(bridge);
     assert.equal(kernel.sysctl('', key), '0');
   });
 });

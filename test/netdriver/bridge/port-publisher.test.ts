@@ -5,13 +5,14 @@ import { PortPublisher } from '../../../netdriver/bridge/port-publisher.ts';
 import { lastPortDescriptor } from '../../../netdriver/kernel/descriptor-limit.ts';
 import { KernelError } from '../../../netdriver/kernel/types.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
+import { hostForwarding } from '../support/builders.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
 
 /** A publisher on whose clock each call to the kernel takes a millisecond. */
 function publisher(onYield = async () => {}) {
   const kernel = new FakeKernel();
   const clock = Object.assign(new VirtualClock(), { monotonic: () => kernel.calls });
-  const firewall = new HostFirewall({ kernel });
+  const firewall = new HostFirewall({ kernel, forwarding: hostForwarding });
   return { kernel, ports: new PortPublisher({ kernel, firewall, clock, yieldTurn: onYield }) };
 }
 

@@ -72,10 +72,44 @@ describe('DNS messages', () => {
     );
   });
 
-  test('a foreign answer that is too long becomes an empty one over UDP', () => {
+  test('compression fits 30 tasks into 512 bytes, and truncation keeps every record that fits', () => {
+    const reply = (count: number, size?: number) =>
+      packet.decode(encodeForUdp(queryFor('tasks.web', size), answersFor('tasks.web', count)));
+    assert.deepEqual(
+      reply(30).answers?.map(({ name }) => name),
+      Array(30).fill('tasks.web'),
+    );
+    assert.equal(reply(30).flag_tc, false);
+    assert.equal(reply(200).answers?.length, 30);
+    assert.equal(reply(200, 1232).answers?.length, 74);
+  });
+
+  test('a response has an OPT record exactly if the query had one', () => {
+    const additionals = (size?: number) =>
+      packet.decode(encodeForUdp(queryFor('web', size), answersFor('web', 400))).additionals;
+    assert.deepEqual(additionals(), []);
+    assert.deepEqual(
+      additionals(1232)?.map(({ type }) => type),
+      ['OPT'],
+    );
+  });
+
+  test('a response over TCP stays within its 16-bit length', () => {
+    const data = encodeAnswer(queryFor('web'), answersFor('web', 5_000));
+    assert.ok(data.length <= 65_535);
+    assert.equal(packet.decode(data).answers?.length, 4_094);
+  });
+
+  test('an oversized upstream response keeps the records that fit', () => {
     const query = queryFor('big.example');
     const long = encodeAnswer(query, answersFor('big.example', 200));
-    assert.ok(packet.decode(fitForwarded(query, long)).flag_tc);
+    const cut = packet.decode(fitForwarded(query, long));
+    assert.deepEqual([cut.flag_tc, cut.answers?.length], [true, 30]);
+    fc.assert(
+      fc.property(fc.uint8Array({ minLength: 513, maxLength: 900 }), (noise) => {
+        assert.ok(fitForwarded(query, Buffer.from(noise)).length <= 512);
+      }),
+    );
     const short = encodeAnswer(query, answersFor('big.example', 1));
     assert.equal(fitForwarded(query, short), short);
   });

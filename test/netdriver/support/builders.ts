@@ -104,3 +104,6 @@ export function endpointConfig(
       : {}),
   };
 }
+
+/** For a `HostFirewall` on a host that enabled forwarding itself. */
+export const hostForwarding = { restricted: {}, prepare: () => false };

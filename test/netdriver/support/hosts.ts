@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { systemClock } from '../../../common/async/clock.ts';
 import { createLogger, type Logger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
+import type { NetDriverInit } from '../../../netdriver/compose.ts';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
 import { Namespaces } from '../../../netdriver/kernel/namespaces.ts';
 import { RelaySockets } from '../../../netdriver/kernel/sockets/relay-sockets.ts';
@@ -32,7 +33,8 @@ export interface TestHost {
   /** What its drivers found changed by others, by kind. */
   readonly repairs: string[];
   /** A new driver on the same kernel and state, as after a restart of the daemon. */
-  renew(): NetDriver;
+  renew(init?: Partial<NetDriverInit>): NetDriver;
+  readonly stateDir: string;
 }
 
 /**
@@ -101,7 +103,7 @@ export class Laboratory {
     const repairs: string[] = [];
     const relay = new Relay({ clock: systemClock, sockets: relaySocketsOf(kernel) });
     this.#relays.push(relay);
-    const renew = () =>
+    const renew = (init: Partial<NetDriverInit> = {}) =>
       new GrantedDriver(
         {
           kernel,
@@ -112,7 +114,7 @@ export class Laboratory {
           onRepair: (kind) => repairs.push(kind),
           relay,
         },
-        { stateDir, hostResolvConf: resolvConf },
+        { stateDir, hostResolvConf: resolvConf, ...init },
       );
     const identity: SwarmIdentity = {
       nodeId: testNodeId(index),
@@ -122,7 +124,17 @@ export class Laboratory {
       dataPathAddr: this.#isByIpv6 ? ipv6Of(ip) : ip,
       dataPathPort: 4789,
     };
-    return { index, ip, ipv6: ipv6Of(ip), kernel, identity, repairs, driver: renew(), renew };
+    return {
+      index,
+      ip,
+      ipv6: ipv6Of(ip),
+      kernel,
+      identity,
+      repairs,
+      driver: renew(),
+      renew,
+      stateDir,
+    };
   }
 
   async #addNamespace(label: string, ip: string): Promise<LinuxKernel> {
@@ -162,15 +174,23 @@ export class Laboratory {
 
 /** What a host has in its kernel that a driver could have left. */
 export function remains(host: TestHost): { netns: string[]; links: string[]; nft: string } {
-  const path = host.kernel.netnsPath('');
+  const nft = (...words: string[]) => inside(host.kernel, '', 'nft', ...words);
   return {
     netns: readdirSync(host.kernel.netnsPath('x').slice(0, -2)),
     links: host.kernel
       .links('')
       .map((link) => link.name)
       .filter((name) => name !== 'lo' && name !== 'up0'),
-    nft: execFileSync('nsenter', [`--net=${path}`, 'nft', 'list', 'tables'], { encoding: 'utf8' }),
+    nft: nft('list', 'tables')
+      .split('\n')
+      .filter((table) => table && !onlyRestrictsForwarding(nft('list', table)))
+      .join('\n'),
   };
+}
+
+/** Such a table stays for as long as the forwarding that the driver enabled. */
+function onlyRestrictsForwarding(table: string): boolean {
+  return /^\s*drop$/m.test(table) && !/elements|"/.test(table);
 }
 
 /** Runs a command inside a namespace of a host, for looking at things when a test fails. */

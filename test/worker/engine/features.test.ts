@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -69,6 +69,11 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.match(text, /10\.9\.8\.7\tbox/);
     assert.match(text, /nameserver 127\.0\.0\.11/);
     assert.match(text, /\nbox$/);
+  });
+
+  it("has the host's /etc/hosts on the host's network", async () => {
+    const text = await output('cat /etc/hosts', { HostConfig: { NetworkMode: 'host' } });
+    assert.ok(text.startsWith(readFileSync('/etc/hosts', 'utf8').trimEnd()), text);
   });
 
   it('keeps to what a container may do', async () => {

@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
 import { UndoStack } from '../../../common/async/undo.ts';
@@ -182,10 +182,11 @@ export class Sandboxes {
   async writeFiles(record: ContainerRecord, info: SandboxInfo): Promise<void> {
     const dir = this.filesDir(record);
     const links = linkedHosts(record, this.#table.recordOf);
+    const inherited = sandboxMode(record.hostConfig) === 'host' ? await hostsOfHost() : '';
     await mkdir(dir, { recursive: true, mode: 0o710 });
     await Promise.all([
       writeFile(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`),
-      writeFile(join(dir, 'hosts'), info.hosts + links),
+      writeFile(join(dir, 'hosts'), inherited + info.hosts + links),
       writeFile(join(dir, 'resolv.conf'), info.resolvConf),
     ]);
   }
@@ -270,6 +271,11 @@ export class Sandboxes {
       filesDir: this.filesDir(record),
     };
   }
+}
+
+async function hostsOfHost(): Promise<string> {
+  const text = await readFile('/etc/hosts', 'utf8').catch(() => '127.0.0.1\tlocalhost\n');
+  return text.endsWith('\n') ? text : `${text}\n`;
 }
 
 function mayConfigureNetwork({ CapAdd, CapDrop, Privileged = false }: HostConfig): boolean {
