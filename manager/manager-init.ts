@@ -9,6 +9,7 @@ import type { KeyFile, RootCa, SecurityConfig } from './ca/index.ts';
 import type { Consensus } from './consensus/index.ts';
 import type { GossipOpinion } from './dispatcher/liveness.ts';
 import type { RpcListener, RpcServerComponents } from './rpc/rpc-server.ts';
+import type { AcceptGossipTunnel } from './server/gossip-tunnel.ts';
 import type { SecurityConfigApi } from './types.ts';
 
 /** What a manager asks of the identity of its node: `SecurityConfig` in the daemon. */
@@ -41,6 +42,7 @@ export interface ManagerComponents extends ManagerEdge, Pacing {
   readonly securityConfig: ManagerSecurity;
   /** What this node's gossip says of the others' life: the dispatcher then waits less for the dead. */
   readonly gossip?: GossipOpinion;
+  readonly acceptGossipTunnel?: AcceptGossipTunnel | undefined;
   /** Told how long each proposal took until it was applied here, milliseconds. */
   readonly onProposed?: ((ms: number) => void) | undefined;
   /** From `readManagerKeys`. A manager that is not locked, or is new, finds them itself. */

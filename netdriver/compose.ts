@@ -11,7 +11,7 @@ import { forwardingFile, IpForwarding } from './bridge/ip-forwarding.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
 import { EncryptionWatch } from './diagnostics/encryption-watch.ts';
-import { checkPaths, tryEncryption } from './diagnostics/path-checks.ts';
+import { checkPaths, hasDataPath, tryEncryption } from './diagnostics/path-checks.ts';
 import { Tracer } from './diagnostics/tracer.ts';
 import { deviceWatch } from './drift/device-watch.ts';
 import { FirewallWatch } from './drift/firewall-watch.ts';
@@ -147,6 +147,7 @@ export function compose(
   });
   const forwarder = new Forwarder(components);
   const wired = { ...components, overlays, networks, bridges, gateway, ports, records, names };
+  components.gossip.checkDataPathWith((nodeId) => hasDataPath(wired, nodeId));
   const resolvers = new Resolvers({ ...wired, forwarder, hostResolvConf });
   const wiring = new Wiring({ ...wired, resolvers });
   const watched = { ...wired, onRepair, wiring, sandboxes: () => sandboxes.values() };

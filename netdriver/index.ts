@@ -5,7 +5,7 @@ export { driverOf, networkConfigOf } from './description/network-config.ts';
 export { UNUSED_PORT } from './diagnostics/path-checks.ts';
 export type * from './diagnostics/types.ts';
 export { clearKernel } from './drift/leftovers.ts';
-export { type AcceptLink, createGossip, MemberLinks } from './gossip/index.ts';
+export { type AcceptLink, createGossip, ManagerTunnels, MemberLinks } from './gossip/index.ts';
 export type * from './gossip/types.ts';
 export { LinuxKernel } from './kernel/linux-kernel.ts';
 export { isUnixSocket, keepFromChildren, sendDatagram } from './kernel/sockets/unix-sockets.ts';

@@ -311,7 +311,8 @@ export class NetDriver implements NetDriverApi {
     const own = [...this.#sandboxes.values()].map(({ netns }) => netns);
     const namespaces = new Set([HOST, ...balancers, ...own]);
     const full = exhaustionsIn(this.#components.kernel, [...namespaces]);
-    return [...firewallWatch.warnings, ...pathWatch.warnings(), ...full.map(exhaustionWarning)];
+    const paths = [...this.#components.gossip.warnings(), ...pathWatch.warnings()];
+    return [...firewallWatch.warnings, ...paths, ...full.map(exhaustionWarning)];
   }
 
   isConntrackFull(): boolean {

@@ -7,6 +7,7 @@ import { systemRandom } from '../common/random.ts';
 import {
   createGossip,
   LinuxKernel,
+  ManagerTunnels,
   MemberLinks,
   NetDriver,
   RelayProcess,
@@ -115,7 +116,8 @@ export class Daemon implements Startable {
     const base = { clock: systemClock, random: systemRandom, yieldTurn: turns.next };
     const log = (module: string) => this.#logger.child({ module });
     const links = new MemberLinks();
-    const gossip = createGossip({ ...base, logger: log('gossip') }, { links });
+    const tunnels = new ManagerTunnels();
+    const gossip = createGossip({ ...base, logger: log('gossip') }, { links, tunnels });
     const { dns, dnsOpt, dnsSearch, ipForwardNoDrop } = this.#options;
     const netdriver = new NetDriver(
       {
@@ -164,6 +166,7 @@ export class Daemon implements Startable {
         logger: log('node'),
         engine,
         netdriver,
+        tunnels,
         systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
         onProposed: (ms) => this.#metrics.proposed(ms),
       },

@@ -2,6 +2,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { CAService, NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { ControlStreamService } from '../../proto/gen/swarm/control.ts';
 import { DispatcherService, ResourceAllocatorService } from '../../proto/gen/swarm/dispatcher.ts';
+import { GossipTunnelService } from '../../proto/gen/swarm/gossip.ts';
 import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -33,6 +34,7 @@ import type { RpcListener } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import type { CatchUp } from './catch-up.ts';
+import { gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
 import { retryingService } from './retrying-service.ts';
 
@@ -70,6 +72,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
       checkLevel: (nodeId, level) => store.view((tx) => checkRaftJoin(tx, nodeId, level)),
     }),
   );
+  server.add(GossipTunnelService, gossipTunnelService(components.acceptGossipTunnel));
   const tellCommit = () => consensus()?.tellCommit();
   server.add(ControlStreamService, controlService({ ...components, tellCommit }));
   // The join tokens are in the store too, and must go with the root that is told.

@@ -78,6 +78,15 @@ export async function checkPaths(
   return { ...traced, balancer, ways: await Promise.all(checking) };
 }
 
+/** Probes a node over the ingress network. True also if its load balancer is unknown. */
+export async function hasDataPath(components: LinesComponents, nodeId: string): Promise<boolean> {
+  const { ingress } = components.overlays;
+  const line = ingress && linesOf(components, ingress)?.find((one) => one.nodeId === nodeId);
+  if (!line) return true;
+  const tookMs = await pingWithRetries(components, line, SMALL_PACKET_BYTES);
+  return (tookMs ?? (await refusalMs(components, line))) !== undefined;
+}
+
 /** Probes each node that shares an encrypted network with this one. */
 export async function tryEncryption(components: LinesComponents): Promise<EncryptedProbe[]> {
   const lines = new Map<string, Line & Pick<EncryptedProbe, 'encryption'>>();

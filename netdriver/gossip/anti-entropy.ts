@@ -7,10 +7,10 @@ import type { FirstSyncs } from './first-syncs.ts';
 import type { Intake } from './intake.ts';
 import type { Announcement, NetworkMembership } from './network-membership.ts';
 import type { Requests } from './requests.ts';
+import type { SyncRelay } from './sync-relay.ts';
 import type { Tables } from './tables.ts';
 import { TokenBuckets } from './token-bucket.ts';
 
-const SYNC_TIMEOUT_MS = 10_000;
 const GOODBYE_TIMEOUT_MS = 1_000;
 /** Who does not answer by then is left out: rows of a node can be had from others too. */
 const FETCH_TIMEOUT_MS = 500;
@@ -26,6 +26,7 @@ export interface AntiEntropyComponents {
   readonly intake: Intake;
   readonly firstSyncs: FirstSyncs;
   readonly requests: Requests;
+  readonly relay: SyncRelay;
 }
 
 /** Exchanges between two nodes after which both have the rows of both: a digest, then what lacks. */
@@ -77,22 +78,25 @@ export class AntiEntropy {
 
   /** Gets rows of the network from their owners, which saves the proof that each is its owner's. */
   async fetch(networkId: string, owners: readonly string[]): Promise<void> {
-    const { intake, tables } = this.#parts;
+    const { intake, relay, tables } = this.#parts;
     const networks = tables.digest([networkId]);
     const asked = owners.map(async (nodeId) => {
-      const answer = await this.#ask(nodeId, { networks, ownOnly: true }, FETCH_TIMEOUT_MS);
-      await intake.rows(nodeId, answer.rows);
+      const answer = await relay.ask(nodeId, { networks, ownOnly: true }, FETCH_TIMEOUT_MS);
+      await intake.rows(answer.from, answer.rows);
     });
     await Promise.allSettled(asked);
   }
 
   /** Throws when the node asks too often. */
   async answer(from: string, request: SyncRequest): Promise<Uint8Array> {
-    const { membership, intake, tables } = this.#parts;
+    const { membership, intake, relay, tables } = this.#parts;
+    if (request.targets.length > 0) return relay.forward(from, request);
     const cost = request.ownOnly ? 1 : EXCHANGE_COST;
-    if (!this.#rateLimit.spend(from, cost)) throw new Error('sync rate limit exceeded');
+    if (request.push || request.hops > 0) relay.charge(from, request);
+    else if (!this.#rateLimit.spend(from, cost)) throw new Error('sync rate limit exceeded');
     await intake.statements(from, request.members);
     await intake.rows(from, request.rows);
+    if (request.push) return new Uint8Array();
     const told = new Set(request.members.map((sealed) => sealed.length >= 4 && hashOf(sealed)));
     const isPull = request.rows.length === 0 && !request.leaving;
     const news = membership.all.filter(({ sealed }) => isPull && !told.has(hashOf(sealed)));
@@ -111,13 +115,7 @@ export class AntiEntropy {
    * has no network any more, which voids all rows of this node.
    */
   async sayGoodbye(self: Announcement, peers: readonly string[]): Promise<void> {
-    const request = {
-      members: [self.sealed],
-      networks: [],
-      rows: [],
-      leaving: true,
-      ownOnly: false,
-    };
+    const request = SyncRequest.create({ members: [self.sealed], leaving: true });
     const data = SyncRequest.encode(request).finish();
     const { requests } = this.#parts;
     await Promise.allSettled(
@@ -126,36 +124,18 @@ export class AntiEntropy {
   }
 
   async #exchange(nodeId: string): Promise<void> {
-    const { membership, firstSyncs, intake, tables } = this.#parts;
+    const { membership, firstSyncs, intake, relay, tables } = this.#parts;
     const networks = tables.joined();
-    let answer: SyncResponse;
+    let answer: SyncResponse & { readonly from: string };
     let news: number;
     do {
       const members = membership.all.map(({ sealed }) => sealed);
-      answer = await this.#ask(nodeId, { members, networks: tables.digest() });
-      await intake.statements(nodeId, answer.members);
-      news = await intake.rows(nodeId, answer.rows);
+      answer = await relay.ask(nodeId, { members, networks: tables.digest() });
+      await intake.statements(answer.from, answer.members);
+      news = await intake.rows(answer.from, answer.rows);
     } while (answer.more && news > 0);
     firstSyncs.synced(networks);
     const { rows } = tables.missingIn(answer.networks, { ownOnly: false });
-    if (rows.length > 0) await this.#ask(nodeId, { rows: await intake.provable(rows) });
-  }
-
-  async #ask(
-    nodeId: string,
-    request: Partial<SyncRequest>,
-    timeoutMs = SYNC_TIMEOUT_MS,
-  ): Promise<SyncResponse> {
-    const whole = {
-      members: [],
-      networks: [],
-      rows: [],
-      leaving: false,
-      ownOnly: false,
-      ...request,
-    };
-    const data = SyncRequest.encode(whole).finish();
-    const { requests } = this.#parts;
-    return SyncResponse.decode(await requests.send(nodeId, '/swarm/sync/1', data, timeoutMs));
+    if (rows.length > 0) await relay.ask(nodeId, { rows: await intake.provable(rows) });
   }
 }

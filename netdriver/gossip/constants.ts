@@ -38,6 +38,12 @@ export const CATCH_UP_MS = 1_000;
 /** Checks of nodes out of their turn that are under way at once: each may need a new connection. */
 export const URGENT_CHECKS_MAX = 32;
 
+export const SYNC_TIMEOUT_MS = 10_000;
+/** Relays between two nodes without a direct path. The limit also ends routing loops. */
+export const RELAY_HOPS_MAX = 3;
+/** The blocked peers that a node's announcement lists. */
+export const BLOCKED_PEERS_MAX = 16;
+
 /** A message of gossipsub is dropped silently above 4 MiB; rows go out in pieces well below. */
 export const PIECE_BYTES_MAX = 128 * 1024;
 /** More of them wait, unless one network alone has so many pieces. */

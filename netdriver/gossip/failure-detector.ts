@@ -22,6 +22,8 @@ export type Effect =
     }
   /** To be told to all, so that they look for themselves. */
   | { readonly type: 'unreachable'; readonly nodeId: string }
+  /** The node is now reached through a relay, or through another one. */
+  | { readonly type: 'relayed'; readonly nodeId: string }
   | { readonly type: 'changed'; readonly nodeId: string; readonly alive: boolean };
 
 /** How many are to confirm a silence on average: enough that the needed ones are almost certain. */
@@ -61,6 +63,10 @@ interface Member {
   slowestMs: number;
   calmAnswers: number;
   check: Check | undefined;
+  /** The last direct probe has no ack. */
+  awaitsAck: boolean;
+  /** The peer that reaches it while this node cannot. */
+  relay: string | undefined;
   /** Undefined while it answers, and once it is dead. */
   silence: Silence | undefined;
 }
@@ -82,6 +88,7 @@ export class FailureDetector {
   readonly #members = new Map<string, Member>();
   /** Always the same one, so that the time between two checks of a node is. */
   #order: string[] = [];
+  #managers: ReadonlySet<string> = new Set();
   readonly #urgent = new Set<string>();
   #lastTick: number | undefined;
   /** Time in which this node could have heard the others, milliseconds; slower while all of them are. */
@@ -96,7 +103,8 @@ export class FailureDetector {
   }
 
   /** Members start alive: a newcomer is innocent until a probe says otherwise. */
-  setMembers(nodeIds: readonly string[]): void {
+  setMembers(nodeIds: readonly string[], managers: readonly string[] = []): void {
+    this.#managers = new Set(managers);
     const wanted = new Set(nodeIds.filter((id) => id !== this.#selfId));
     const before = this.#members.size;
     for (const id of [...this.#members.keys()]) if (!wanted.has(id)) this.#members.delete(id);
@@ -109,6 +117,8 @@ export class FailureDetector {
         slowestMs: 0,
         calmAnswers: 0,
         check: undefined,
+        awaitsAck: false,
+        relay: undefined,
         silence: undefined,
       });
     }
@@ -122,6 +132,15 @@ export class FailureDetector {
 
   isAlive(nodeId: string): boolean {
     return nodeId === this.#selfId || this.#members.get(nodeId)?.alive === true;
+  }
+
+  relayOf(nodeId: string): string | undefined {
+    return this.#members.get(nodeId)?.relay;
+  }
+
+  /** No peer answers this node directly. */
+  get isIsolated(): boolean {
+    return ![...this.#members.values()].some(answersDirectly);
   }
 
   list(): readonly { nodeId: string; alive: boolean }[] {
@@ -152,6 +171,15 @@ export class FailureDetector {
     silence.vouchedUntil = this.#now + PROBE_INTERVAL_MS;
   }
 
+  /** `helper` has just reached it and can relay to it. That completes the check, unless an ack did. */
+  relayed(nodeId: string, helper: string): Effect[] {
+    const member = this.#members.get(nodeId);
+    if (!member?.awaitsAck) return [];
+    const effects: Effect[] = member.relay === helper ? [] : [{ type: 'relayed', nodeId }];
+    member.relay = helper;
+    return [...effects, ...this.#judge(member, true)];
+  }
+
   /** It said goodbye. */
   left(nodeId: string): Effect[] {
     return this.#judge(this.#members.get(nodeId), false);
@@ -161,6 +189,8 @@ export class FailureDetector {
   acked(nodeId: string, tookMs: number): Effect[] {
     const member = this.#members.get(nodeId);
     if (!member) return [];
+    member.awaitsAck = false;
+    member.relay = undefined;
     member.calmAnswers = tookMs <= CALM.ms ? member.calmAnswers + 1 : 0;
     const rememberedMs = member.calmAnswers < CALM.answers ? member.slowestMs * FORGETTING : 0;
     member.slowestMs = Math.max(tookMs, rememberedMs);
@@ -173,7 +203,8 @@ export class FailureDetector {
   /** Check `seq` could not even be sent, or was refused. */
   refused(nodeId: string, seq: number): Effect[] {
     const member = this.#members.get(nodeId);
-    if (member?.check?.seq !== seq) return [];
+    // Behind a firewall that rejects, only the relay's answer matters.
+    if (member?.check?.seq !== seq || (member.relay && !member.silence?.failures)) return [];
     const effects = this.#askHelpers(member);
     effects.push(...this.#fail(member, true));
     return effects;
@@ -239,16 +270,30 @@ export class FailureDetector {
     if (!member || member.check) return [];
     const seq = this.#nextSeq++;
     member.check = { seq, sentAt: this.#now, indirectSent: false };
-    return [{ type: 'ping', seq, target: nodeId }];
+    member.awaitsAck = true;
+    return [
+      { type: 'ping', seq, target: nodeId },
+      ...(member.relay ? this.#askHelpers(member) : []),
+    ];
   }
 
-  /** The dead are only asked whether they are back. */
-  #askHelpers({ nodeId, alive, check }: Member): Effect[] {
-    if (!alive || !check || check.indirectSent) return [];
+  #askHelpers(member: Member): Effect[] {
+    const { check, nodeId } = member;
+    if (!check || check.indirectSent) return [];
     check.indirectSent = true;
-    const others = this.#answering().filter((id) => id !== nodeId);
-    const helpers = shuffled(this.#random, others).slice(0, INDIRECT_PROBES);
+    const helpers = this.#helpersFor(member);
     return helpers.length === 0 ? [] : [{ type: 'ping-indirect', target: nodeId, helpers }];
+  }
+
+  /** One helper for a relayed or dead node, so that a lasting fault costs one more request per check. */
+  #helpersFor({ alive, nodeId, relay, silence }: Member): string[] {
+    const others = this.#answering().filter((id) => id !== nodeId);
+    if (relay && others.includes(relay) && !silence?.failures) return [relay];
+    const candidates = shuffled(this.#random, others);
+    if (!alive) return candidates.slice(0, 1);
+    // Where workers are firewalled from each other, only a manager reaches the node.
+    const manager = candidates.find((id) => this.#managers.has(id));
+    return [...new Set(manager ? [manager, ...candidates] : candidates)].slice(0, INDIRECT_PROBES);
   }
 
   #fail(member: Member, refused: boolean): Effect[] {
@@ -295,16 +340,20 @@ export class FailureDetector {
   }
 
   #answering(): string[] {
-    const answers = ({ alive, silence }: Member) => alive && !silence?.failures;
-    return [...this.#members.values()].filter(answers).map(({ nodeId }) => nodeId);
+    return [...this.#members.values()].filter(answersDirectly).map(({ nodeId }) => nodeId);
   }
 
   #judge(member: Member | undefined, alive: boolean): Effect[] {
     if (!member) return [];
     const changed = member.alive !== alive;
     member.alive = alive;
+    if (!alive) member.relay = undefined;
     member.check = undefined;
     member.silence = undefined;
     return changed ? [{ type: 'changed', nodeId: member.nodeId, alive }] : [];
   }
+}
+
+function answersDirectly({ alive, relay, silence }: Member): boolean {
+  return alive && !relay && !silence?.failures;
 }

@@ -3,6 +3,7 @@ import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
 import { type GossipComponents, GossipSession } from './session.ts';
 import type {
+  DataPathCheck,
   GossipApi,
   GossipChange,
   GossipMember,
@@ -18,6 +19,7 @@ export class Gossip implements GossipApi {
   readonly #components: GossipComponents;
   readonly #rowListeners = new Set<(networkId: string, changes: readonly GossipChange[]) => void>();
   readonly #memberListeners = new Set<(nodeId: string, alive: boolean) => void>();
+  #hasDataPath: DataPathCheck = async () => true;
   #session: GossipSession | undefined;
   /** Undefined until a manager has told them. */
   #peers: readonly GossipPeer[] | undefined;
@@ -30,6 +32,7 @@ export class Gossip implements GossipApi {
     if (this.#session) throw new Error('gossip is already started');
     const session = new GossipSession(this.#components, {
       identity,
+      hasDataPath: (nodeId) => this.#hasDataPath(nodeId),
       events: {
         rows: (networkId, changes) => {
           for (const listener of this.#rowListeners) this.#tell(() => listener(networkId, changes));
@@ -87,6 +90,14 @@ export class Gossip implements GossipApi {
 
   networkPeers(networkId: string): readonly { nodeId: string; ip: string }[] {
     return this.#session?.networkPeers(networkId) ?? [];
+  }
+
+  checkDataPathWith(check: DataPathCheck): void {
+    this.#hasDataPath = check;
+  }
+
+  warnings(): readonly string[] {
+    return this.#session?.warnings() ?? [];
   }
 
   members(): readonly GossipMember[] {

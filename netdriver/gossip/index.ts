@@ -2,20 +2,22 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Gossip } from './gossip.ts';
+import { ManagerTunnels } from './manager-tunnels.ts';
 import { MemberLinks } from './member-links.ts';
 import { TlsTransport } from './tls-transport.ts';
 
 export { Gossip } from './gossip.ts';
+export { ManagerTunnels } from './manager-tunnels.ts';
 export { type AcceptLink, MemberLinks } from './member-links.ts';
 export type * from './types.ts';
 
 /** Gossip as the daemon runs it: over TLS, with `links` through the same port. */
 export function createGossip(
   components: Pacing & { random: Random; logger: Logger },
-  { links = new MemberLinks() } = {},
+  { links = new MemberLinks(), tunnels = new ManagerTunnels() } = {},
 ): Gossip {
   return new Gossip({
     ...components,
-    transport: (identity) => new TlsTransport({ ...components, links }, { identity }),
+    transport: (identity) => new TlsTransport({ ...components, links, tunnels }, { identity }),
   });
 }

@@ -66,13 +66,20 @@ export class Intake {
     this.#writes.keep(nodeIds);
   }
 
-  async statements(from: string, list: readonly Uint8Array[]): Promise<void> {
+  /** Returns the nodes that they are about. */
+  async statements(from: string, list: readonly Uint8Array[]): Promise<ReadonlySet<string>> {
+    const nodeIds = new Set<string>();
     const slices = new TimeSlices(this.#parts, 'gossip: statements');
     for (const sealed of list) {
-      this.#leniently(from, () => this.#takeStatement(from, openAnnouncement(sealed)));
+      this.#leniently(from, () => {
+        const statement = openAnnouncement(sealed);
+        nodeIds.add(statement.nodeId);
+        this.#takeStatement(from, statement);
+      });
       if (slices.isUsedUp) await slices.next();
-      if (this.#stopped) return;
+      if (this.#stopped) break;
     }
+    return nodeIds;
   }
 
   /** Returns how many were news. */
@@ -107,6 +114,29 @@ export class Intake {
         rejections.add(row.owner, 'invalid signature on its own entry');
         this.#events.changed(tables.expel(row));
       }
+      if (slices.isUsedUp) await slices.next();
+    }
+    return good;
+  }
+
+  /** For relaying: takes the statements in, and returns this node's verified copies of them. */
+  async verifiedStatements(from: string, list: readonly Uint8Array[]): Promise<Buffer[]> {
+    const nodeIds = await this.statements(from, list);
+    return [...nodeIds].flatMap((nodeId) => this.#parts.membership.get(nodeId)?.sealed ?? []);
+  }
+
+  /** For relaying: the rows with a valid signature, on any network. Nothing is stored. */
+  async verifiedRows(from: string, list: readonly Uint8Array[]): Promise<Buffer[]> {
+    const slices = new TimeSlices(this.#parts, 'gossip: signatures');
+    const good: Buffer[] = [];
+    for (const each of list) {
+      this.#leniently(from, () => {
+        const { owner, sealed } = openEntry(each);
+        if (!this.#parts.keyring.knows(owner)) return;
+        // Charged to the sender: replaying an owner's rows must not use up the owner's allowance.
+        if (!this.#writes.spend(from)) throw new Error('write rate limit exceeded');
+        if (this.#isSigned('row', from, owner, sealed)) good.push(sealed);
+      });
       if (slices.isUsedUp) await slices.next();
     }
     return good;
@@ -153,14 +183,15 @@ export class Intake {
   }
 
   #isGenuine(purpose: 'member' | 'row', from: string, author: string, sealed: Buffer): boolean {
-    const { keyring } = this.#parts;
     if (!this.#forgeries.has(from)) return false;
     if (!this.#writes.has(author)) throw new Error(`node ${author} exceeded the write rate limit`);
-    if (!keyring.isSealed(purpose, author, sealed)) {
-      this.#forgeries.spend(from);
-      throw new Error(`invalid signature for node ${author}`);
-    }
-    this.#writes.spend(author);
-    return true;
+    return this.#isSigned(purpose, from, author, sealed) && this.#writes.spend(author);
+  }
+
+  #isSigned(purpose: 'member' | 'row', from: string, author: string, sealed: Buffer): boolean {
+    if (!this.#forgeries.has(from)) return false;
+    if (this.#parts.keyring.isSealed(purpose, author, sealed)) return true;
+    this.#forgeries.spend(from);
+    throw new Error(`invalid signature for node ${author}`);
   }
 }

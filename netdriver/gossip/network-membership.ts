@@ -1,5 +1,5 @@
 import { MemberState } from '../../proto/gen/swarm/gossip.ts';
-import { ANNOUNCEMENT_BYTES_MAX, NETWORKS_MAX } from './constants.ts';
+import { ANNOUNCEMENT_BYTES_MAX, BLOCKED_PEERS_MAX, NETWORKS_MAX } from './constants.ts';
 import { contentOf, type Keyring } from './keyring.ts';
 
 /** A node's signed list of its networks. */
@@ -8,6 +8,8 @@ export interface Announcement {
   readonly version: number;
   /** For each of its networks, the lowest valid version of its entries. */
   readonly networks: ReadonlyMap<string, number>;
+  /** Live peers that it reaches only by a fallback path. */
+  readonly blocked: readonly string[];
   /** The wire form, with the node's signature. */
   readonly sealed: Buffer;
 }
@@ -17,7 +19,7 @@ export function sealAnnouncement(
   said: Omit<Announcement, 'sealed'>,
 ): Announcement {
   const networks = [...said.networks].map(([networkId, since]) => ({ networkId, since }));
-  const content = MemberState.encode({ ...said, networks }).finish();
+  const content = MemberState.encode({ ...said, networks, blocked: [...said.blocked] }).finish();
   return { ...said, sealed: keyring.seal('member', content) };
 }
 
@@ -27,10 +29,16 @@ export function openAnnouncement(sealed: Uint8Array): Announcement {
   if (sealed.length > ANNOUNCEMENT_BYTES_MAX)
     throw new Error('membership announcement is too long');
   const own = Buffer.from(new Uint8Array(sealed).buffer);
-  const { nodeId, version, networks } = MemberState.decode(contentOf(own));
+  const { blocked, nodeId, version, networks } = MemberState.decode(contentOf(own));
   if (networks.length > NETWORKS_MAX) throw new Error(`too many networks: ${networks.length}`);
   const since = new Map(networks.map((network) => [network.networkId, network.since]));
-  return { nodeId, version, networks: since, sealed: own };
+  return {
+    nodeId,
+    version,
+    networks: since,
+    blocked: blocked.slice(0, BLOCKED_PEERS_MAX),
+    sealed: own,
+  };
 }
 
 /** Which nodes are on which networks, from each node's latest announcement. */

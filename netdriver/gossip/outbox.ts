@@ -2,6 +2,15 @@ import { ClusterGossip, GossipRows } from '../../proto/gen/swarm/gossip.ts';
 import { CLUSTER_TOPIC, MESSAGES_PER_TICK, networkTopic, PIECE_BYTES_MAX } from './constants.ts';
 import type { Entry } from './entry.ts';
 
+/** One gossipsub message, and its content for peers that need a push. */
+export interface Publication {
+  readonly topic: string;
+  readonly data: Uint8Array;
+  readonly members?: Buffer[];
+  readonly networkId?: string;
+  readonly rows?: Buffer[];
+}
+
 /** What goes out with the next tick: one message per network, in pieces if need be. */
 export class Outbox {
   readonly #onAdded: () => void;
@@ -38,20 +47,22 @@ export class Outbox {
   }
 
   /** Networks for which there is no room in this tick wait for the next. */
-  flush(publish: (topic: string, data: Uint8Array) => void): void {
+  flush(publish: (publication: Publication) => void): void {
     const members = this.#statement ? [this.#statement] : [];
     const unreachable = [...this.#unreachable];
     this.#statement = undefined;
     this.#unreachable = new Set();
     let messages = 1;
     if (members.length + unreachable.length > 0) {
-      publish(CLUSTER_TOPIC, ClusterGossip.encode({ members, unreachable }).finish());
+      const data = ClusterGossip.encode({ members, unreachable }).finish();
+      publish({ topic: CLUSTER_TOPIC, data, members });
     }
     for (const [networkId, list] of this.#rows) {
       if (messages >= MESSAGES_PER_TICK) return;
       this.#rows.delete(networkId);
-      for (const piece of inPieces(newestOnly(list))) {
-        publish(networkTopic(networkId), GossipRows.encode({ rows: piece }).finish());
+      for (const rows of inPieces(newestOnly(list))) {
+        const data = GossipRows.encode({ rows }).finish();
+        publish({ topic: networkTopic(networkId), data, networkId, rows });
         messages += 1;
       }
     }

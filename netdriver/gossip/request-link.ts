@@ -1,4 +1,4 @@
-import type { TLSSocket } from 'node:tls';
+import type { Duplex } from 'node:stream';
 import { unlessAborted } from '../../common/async/abort.ts';
 import type { Clock } from '../../common/async/clock.ts';
 import { REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX } from './constants.ts';
@@ -37,7 +37,7 @@ export interface RequestLinkInit {
 /** A connection over which both sides ask and answer, in any order. */
 export class RequestLink {
   readonly #clock: Pick<Clock, 'setTimer'>;
-  readonly #socket: TLSSocket;
+  readonly #socket: Duplex;
   readonly #init: RequestLinkInit;
   readonly #waiting = new Map<number, Waiting>();
   #lastId = 0;
@@ -48,7 +48,7 @@ export class RequestLink {
   #needed = HEADER_BYTES;
 
   constructor(
-    components: { readonly clock: Pick<Clock, 'setTimer'>; readonly socket: TLSSocket },
+    components: { readonly clock: Pick<Clock, 'setTimer'>; readonly socket: Duplex },
     init: RequestLinkInit,
   ) {
     this.#clock = components.clock;

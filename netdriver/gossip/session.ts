@@ -8,10 +8,9 @@ import { ClusterGossip, GossipRows, SyncRequest } from '../../proto/gen/swarm/go
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { SwarmIdentity } from '../types.ts';
 import { AntiEntropy } from './anti-entropy.ts';
+import { blockedPairWarnings } from './blocked-pairs.ts';
 import {
-  CATCH_UP_MS,
   CLUSTER_TOPIC,
-  DISCONNECT_AFTER_MS,
   MESSAGE_BYTES_MAX,
   networkTopic,
   REAP_INTERVAL_MS,
@@ -20,17 +19,20 @@ import {
 import { sealEntry } from './entry.ts';
 import { type Effect, FailureDetector } from './failure-detector.ts';
 import { FirstSyncs } from './first-syncs.ts';
+import { IndirectPeers } from './indirect-peers.ts';
 import { Intake } from './intake.ts';
 import { Keyring } from './keyring.ts';
 import { type Announcement, NetworkMembership, sealAnnouncement } from './network-membership.ts';
 import { Outbox } from './outbox.ts';
+import { PeerLiveness } from './peer-liveness.ts';
 import { Prober } from './prober.ts';
 import { Requests } from './requests.ts';
+import { SyncRelay } from './sync-relay.ts';
 import { type Changes, Tables } from './tables.ts';
 import { Ticker } from './ticker.ts';
 import { TombstoneGc } from './tombstone-gc.ts';
 import type { GossipTransport, RequestProtocol } from './transport.ts';
-import type { GossipChange, GossipMember, GossipTable } from './types.ts';
+import type { DataPathCheck, GossipChange, GossipMember, GossipTable } from './types.ts';
 import { usablePeers } from './usable-peers.ts';
 
 /** Peers that are asked for their rows when a network is joined. */
@@ -74,8 +76,9 @@ export class GossipSession {
   readonly #intake: Intake;
   readonly #antiEntropy: AntiEntropy;
   readonly #prober: Prober;
-  /** Nodes that answer again, and have not yet told what they have today. */
-  readonly #returning = new Set<string>();
+  readonly #relay: SyncRelay;
+  readonly #indirect: IndirectPeers;
+  readonly #liveness: PeerLiveness;
   #peers: readonly GossipPeer[] = [];
   #nextSyncAt: number;
   #nextReapAt: number;
@@ -83,10 +86,10 @@ export class GossipSession {
 
   constructor(
     components: GossipComponents,
-    init: { identity: SwarmIdentity; events: SessionEvents },
+    init: { identity: SwarmIdentity; events: SessionEvents; hasDataPath: DataPathCheck },
   ) {
     const { clock, random } = components;
-    const { identity, events } = init;
+    const { identity, events, hasDataPath } = init;
     const selfId = identity.nodeId;
     const now = clock.monotonic();
     this.#components = components;
@@ -115,8 +118,24 @@ export class GossipSession {
         },
       },
     });
-    this.#antiEntropy = new AntiEntropy({ ...shared, intake });
-    this.#prober = new Prober({ ...shared, detector }, (effects) => this.#perform(effects));
+    const relay = new SyncRelay({ ...shared, detector, intake });
+    const antiEntropy = new AntiEntropy({ ...shared, intake, relay });
+    const peerParts = {
+      ...shared,
+      antiEntropy,
+      detector,
+      hasDataPath,
+      relay,
+      transport: this.#transport,
+    };
+    this.#relay = relay;
+    this.#antiEntropy = antiEntropy;
+    this.#indirect = new IndirectPeers(peerParts, { selfId });
+    this.#liveness = new PeerLiveness(peerParts, (nodeId, alive) => {
+      this.#announce(tables.setHidden(nodeId, !alive));
+      events.liveness(nodeId, alive);
+    });
+    this.#prober = new Prober(peerParts, (effects) => this.#perform(effects));
     this.#ticker = new Ticker(components, {
       act: (restedMs) => this.#tick(restedMs),
       restMs: () => (this.#outbox.isEmpty ? detector.restMs : 0),
@@ -151,9 +170,9 @@ export class GossipSession {
     if (options.leave) {
       this.#leaving = true;
       for (const networkId of this.tables.joined()) this.#forget(networkId);
-      await this.#antiEntropy.sayGoodbye(this.#state(), this.#connected());
+      await this.#antiEntropy.sayGoodbye(this.#state(), this.#reachable({ isDirect: true }));
     }
-    this.#returning.clear();
+    this.#liveness.stop();
     this.firstSyncs.stop();
     this.#intake.stop();
     this.#requests.stop();
@@ -168,10 +187,10 @@ export class GossipSession {
     this.#peers = usable;
     const { clock } = this.#components;
     if (!isRemembered) this.firstSyncs.peersKnown(others.length, clock.monotonic());
-    this.detector.setMembers([...ids]);
-    for (const part of [this.#antiEntropy, this.#rejections, this.#intake, this.#prober]) {
-      part.keep(ids);
-    }
+    const managers = others.filter((peer) => peer.isManager).map((peer) => peer.nodeId);
+    this.detector.setMembers([...ids], managers);
+    const perPeer = [this.#antiEntropy, this.#intake, this.#prober, this.#relay, this.#indirect];
+    for (const part of [...perPeer, this.#rejections]) part.keep(ids);
     for (const nodeId of this.#keyring.setPeers(others)) {
       this.#membership.forget(nodeId);
       this.#announce(this.tables.forget(nodeId));
@@ -191,7 +210,7 @@ export class GossipSession {
 
   /** Gets the rows of a network that was joined. */
   async #fetch(networkId: string): Promise<void> {
-    const connected = new Set(this.#connected());
+    const connected = new Set(this.#reachable());
     const peers = this.#membership
       .of(networkId)
       .filter((id) => connected.has(id) && this.detector.isAlive(id));
@@ -225,11 +244,13 @@ export class GossipSession {
     this.#events.rows(networkId, [{ table, key, owner: row.owner, value: undefined }]);
   }
 
-  /** The others. Who returns is alive once it has told what it has today. */
   members(): GossipMember[] {
-    return this.detector.list().map(({ nodeId, alive }) => {
-      return { nodeId, alive: alive && !this.#returning.has(nodeId) };
-    });
+    return this.#liveness.members();
+  }
+
+  warnings(): string[] {
+    const live = this.#peers.filter(({ nodeId }) => this.detector.isAlive(nodeId));
+    return blockedPairWarnings(this.identity.nodeId, live, this.#membership.all);
   }
 
   /** The living nodes that have the network. */
@@ -250,13 +271,18 @@ export class GossipSession {
     this.#tombstoneGc.leave(networkId);
   }
 
-  #connected(): string[] {
-    const others = this.#peers.map(({ nodeId }) => nodeId);
-    return others.filter((id) => id !== this.identity.nodeId && this.#transport.isConnected(id));
+  #reachable({ isDirect = false } = {}): string[] {
+    const nodeIds = this.detector.list().map(({ nodeId }) => nodeId);
+    return nodeIds.filter((id) =>
+      this.detector.relayOf(id) ? !isDirect : this.#transport.isConnected(id),
+    );
   }
 
   #flush(): void {
-    this.#outbox.flush((topic, data) => this.#transport.publish(topic, data));
+    this.#outbox.flush((publication) => {
+      this.#transport.publish(publication.topic, publication.data);
+      this.#indirect.push(publication);
+    });
   }
 
   #tick(restedMs: number): void {
@@ -266,12 +292,13 @@ export class GossipSession {
     this.firstSyncs.tick(now);
     if (now >= this.#nextSyncAt) {
       this.#nextSyncAt = now + SYNC_INTERVAL_MS;
-      const [peer] = shuffled(this.#components.random, this.#connected());
+      const [peer] = shuffled(this.#components.random, this.#reachable());
       if (peer) this.#antiEntropy.syncWith(peer);
     }
     if (now >= this.#nextReapAt) {
       this.#nextReapAt = now + REAP_INTERVAL_MS;
       this.#reap(now);
+      if (this.#indirect.review()) this.#announceMembership();
     }
   }
 
@@ -290,31 +317,11 @@ export class GossipSession {
   #perform(effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.type === 'unreachable') this.#outbox.addUnreachable(effect.nodeId);
-      else if (effect.type === 'changed') this.#onLiveness(effect.nodeId, effect.alive);
+      else if (effect.type === 'changed') this.#liveness.changed(effect.nodeId, effect.alive);
+      else if (effect.type === 'relayed') this.#liveness.relayed(effect.nodeId);
       else if (effect.type === 'ping') void this.#prober.ping(effect.seq, effect.target);
       else void this.#prober.pingThrough(effect.target, effect.helpers);
     }
-  }
-
-  #onLiveness(nodeId: string, alive: boolean): void {
-    this.#components.logger.info({ nodeId, alive }, 'gossip: node liveness changed');
-    if (alive) {
-      this.#returning.add(nodeId);
-      const welcome = () => this.#returning.delete(nodeId) && this.#show(nodeId, true);
-      void this.#antiEntropy.catchUp(nodeId).then(welcome);
-      this.#components.clock.setTimer(CATCH_UP_MS, welcome);
-      return;
-    }
-    // It may only be slow, and a new connection costs more than to wait for its answer.
-    this.#components.clock.setTimer(DISCONNECT_AFTER_MS, () => {
-      if (!this.detector.isAlive(nodeId)) this.#transport.disconnect(nodeId);
-    });
-    if (!this.#returning.delete(nodeId)) this.#show(nodeId, false);
-  }
-
-  #show(nodeId: string, alive: boolean): void {
-    this.#announce(this.tables.setHidden(nodeId, !alive));
-    this.#events.liveness(nodeId, alive);
   }
 
   /** A node that was silent is heard of again: only its answer to a probe shows that it lives. */
@@ -353,7 +360,7 @@ export class GossipSession {
       if (protocol === '/swarm/probe/1') return await this.#prober.answer(from, data);
       const request = SyncRequest.decode(data);
       const answer = await this.#antiEntropy.answer(from, request);
-      if (request.leaving) this.#perform(this.detector.left(from));
+      if (request.leaving && request.targets.length === 0) this.#perform(this.detector.left(from));
       return answer;
     } catch (error) {
       this.#rejections.add(from, errorMessage(error));
@@ -370,7 +377,12 @@ export class GossipSession {
   #state(): Announcement {
     const { nodeId } = this.identity;
     const version = this.tables.nextVersion();
-    return sealAnnouncement(this.#keyring, { nodeId, version, networks: this.#tombstoneGc.since });
+    return sealAnnouncement(this.#keyring, {
+      nodeId,
+      version,
+      networks: this.#tombstoneGc.since,
+      blocked: this.#indirect.blocked,
+    });
   }
 
   #announce(changes: Changes): void {

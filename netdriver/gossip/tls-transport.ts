@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { unlessAborted } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
@@ -5,9 +6,11 @@ import { within } from '../../common/async/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import { errorCode } from '../../common/system-errors.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
 import { RECONNECT_MIN_MS } from './constants.ts';
+import type { ManagerTunnels } from './manager-tunnels.ts';
 import type { LinkDialer, MemberLinks } from './member-links.ts';
 import {
   isLinkProtocol,
@@ -30,6 +33,8 @@ const DIAL_YIELD_MS = 2_000;
 const LINKS_MAX = 256;
 /** Frames of requests and answers that a peer may send. */
 const FRAMES = { burst: 1_000, perSecond: 300 };
+/** The idle time before TCP keepalive starts. It grows with the peers, so that the total cost does not. */
+const KEEPALIVE = { minMs: 2_000, perPeerMs: 200 };
 
 interface Peer {
   readonly nodeId: string;
@@ -44,6 +49,11 @@ interface Peer {
   /** Through this one it hears what is published. */
   voice: TLSSocket | undefined;
   readonly speaking: RetrySchedule<void>;
+  /** The peer's gossipsub connection to this node. */
+  inbound: TLSSocket | undefined;
+  /** The request connection through port 2377, while there is no working direct one. */
+  tunnel: RequestLink | undefined;
+  readonly tunnelling: RetrySchedule<void>;
 }
 
 export interface TlsTransportComponents {
@@ -51,6 +61,7 @@ export interface TlsTransportComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly links: MemberLinks;
+  readonly tunnels?: ManagerTunnels | undefined;
 }
 
 /**
@@ -100,12 +111,18 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     await this.#sockets.listen();
     await this.#pubsub.start();
     this.#components.links.follow(this);
+    this.#components.tunnels?.acceptWith((nodeId, stream) => {
+      const peer = this.#peers.get(nodeId);
+      if (peer && this.#handlers) this.#useTunnel(peer, stream);
+      else stream.destroy();
+    });
   }
 
   async stop(): Promise<void> {
     this.#handlers = undefined;
     this.#retry?.cancel();
     this.#stopped.abort(new Error('the gossip transport stopped'));
+    for (const { tunnel } of this.#peers.values()) tunnel?.close();
     await this.#pubsub.stop();
     await this.#sockets.close();
   }
@@ -132,11 +149,24 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   }
 
   isConnected(nodeId: string): boolean {
-    return (this.#peers.get(nodeId)?.links.length ?? 0) > 0;
+    const peer = this.#peers.get(nodeId);
+    return Boolean(peer?.tunnel ?? peer?.links[0]);
+  }
+
+  hasPubsub(nodeId: string): boolean {
+    const peer = this.#peers.get(nodeId);
+    return Boolean(peer?.voice && peer.inbound && !peer.tunnel);
+  }
+
+  tunnelTo(nodeId: string): void {
+    const peer = this.#peers.get(nodeId);
+    if (!peer?.record.isManager || peer.tunnel || !peer.tunnelling.isDue) return;
+    peer.tunnelling.now().catch((error: unknown) => this.#onFailure(peer, error));
   }
 
   disconnect(nodeId: string): void {
     const peer = this.#peers.get(nodeId);
+    peer?.tunnel?.close();
     for (const { link } of peer?.links ?? []) link.close();
     if (peer) this.#pubsub.forget(peer.peerId);
   }
@@ -163,7 +193,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   ): Promise<Uint8Array> {
     const peer = this.#peers.get(nodeId);
     if (!peer) throw new Error(`node ${nodeId} is not a peer`);
-    const link = peer.links.at(-1)?.link ?? (await unlessAborted(peer.linking.now(), signal));
+    const link =
+      peer.tunnel ?? peer.links.at(-1)?.link ?? (await unlessAborted(peer.linking.now(), signal));
     return link.request(protocol, data, signal);
   }
 
@@ -179,6 +210,11 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     const yieldMs = this.#identity.nodeId > nodeId ? DIAL_YIELD_MS : 0;
     const peer: Peer = {
       ...{ nodeId, peerId, addr, record, others: new Set(), links: [], voice: undefined },
+      ...{ inbound: undefined, tunnel: undefined },
+      tunnelling: new RetrySchedule(this.#components, {
+        afterMs: 0,
+        attempt: () => this.#dialTunnel(peer),
+      }),
       linking: new RetrySchedule(this.#components, {
         afterMs: yieldMs,
         attempt: async () => this.#link(peer, await this.#dial(peer, 'swarm-requests/1'), true),
@@ -216,16 +252,45 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     );
   }
 
-  async #dial(peer: Peer, purpose: Purpose): Promise<TLSSocket> {
+  #dial(peer: Peer, purpose: Purpose): Promise<TLSSocket> {
+    return this.#dialWith(peer, (signal) => this.#sockets.dial(peer, purpose, signal));
+  }
+
+  async #dialWith<T extends Duplex>(
+    peer: Peer,
+    dial: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     const { signal } = this.#stopped;
     const late = () => new Error(`no connection within ${DIAL_TIMEOUT_MS} ms`);
-    const limit = { ms: DIAL_TIMEOUT_MS, late, signal };
-    const socket = await within(this.#components.clock, limit, (ended) =>
-      this.#sockets.dial(peer, purpose, ended),
+    const socket = await within(
+      this.#components.clock,
+      { ms: DIAL_TIMEOUT_MS, late, signal },
+      dial,
     );
     if (this.#peers.get(peer.nodeId) === peer) return socket;
     socket.destroy();
     throw new Error('the node is no longer a peer');
+  }
+
+  async #dialTunnel(peer: Peer): Promise<void> {
+    const { tunnels } = this.#components;
+    if (!tunnels) return;
+    const silent = peer.links.at(-1);
+    const stream = await this.#dialWith(peer, (signal) => tunnels.dial(peer.nodeId, signal));
+    const newest = peer.links.at(-1);
+    if (newest && newest !== silent) return void stream.destroy();
+    // Closing the silent connections starts the redialling, which ends the tunnel when it succeeds.
+    this.disconnect(peer.nodeId);
+    this.#useTunnel(peer, stream);
+  }
+
+  #useTunnel(peer: Peer, stream: Duplex): void {
+    if (stream.destroyed) return;
+    peer.tunnel?.close();
+    peer.tunnel = this.#requestLink(peer, stream, (link) => {
+      if (peer.tunnel === link) peer.tunnel = undefined;
+    });
+    this.#handlers?.connected(peer.nodeId);
   }
 
   #admits(peerId: string, purpose: Purpose): boolean {
@@ -238,31 +303,35 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   #accept(peerId: string, purpose: Purpose, socket: TLSSocket): void {
     const peer = this.#peers.get(this.#nodeIds.get(peerId) ?? '');
     if (!peer) socket.destroy();
-    else if (purpose === 'swarm-pubsub/1') this.#pubsub.listenTo(peerId, socket);
+    else if (purpose === 'swarm-pubsub/1') this.#listen(peer, socket);
     else if (!isLinkProtocol(purpose)) this.#link(peer, socket, false);
     else this.#components.links.accept(purpose, peer.record, keepIn(peer.others, socket));
   }
 
-  #link(peer: Peer, socket: TLSSocket, isOurs: boolean): RequestLink {
-    const { nodeId } = peer;
-    const { clock } = this.#components;
+  #requestLink({ nodeId }: Peer, socket: Duplex, closed: (link: RequestLink) => void): RequestLink {
     const link = new RequestLink(
-      { clock, socket },
+      { clock: this.#components.clock, socket },
       {
         mayRead: () => this.#frames.spend(nodeId),
         answer: async (protocol, data) => {
           if (!this.#handlers) throw new Error('the gossip transport stopped');
           return this.#handlers.request(protocol, nodeId, data);
         },
-        closed: () => this.#unlink(peer, link),
+        closed: () => closed(link),
       },
     );
+    return link;
+  }
+
+  #link(peer: Peer, socket: TLSSocket, isOurs: boolean): RequestLink {
+    const link = this.#requestLink(peer, socket, (closed) => this.#unlink(peer, closed));
     // Who dials again has lost the connection that it had made.
     const lost = peer.links.find((other) => other.isOurs === isOurs);
     const isFirst = peer.links.length === 0;
     peer.links.push({ link, isOurs });
     lost?.link.close();
-    if (isFirst) this.#handlers?.connected(nodeId);
+    peer.tunnel?.close();
+    if (isFirst) this.#handlers?.connected(peer.nodeId);
     this.#connect();
     return link;
   }
@@ -274,6 +343,19 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     if (this.#peers.get(peer.nodeId) !== peer) return;
     this.#handlers?.disconnected(peer.nodeId);
     this.#connect();
+  }
+
+  /** A firewall may block this connection alone, and its sender would retransmit for minutes. */
+  #listen(peer: Peer, socket: TLSSocket): void {
+    peer.inbound = socket;
+    socket.setKeepAlive(true, Math.max(KEEPALIVE.minMs, KEEPALIVE.perPeerMs * this.#peers.size));
+    socket.once('error', (error) => {
+      if (peer.inbound === socket && errorCode(error) === 'ETIMEDOUT') this.disconnect(peer.nodeId);
+    });
+    socket.once('close', () => {
+      if (peer.inbound === socket) peer.inbound = undefined;
+    });
+    this.#pubsub.listenTo(peer.peerId, socket);
   }
 
   #speak(peer: Peer, socket: TLSSocket): void {

@@ -18,6 +18,10 @@ export interface GossipTransport {
   /** Connections are kept to these and accepted from these only. */
   setPeers(peers: readonly GossipPeer[]): void;
   isConnected(nodeId: string): boolean;
+  /** Whether gossipsub is connected in both directions. With one, it works in neither. */
+  hasPubsub(nodeId: string): boolean;
+  /** Tries to connect through port 2377, with backoff, if the node is a manager. */
+  tunnelTo(nodeId: string): void;
   /** Drops a connection that does not answer any more, so that the next dial starts afresh. */
   disconnect(nodeId: string): void;
   subscribe(topic: string): void;

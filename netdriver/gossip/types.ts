@@ -25,6 +25,9 @@ export interface GossipMember {
   readonly alive: boolean;
 }
 
+/** Resolves with false only if overlay traffic to the node is known to fail. */
+export type DataPathCheck = (nodeId: string) => Promise<boolean>;
+
 /**
  * The data plane's view of gossip: tables per network that every attending node sees whole, sooner
  * or later. Rows have one owner; rows of owners that failed are hidden and come back with them.
@@ -67,6 +70,11 @@ export interface GossipApi {
 
   /** The living nodes that have this network now, this one included when it joined. */
   networkPeers(networkId: string): readonly { nodeId: string; ip: string }[];
+
+  /** A node that gossip reaches only through a relay counts as alive while `check` passes. */
+  checkDataPathWith(check: DataPathCheck): void;
+  /** Names the pairs of nodes whose gossip port is blocked. */
+  warnings(): readonly string[];
 
   members(): readonly GossipMember[];
   /** Called when the opinion of a node's life changed. Returns the way out. */

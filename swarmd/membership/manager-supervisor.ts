@@ -26,6 +26,7 @@ export interface ManagerSupervisorComponents extends Pacing {
   /** This node's identity; its role decides whether a manager runs. */
   readonly securityConfig: ManagerComponents['securityConfig'];
   readonly gossip: NonNullable<ManagerComponents['gossip']>;
+  readonly acceptGossipTunnel?: ManagerComponents['acceptGossipTunnel'];
   readonly onProposed?: ManagerComponents['onProposed'];
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;
 }

@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { privateKeyOf } from '../../common/crypto/ed25519.ts';
@@ -6,7 +7,7 @@ import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { KeyFile, Manager, ManagerMode, SecurityConfig } from '../../manager/index.ts';
-import type { NetDriverApi } from '../../netdriver/index.ts';
+import type { ManagerTunnels, NetDriverApi } from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
 import {
   Agent,
@@ -19,6 +20,7 @@ import {
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
 import { certificateProblem, REJOIN_HINT } from './certificate-problem.ts';
+import { dialGossipTunnel } from './gossip-tunnel.ts';
 import { KnownMembers } from './known-members.ts';
 import { ManagerSupervisor } from './manager-supervisor.ts';
 import { describeNode } from './node-description.ts';
@@ -35,6 +37,7 @@ export interface MembershipComponents extends Pacing {
   readonly logger: Logger;
   readonly engine: EngineApi;
   readonly netdriver: NetDriverApi;
+  readonly tunnels?: ManagerTunnels;
   /** Labels and resources may change while the daemon runs. */
   readonly systemInfo: () => SystemInfo;
   /** For metrics, see `ManagerComponents`. */
@@ -86,8 +89,9 @@ export class Membership {
     this.#members = new KnownMembers(init);
     const { clock, random, logger, netdriver: gossip, yieldTurn, onProposed } = components;
     const { securityConfig, keys, onChange } = init;
+    const acceptGossipTunnel = components.tunnels?.accept.bind(components.tunnels);
     this.#supervisor = new ManagerSupervisor(
-      { clock, random, logger, gossip, yieldTurn, onProposed, securityConfig },
+      { clock, random, logger, gossip, acceptGossipTunnel, yieldTurn, onProposed, securityConfig },
       { stateDir: swarmDir(init.stateDir), record: () => this.#record, keys, onChange },
     );
   }
@@ -140,6 +144,7 @@ export class Membership {
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
     this.#components.netdriver.onEspNonce(() => this.refreshDescription());
     this.#components.netdriver.onHostRoutes(() => this.refreshDescription());
+    this.#components.tunnels?.dialWith((nodeId, signal) => this.#dialTunnel(nodeId, signal));
     await this.#joinGossip();
     this.#recalling = clock.setTimer(RECALL_AFTER_MS, () => this.#queue.add(() => this.#recall()));
     await this.securityConfig.start();
@@ -216,6 +221,12 @@ export class Membership {
       dataPathAddr: this.#record.dataPathAddr,
       dataPathPort: this.#record.dataPathPort,
     });
+  }
+
+  async #dialTunnel(managerId: string, signal: AbortSignal): Promise<Duplex> {
+    const addr = this.session?.managers.find(({ peer }) => peer?.nodeId === managerId)?.peer?.addr;
+    if (!addr) throw new Error(`the address of manager ${managerId} is unknown`);
+    return dialGossipTunnel(addr, this.securityConfig.clientCredentials(NodeRole.MANAGER), signal);
   }
 
   async #recall(): Promise<void> {

@@ -84,7 +84,12 @@ export function hostileMessages(there: Surroundings): fc.Arbitrary<HostileMessag
   });
   const since = fc.record({ networkId: network, since: time });
   const networks = fc.array(since, { maxLength: 3 });
-  const state = fc.record({ nodeId, version: time, networks });
+  const state = fc.record({
+    nodeId,
+    version: time,
+    networks,
+    blocked: fc.array(nodeId, { maxLength: 2 }),
+  });
   const sealed: fc.Arbitrary<Sealed> = fc.oneof(
     fc.record({ type: fc.constant('row' as const), row, signed: fc.boolean() }),
     fc.record({ type: fc.constant('state' as const), state, signed: fc.boolean() }),
@@ -117,12 +122,14 @@ export function hostileMessages(there: Surroundings): fc.Arbitrary<HostileMessag
     fc.record({
       type: fc.constant('probe' as const),
       to,
-      probe: fc.record({ target: nodeId, challenge: buffer }),
+      probe: fc.record({ target: nodeId, challenge: buffer, hops: fc.nat(4) }),
     }),
     fc.record({
       type: fc.constant('sync' as const),
       to,
       request: fc.record({
+        targets: fc.array(nodeId, { maxLength: 2 }),
+        push: fc.boolean(),
         networks: fc.array(fc.record({ networkId: network, owners }), { maxLength: 3 }),
         leaving: fc.boolean(),
         ownOnly: fc.boolean(),
@@ -206,7 +213,7 @@ export class HostileNode {
       return ClusterGossip.encode({ members, unreachable: message.unreachable }).finish();
     }
     const request = { ...message.request, members, rows: seal(message.rows) };
-    return SyncRequest.encode(request).finish();
+    return SyncRequest.encode({ ...SyncRequest.create(), ...request }).finish();
   }
 
   #seal(item: Sealed): Buffer {
@@ -229,7 +236,7 @@ export class HostileNode {
     const message = this.answers[this.#answered++ % this.answers.length];
     // Half of the time it seems to be alive.
     if (!message || this.#answered % 2 === 0)
-      return ProbeAck.encode({ proof: Buffer.alloc(0) }).finish();
+      return ProbeAck.encode({ proof: Buffer.alloc(0), canRelay: true }).finish();
     if (protocol === '/swarm/probe/1' || message.type !== 'sync') return this.#encode(message);
     const { networks } = message.request;
     const rows = message.rows.map((item) => this.#seal(item));

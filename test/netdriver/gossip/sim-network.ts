@@ -10,6 +10,8 @@ import type { VirtualClock } from '../../support/virtual-clock.ts';
 /** Who gets processor time again first sees that its timers are late, and then reads what came. */
 const READ_MS = 1;
 
+const pairOf = (a: string, b: string) => [a, b].sort().join();
+
 /** A network of gossip transports on virtual time, with partitions and lost messages. */
 export class SimNetwork {
   readonly #clock: VirtualClock;
@@ -18,6 +20,10 @@ export class SimNetwork {
   readonly #islands = new Map<string, number>();
   readonly #unplugged = new Set<string>();
   readonly #stalledUntil = new Map<string, number>();
+  readonly #blocked = new Set<string>();
+  readonly #withoutPubsub = new Set<string>();
+  /** Sent so far. */
+  requests = 0;
   /** Of published messages; requests are reliable within a connection. */
   lossRate = 0;
   /** How much longer an exchange of rows takes than a probe. */
@@ -46,6 +52,20 @@ export class SimNetwork {
 
   plug(...nodeIds: readonly string[]): void {
     for (const nodeId of nodeIds) this.#unplugged.delete(nodeId);
+  }
+
+  /** A firewall drops everything between two nodes, or with `pubsubOnly` all but an existing request link. */
+  block(a: string, b: string, { pubsubOnly = false } = {}): void {
+    (pubsubOnly ? this.#withoutPubsub : this.#blocked).add(pairOf(a, b));
+  }
+
+  unblock(): void {
+    this.#blocked.clear();
+    this.#withoutPubsub.clear();
+  }
+
+  hasPubsub(a: string, b: string): boolean {
+    return !this.#withoutPubsub.has(pairOf(a, b));
   }
 
   /** The process of a node gets no processor time for a while. */
@@ -80,6 +100,7 @@ export class SimNetwork {
   publish(from: SimTransport, topic: string, data: Uint8Array): void {
     for (const node of this.#nodes.values()) {
       if (node === from || !this.#carries(from.nodeId, node.nodeId)) continue;
+      if (!this.hasPubsub(from.nodeId, node.nodeId)) continue;
       if (!node.topics.has(topic) || this.#random.float() < this.lossRate) continue;
       const deliver = () => {
         if (this.#nodes.get(node.nodeId) === node) node.handlers?.message(topic, from.nodeId, data);
@@ -96,6 +117,7 @@ export class SimNetwork {
     data: Uint8Array,
     signal: AbortSignal,
   ) {
+    this.requests += 1;
     return new Promise<Uint8Array>((resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
       if (!this.#nodes.has(to)) return reject(new Error('connection refused'));
@@ -117,6 +139,7 @@ export class SimNetwork {
   }
 
   #carries(from: string, to: string): boolean {
+    if (this.#blocked.has(pairOf(from, to))) return false;
     return this.reaches(from, to) && !this.#unplugged.has(from) && !this.#unplugged.has(to);
   }
 
@@ -164,6 +187,12 @@ export class SimTransport implements GossipTransport {
   isConnected(nodeId: string): boolean {
     return this.#network.reaches(this.nodeId, nodeId);
   }
+
+  hasPubsub(nodeId: string): boolean {
+    return this.#network.hasPubsub(this.nodeId, nodeId);
+  }
+
+  tunnelTo(_nodeId: string): void {}
 
   disconnect(_nodeId: string): void {}
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../../common/async/clock.ts';
@@ -8,10 +9,15 @@ import { peerIdOf } from '../../../common/crypto/gossip-identity.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import { REQUEST_BYTES_MAX } from '../../../netdriver/gossip/constants.ts';
-import { createGossip, type Gossip, MemberLinks } from '../../../netdriver/gossip/index.ts';
+import {
+  createGossip,
+  type Gossip,
+  ManagerTunnels,
+  MemberLinks,
+} from '../../../netdriver/gossip/index.ts';
 import { MemberSockets } from '../../../netdriver/gossip/member-sockets.ts';
 import { TlsTransport } from '../../../netdriver/gossip/tls-transport.ts';
-import type { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
+import { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freeAddr, LOOPBACK } from '../../support/loopback.ts';
@@ -27,10 +33,13 @@ interface Started {
   readonly gossip: Gossip;
 }
 
-async function startNode(nodeId: string): Promise<Started> {
+async function startNode(nodeId: string, tunnels = new ManagerTunnels()): Promise<Started> {
   const gossipKey = randomBytes(32);
   const addr = await freeAddr();
-  const gossip = createGossip({ clock: systemClock, random: systemRandom, logger: silentLogger });
+  const gossip = createGossip(
+    { clock: systemClock, random: systemRandom, logger: silentLogger },
+    { tunnels },
+  );
   await gossip.start({
     nodeId,
     gossipKey,
@@ -263,3 +272,33 @@ async function startSockets(t: TestContext, admits: (peerId: string) => boolean)
   onEnd(t, () => sockets.close());
   return { sockets, accepted, addr, peerId: peerIdOf(privateKeyOf(gossipKey)) };
 }
+
+test('with the gossip port closed everywhere, workers exchange entries through tunnels to the manager', async (t) => {
+  const server = new ManagerTunnels();
+  const nodes = [await startNode('manager', server)];
+  for (const nodeId of ['w1', 'w2']) {
+    const tunnels = new ManagerTunnels();
+    tunnels.dialWith(async () => {
+      const [up, down] = [new PassThrough(), new PassThrough()];
+      const end = (readable: PassThrough, writable: PassThrough) =>
+        Duplex.from({ readable, writable }).on('error', () => {});
+      server.accept(nodeId, end(up, down));
+      return end(down, up);
+    });
+    nodes.push(await startNode(nodeId, tunnels));
+  }
+  const addr = await freeAddr();
+  const peers = nodes.map(({ nodeId, peerId }) =>
+    GossipPeer.fromPartial({ nodeId, peerId, addr, isManager: nodeId === 'manager' }),
+  );
+  for (const { gossip } of nodes) {
+    onEnd(t, () => gossip.stop({ leave: false }));
+    gossip.setPeers(peers);
+  }
+  for (const { gossip, nodeId } of nodes.slice(1)) {
+    gossip.joinNetwork(NET);
+    gossip.put(NET, 'endpoints', nodeId, Buffer.from('up'));
+  }
+  for (const node of nodes.slice(1))
+    await eventually(() => assert.deepEqual(keys(node), ['w1', 'w2']));
+});

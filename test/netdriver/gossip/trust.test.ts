@@ -106,7 +106,9 @@ test('one node cannot fill the memory of the others', async () => {
 
 test('a hostile helper cannot make a dead node seem alive', async () => {
   const { cluster, evil } = await withHostile(6, 2);
-  evil.answers = [{ type: 'probe', to: 'n0', probe: { target: '', challenge: Buffer.alloc(64) } }];
+  evil.answers = [
+    { type: 'probe', to: 'n0', probe: { target: '', challenge: Buffer.alloc(64), hops: 0 } },
+  ];
   await cluster.crash('n1');
   const isDead = () =>
     cluster

@@ -122,6 +122,12 @@ class BusGossip implements GossipApi {
 
   setPeers(): void {}
 
+  checkDataPathWith(): void {}
+
+  warnings(): string[] {
+    return [];
+  }
+
   joinNetwork(networkId: string): void {
     this.#self();
     this.networks.add(networkId);
