@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { DaemonOption } from './daemon-option.ts';
+import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
 
 export interface DnsOptions {
   readonly dns: readonly string[];
@@ -11,13 +11,14 @@ export interface DnsOptions {
 export const dnsOptions: readonly DaemonOption[] = [
   new DaemonOption('--dns <address>', "default DNS server of containers (default: the host's)", {
     isList: true,
+    separator: LIST_SEPARATOR,
     check: checkServer,
     example: '[10.0.0.53]',
   }),
   new DaemonOption(
     '--dns-search <domain>',
     'default DNS search domain of containers; "." for none (default: the host\'s)',
-    { isList: true, check: checkDomain, example: '[corp.example]' },
+    { isList: true, separator: LIST_SEPARATOR, check: checkDomain, example: '[corp.example]' },
   ),
   new DaemonOption(
     '--dns-opt <option>',

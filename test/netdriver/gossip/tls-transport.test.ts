@@ -121,7 +121,7 @@ test('where it cannot listen it says why, in one line', async (t) => {
 });
 
 test('three nodes over TLS share rows, and a non-member gets nothing', async (t) => {
-  const nodes = await Promise.all(['a', 'b', 'c'].map(startNode));
+  const nodes = await Promise.all(['a', 'b', 'c'].map((nodeId) => startNode(nodeId)));
   const stranger = await startNode('x');
   onEnd(t, () => Promise.all([...nodes, stranger].map((node) => node.gossip.stop())));
   introduce(nodes, nodes);
@@ -149,7 +149,7 @@ test('three nodes over TLS share rows, and a non-member gets nothing', async (t)
 });
 
 test('a node that says goodbye is gone at once, with its rows', async (t) => {
-  const nodes = await Promise.all(['a', 'b'].map(startNode));
+  const nodes = await Promise.all(['a', 'b'].map((nodeId) => startNode(nodeId)));
   const [a, b] = nodes as [Started, Started];
   onEnd(t, () => a.gossip.stop());
   introduce(nodes, nodes);
