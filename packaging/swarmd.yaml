@@ -50,9 +50,12 @@
 # set an engine label on this node (reload)
 #label: {rack: a12, disk: ssd}
 
-# generic resource that services can reserve on this node: named (gpu=GPU-1) or counted (disk=3)
-# (reload)
+# generic resource that services can reserve on this node: a device (gpu=vendor.com/gpu=0,
+# tty=/dev/ttyUSB0), another name (seat=A1) or a count (disk=3) (reload)
 #node-generic-resource: {gpu: [GPU-1, GPU-2], disk: 3}
+
+# directory of CDI specs; a later one takes precedence (default: /etc/cdi, /var/run/cdi)
+#cdi-spec-dir: [/etc/cdi, /opt/cdi]
 
 # additional OCI runtime: a program with the command line of runc, or a containerd shim
 #add-runtime: {crun: /usr/bin/crun, kata: io.containerd.kata.v2}
@@ -88,6 +91,18 @@
 
 # exchange images with other nodes; if false, images are pulled from registries only
 #image-exchange: true
+
+# remove unused images that a registry has when the disk fills up (reload)
+#image-gc: true
+
+# disk usage at which image garbage collection starts (reload)
+#image-gc-high-threshold: 85
+
+# disk usage below which image garbage collection stops (reload)
+#image-gc-low-threshold: 80
+
+# how long an image must be unused before it is collected (reload)
+#image-gc-min-age: 10m
 
 # also serve /metrics on this TCP address, without the rest of the API
 #metrics-addr: 127.0.0.1:9323
