@@ -44,7 +44,14 @@ export const MOUNTS = [
   },
 ];
 export const LOG_OPTIONS = { 'max-size': '1m', 'max-file': '2', tag: 'tag', 'env-regex': '.*' };
-export const REGISTRY_AUTH = { username: 'user', password: 'password', identitytoken: 'token' };
+export const REGISTRY_AUTH = {
+  username: 'user',
+  password: 'password',
+  auth: btoa('user:password'),
+  identitytoken: 'token',
+  registrytoken: 'token',
+  serveraddress: 'registry.invalid',
+};
 
 const FILE = { Name: 'file1000', UID: '0', GID: '0', Mode: 0o444 };
 const UPDATE = {
