@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
 import { type ApiClient, ApiError } from './client.ts';
+import type { TextOutput } from './output/text-output.ts';
 
 /** Standard input: a terminal can be made to pass on every key. */
 export interface Input extends Readable {
@@ -8,18 +9,12 @@ export interface Input extends Readable {
   setRawMode?(on: boolean): unknown;
 }
 
-/** Standard output: a terminal has a size, and emits `resize`. */
-export interface Output extends NodeJS.WritableStream {
-  readonly columns?: number;
-  readonly rows?: number;
-}
-
 /** What a command works with: the node's API, and the process it runs in. */
 export interface Context {
   readonly api: ApiClient;
   readonly input: Input;
-  readonly out: Output;
-  readonly err: NodeJS.WritableStream;
+  readonly out: TextOutput;
+  readonly err: TextOutput;
   /** True when `out` is a terminal: progress may redraw lines. */
   readonly isTerminal: boolean;
   readonly env: NodeJS.ProcessEnv;
@@ -27,6 +22,12 @@ export interface Context {
   readonly signals: EventEmitter;
   /** How the process will exit unless something is thrown. */
   readonly exit: { code: number };
+}
+
+/** The part of a context that code needs to read the environment and warn. */
+export interface Caller {
+  readonly env: NodeJS.ProcessEnv;
+  readonly err: Pick<TextOutput, 'write'>;
 }
 
 export function print(context: Context, text: string): void {

@@ -4,7 +4,7 @@ import { errorMessage } from '../common/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../common/limits/config-file.ts';
 import { readTextFile } from '../common/text-file.ts';
 import { CliError } from './cli-error.ts';
-import type { Context } from './context.ts';
+import type { Caller } from './context.ts';
 import { parseJsonObject } from './options/json.ts';
 
 /** Where the `docker` command keeps its logins, contexts and certificates. */
@@ -13,7 +13,7 @@ export function dockerConfigDirectory(env: NodeJS.ProcessEnv): string {
 }
 
 /** Docker's `config.json`. Like `docker`, warns about a broken one and goes on without it. */
-export function readDockerConfig<T>(caller: Pick<Context, 'env' | 'err'>): Partial<T> {
+export function readDockerConfig<T>(caller: Caller): Partial<T> {
   try {
     return readJsonFile<T>(join(dockerConfigDirectory(caller.env), 'config.json')) ?? {};
   } catch (error) {

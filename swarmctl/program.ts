@@ -5,6 +5,7 @@ import { ApiClient, DEFAULT_HOST } from './client.ts';
 import { CliCommand, usageOf } from './command.ts';
 import { addCommands } from './command-table.ts';
 import { type Context, describeError } from './context.ts';
+import { type Output, TextOutput } from './output/text-output.ts';
 import { findTarget } from './target.ts';
 
 /** As the docker CLI: 125 where a flag is wrong. */
@@ -18,14 +19,24 @@ const BAD_FLAG = new Set([
 
 const VERSION_FLAGS = ['-v', '--version'];
 
-export type ProgramInit = Omit<Context, 'api' | 'exit'>;
+export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
+  readonly out: Output;
+  readonly err: Output;
+};
 
 /** Runs one command line and resolves with its exit code. */
 export async function runCommandLine(argv: readonly string[], init: ProgramInit): Promise<number> {
+  const out = new TextOutput(() => init.out, formatOf(argv));
+  const err = new TextOutput(() => init.err);
   try {
-    const { target, rest } = await findTarget(argv, init);
+    const { target, rest } = await findTarget(argv, { env: init.env, err });
     const node = new ApiClient(target.host, target);
-    const own = { api: target.ofCluster ? await node.ofCluster() : node, exit: { code: 0 } };
+    const own = {
+      api: target.ofCluster ? await node.ofCluster() : node,
+      exit: { code: 0 },
+      out,
+      err,
+    };
     // Not spread: that would ask for the streams that `init` opens on demand.
     const context: Context = Object.setPrototypeOf(own, init);
     const program = await createProgram(context, rest);
@@ -35,9 +46,16 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
     if (error instanceof CommanderError) {
       return BAD_FLAG.has(error.code) ? EXIT_BAD_FLAG : error.exitCode;
     }
-    init.err.write(`${describeError(error)}\n`);
+    err.write(`${describeError(error)}\n`);
     return error instanceof CliError ? error.exitCode : 1;
   }
+}
+
+/** The value of `--format`, before the command's options are parsed. */
+function formatOf(argv: readonly string[]): string | undefined {
+  return argv.find(
+    (word, at) => word.startsWith('--format=') || ['--format', '-f'].includes(argv[at - 1] ?? ''),
+  );
 }
 
 /** With the commands that `words` need, the beginning of a command line; without them, with all. */

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
+import type { Caller } from './context.ts';
 import { dockerConfigDirectory, readDockerConfig, readJsonFile } from './docker-config.ts';
-import type { Caller } from './options/environment.ts';
 
 /** The API that commands go to. */
 export interface Target extends TlsFlags {

@@ -10,12 +10,12 @@ import { type Frame, FrameParser } from './frames.ts';
  */
 export async function copyOutput(context: Context, source: Readable, tty: boolean): Promise<void> {
   if (tty) {
-    for await (const chunk of source) await write(context.out, chunk);
+    for await (const chunk of source) await write(context.out.raw, chunk);
     return;
   }
   for await (const { stream, data } of frames(source)) {
     if (stream === 'error') throw new CliError(`Error from daemon in stream: ${data}`);
-    await write(stream === 'stderr' ? context.err : context.out, data);
+    await write(stream === 'stderr' ? context.err.raw : context.out.raw, data);
   }
 }
 

@@ -1,10 +1,11 @@
 import { deviceConfig } from '../../common/docker/devices.ts';
 import { CliError } from '../cli-error.ts';
+import type { Caller } from '../context.ts';
 import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';
 import { securityOption } from '../options/container-values.ts';
 import { definedOnly } from '../options/defined.ts';
-import { type Caller, environment, readEntries } from '../options/environment.ts';
+import { environment, readEntries } from '../options/environment.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import type { CreateFlags } from './flags.ts';

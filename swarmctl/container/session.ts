@@ -56,7 +56,10 @@ export interface TerminalSize {
 }
 
 /** The API's `ConsoleSize`, so that a command has the caller's terminal size from its first instruction. */
-export function consoleSize({ out, isTerminal }: Context): [number, number] | undefined {
+export function consoleSize({
+  out: { raw: out },
+  isTerminal,
+}: Context): [number, number] | undefined {
   return isTerminal && out.rows && out.columns ? [out.rows, out.columns] : undefined;
 }
 
@@ -65,7 +68,7 @@ export function consoleSize({ out, isTerminal }: Context): [number, number] | un
  * it changes once at the beginning, so that a program that has long been running draws itself anew.
  */
 export function followSize(
-  { out, isTerminal }: Context,
+  { out: { raw: out }, isTerminal }: Context,
   resize: (size: TerminalSize) => Promise<unknown>,
   init: { readonly redraw?: boolean } = {},
 ): () => void {

@@ -29,7 +29,7 @@ export async function copyOut(
   const url = containerPath(from.container, 'archive');
   const answer = await context.api.stream('GET', url, { query: { path } });
   if (to === '-') {
-    await pipeline(answer, context.out, { end: false });
+    await pipeline(answer, context.out.raw, { end: false });
     return 0;
   }
   // A link that was followed keeps the name it was asked for by.

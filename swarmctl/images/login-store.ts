@@ -5,7 +5,7 @@ import { type RegistryAuth, readAuthConfig } from '../../common/docker/registry-
 import { errorMessage } from '../../common/errors.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
 import { CliError } from '../cli-error.ts';
-import type { Context } from '../context.ts';
+import type { Caller } from '../context.ts';
 import { dockerConfigDirectory, readDockerConfig, readJsonFile } from '../docker-config.ts';
 
 const HUB_HOSTS = ['', 'docker.io', 'index.docker.io', 'registry-1.docker.io'];
@@ -29,7 +29,7 @@ export class LoginStore {
   readonly #config: DockerConfig;
 
   /** A broken file is a warning, unless the caller `willWrite` and would lose its content. */
-  constructor(caller: Pick<Context, 'env' | 'err'>, { willWrite = false } = {}) {
+  constructor(caller: Caller, { willWrite = false } = {}) {
     this.path = join(dockerConfigDirectory(caller.env), 'config.json');
     this.#env = caller.env;
     this.#config = willWrite

@@ -1,8 +1,6 @@
-import type { Context } from '../context.ts';
+import type { Caller } from '../context.ts';
 import { LoginStore, serverOf } from './login-store.ts';
 import { parseImage } from './reference.ts';
-
-type Caller = Pick<Context, 'env' | 'err'>;
 
 /** The header X-Registry-Auth for an image; it encodes an empty object if there is no login. */
 export async function registryAuth(image: string, { env, err }: Caller): Promise<string> {
@@ -22,7 +20,7 @@ export async function registryConfig({ env, err }: Caller): Promise<string> {
   return encoded(logins);
 }
 
-function warnOnce(err: Context['err']): (text: string) => void {
+function warnOnce(err: Caller['err']): (text: string) => void {
   const shown = new Set<string>();
   return (text) => {
     if (!shown.has(text)) err.write(`WARNING: ${text}\n`);

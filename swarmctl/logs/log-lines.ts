@@ -2,6 +2,7 @@ import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';
+import { escapeLine } from '../output/text-output.ts';
 
 const ID_LENGTH = 12;
 const SPACE = 0x20;
@@ -61,7 +62,7 @@ export function formatLine(line: LogLine, prefix: string, flags: LineFlags): Buf
   const attributes = [...line.attributes].map(([key, value]) => `${key}=${value}`).join(',');
   const details = flags.details && attributes ? `${attributes} ` : '';
   const ended = line.message.at(-1) === LINE_FEED;
-  const head = Buffer.from(`${time}${prefix}    | ${details}`);
+  const head = Buffer.from(escapeLine(`${time}${prefix}    | ${details}`));
   return Buffer.concat([head, line.message, Buffer.from(ended ? '' : '\n')]);
 }
 

@@ -2,9 +2,7 @@ import { errorMessage } from '../../common/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
-import type { Context } from '../context.ts';
-
-export type Caller = Pick<Context, 'env' | 'err'>;
+import type { Caller } from '../context.ts';
 
 /**
  * `--env-file` and `--env` as a container's environment, later ones over earlier ones. A name

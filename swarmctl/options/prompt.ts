@@ -2,10 +2,11 @@ import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
+import { escapeLine } from '../output/text-output.ts';
 
 /** Reads one line from the terminal or a pipe. */
 export function prompt(context: Context, question: string): Promise<string> {
-  return readAnswer(context, question, context.out);
+  return readAnswer(context, question.split('\n').map(escapeLine).join('\n'), context.out.raw);
 }
 
 /** Like `prompt`, without echo. */

@@ -3,6 +3,7 @@ import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';
 import { jsonLines } from './json-lines.ts';
+import { escapeLine, type TextOutput, withoutStyles } from './text-output.ts';
 
 /** A line of what pull, push, build, load and import answer. */
 export interface ProgressMessage {
@@ -25,14 +26,14 @@ const DOWN = (lines: number) => (lines > 0 ? `\x1b[${lines}B` : '');
 const CLEAR_LINE = '\r\x1b[2K';
 
 export interface ProgressTarget {
-  readonly stream: NodeJS.WritableStream & { readonly columns?: number };
+  readonly stream: TextOutput;
   readonly isTerminal: boolean;
 }
 
 /** Standard output, or standard error where the output belongs to a container. */
 export function progressTarget(context: Context, which: 'out' | 'err' = 'out'): ProgressTarget {
-  const stream = context[which] as ProgressTarget['stream'] & { readonly isTTY?: boolean };
-  return { stream, isTerminal: which === 'out' ? context.isTerminal : Boolean(stream.isTTY) };
+  const stream = context[which];
+  return { stream, isTerminal: which === 'out' ? context.isTerminal : Boolean(stream.raw.isTTY) };
 }
 
 /** Prints progress until it ends; nothing without a target. Throws ApiError with what the server says went wrong. */
@@ -65,13 +66,14 @@ export class ProgressPrinter {
   print(message: ProgressMessage): void {
     const { stream, isTerminal } = this.#target;
     if (message.stream !== undefined) {
-      stream.write(message.stream);
+      // Build steps print colours and progress bars, which would be noise once escaped.
+      stream.write(withoutStyles(message.stream).replace(/\r\n?/g, '\n'));
       return;
     }
     // What is for programs alone.
     if (message.status === undefined) return;
-    const progress = progressText(message);
-    const text = `${message.id ? `${message.id}: ` : ''}${message.status}`;
+    const progress = escapeLine(progressText(message));
+    const text = escapeLine(`${message.id ? `${message.id}: ` : ''}${message.status}`);
     if (!isTerminal) {
       if (progress === '') stream.write(`${text}\n`);
     } else if (message.id && message.progressDetail) {
@@ -85,14 +87,14 @@ export class ProgressPrinter {
   #redraw(id: string, text: string): void {
     const { stream } = this.#target;
     const known = this.#lines.get(id);
-    const fits = text.slice(0, (stream.columns ?? DEFAULT_COLUMNS) - 1);
+    const fits = text.slice(0, (stream.raw.columns ?? DEFAULT_COLUMNS) - 1);
     if (known === undefined) {
       this.#lines.set(id, this.#lines.size);
       stream.write(`${fits}\n`);
       return;
     }
     const above = this.#lines.size - known;
-    stream.write(`${UP(above)}${CLEAR_LINE}${fits}\r${DOWN(above)}`);
+    stream.raw.write(`${UP(above)}${CLEAR_LINE}${fits}\r${DOWN(above)}`);
   }
 }
 

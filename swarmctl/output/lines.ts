@@ -1,4 +1,5 @@
 import { type Context, print } from '../context.ts';
+import { escapeLine } from './text-output.ts';
 
 const DEFAULT_COLUMNS = 80;
 
@@ -13,13 +14,14 @@ export class Lines {
     this.#quiet = quiet;
   }
 
-  show(lines: readonly string[]): void {
+  show(given: readonly string[]): void {
+    const lines = given.map(escapeLine);
     if (this.#quiet || lines.join('\n') === this.#shown.join('\n')) return;
     const { isTerminal, out } = this.#context;
     if (isTerminal) {
-      if (this.#shown.length > 0) out.write(`\x1b[${this.#shown.length}A\r\x1b[J`);
+      if (this.#shown.length > 0) out.raw.write(`\x1b[${this.#shown.length}A\r\x1b[J`);
       // One that is wrapped would be more than one to go back over.
-      const columns = out.columns || DEFAULT_COLUMNS;
+      const columns = out.raw.columns || DEFAULT_COLUMNS;
       for (const line of lines) print(this.#context, line.slice(0, columns - 1));
     } else {
       for (const line of lines) if (!this.#shown.includes(line)) print(this.#context, line);

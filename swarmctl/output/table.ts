@@ -1,3 +1,5 @@
+import { escapeCell } from './text-output.ts';
+
 const MIN_WIDTH = 10;
 const GAP = 3;
 /** Letters and pictures that take two columns of a terminal. */
@@ -10,7 +12,9 @@ export function renderTable(
   header: readonly string[],
   rows: readonly (readonly string[])[],
 ): string {
-  const lines = [header, ...rows].map((row) => row.map((cell) => cell.replace(/\s*\n\s*/g, ' ')));
+  const lines = [header, ...rows].map((row) =>
+    row.map((cell) => escapeCell(cell.replace(/\s*\n\s*/g, ' '))),
+  );
   const widths: number[] = [];
   for (const line of lines) {
     for (const [i, cell] of line.entries()) {

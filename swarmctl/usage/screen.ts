@@ -1,4 +1,5 @@
 import type { Context } from '../context.ts';
+import { escapeLine } from '../output/text-output.ts';
 
 const ENTER = '\x1b[?1049h\x1b[?25l';
 const LEAVE = '\x1b[?25h\x1b[?1049l';
@@ -23,7 +24,8 @@ export class Screen {
 
   constructor(context: Context, { onKey, onResize, onEnd }: ScreenEvents) {
     this.#context = context;
-    const { input, out, signals, exit } = context;
+    const { input, signals, exit } = context;
+    const out = context.out.raw;
     for (const [name, code] of Object.entries(EXIT_CODES)) {
       const listener = () => {
         exit.code = code;
@@ -53,21 +55,22 @@ export class Screen {
   }
 
   get size(): { readonly columns: number; readonly rows: number } {
-    const { columns, rows } = this.#context.out;
+    const { columns, rows } = this.#context.out.raw;
     return { columns: columns || 80, rows: rows || 24 };
   }
 
   /** As many lines as there are rows, all as wide as the terminal: nothing of before is left. */
-  draw(lines: readonly string[], headerAt: number): void {
+  draw(given: readonly string[], headerAt: number): void {
     const { env, out } = this.#context;
+    const lines = given.map((line) => escapeLine(line).slice(0, line.length));
     const shown = env['NO_COLOR']
       ? lines
       : lines.map((line, i) => (i === headerAt ? `${REVERSE}${line}${PLAIN}` : line));
-    out.write(HOME + shown.join('\r\n'));
+    out.raw.write(HOME + shown.join('\r\n'));
   }
 
   close(): void {
     for (const off of this.#offs) off();
-    this.#context.out.write(LEAVE);
+    this.#context.out.raw.write(LEAVE);
   }
 }

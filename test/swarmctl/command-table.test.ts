@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ApiClient } from '../../swarmctl/client.ts';
 import type { Context } from '../../swarmctl/context.ts';
+import { TextOutput } from '../../swarmctl/output/text-output.ts';
 import { createProgram } from '../../swarmctl/program.ts';
 import { run } from './run.ts';
 
@@ -49,8 +50,8 @@ function context(): Context {
   return {
     api: new ApiClient('unix:///nowhere'),
     input: new PassThrough(),
-    out: new PassThrough(),
-    err: new PassThrough(),
+    out: new TextOutput(() => new PassThrough()),
+    err: new TextOutput(() => new PassThrough()),
     isTerminal: false,
     env: {},
     signals: new EventEmitter(),

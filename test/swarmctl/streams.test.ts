@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { DetachWatcher, parseDetachKeys } from '../../swarmctl/container/detach-keys.ts';
 import { FrameParser } from '../../swarmctl/container/frames.ts';
 import { ProgressPrinter } from '../../swarmctl/output/json-progress.ts';
+import { TextOutput } from '../../swarmctl/output/text-output.ts';
 import {
   DetachParser,
   parseDetachKeys as serverKeys,
@@ -96,8 +97,8 @@ describe('progress', () => {
       text += chunk;
       return true;
     };
-    const stream = { columns, write };
-    const printer = new ProgressPrinter({ stream: stream as never, isTerminal });
+    const stream = new TextOutput(() => ({ columns, write }) as never);
+    const printer = new ProgressPrinter({ stream, isTerminal });
     for (const step of steps) printer.print(step);
     return text;
   }

@@ -53,7 +53,7 @@ async function stats(context: Context, names: readonly string[], flags: StatsFla
     const rows = await Promise.all(
       containers.map((one) => measure(context, one, { stream: 0, 'one-shot': 1 })),
     );
-    if (context.isTerminal && !flags.format) context.out.write(CLEAR_SCREEN);
+    if (context.isTerminal && !flags.format) context.out.raw.write(CLEAR_SCREEN);
     show(rows.map((row) => rates.apply(row)));
     await delay(INTERVAL_MS);
   }

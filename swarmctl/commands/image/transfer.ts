@@ -92,7 +92,7 @@ async function save(
     query: { names: images, platform: platformQuery(platform) },
   });
   if (output) await writeWhole(answer, output);
-  else await pipeline(answer, context.out, { end: false });
+  else await pipeline(answer, context.out.raw, { end: false });
 }
 
 /** The file appears atomically, once it is complete. */

@@ -62,7 +62,7 @@ async function logs(context: Context, name: string, flags: LogsFlags): Promise<v
     if (stream === 'error') throw new CliError(`Error from daemon in stream: ${data}`);
     const line = parseLine(data, flags.timestamps ?? false);
     const text = formatLine(line, await prefixes.of(line), flags);
-    await write(stream === 'stderr' ? context.err : context.out, text);
+    await write(stream === 'stderr' ? context.err.raw : context.out.raw, text);
   }
 }
 

@@ -35,7 +35,7 @@ async function stats(context: Context, names: readonly string[], flags: StatsFla
   let ids: readonly string[] | undefined;
   for await (const readings of usageReadings(context)) {
     ids ??= await idsOf(context, names);
-    if (context.isTerminal && !flags.format) context.out.write(CLEAR_SCREEN);
+    if (context.isTerminal && !flags.format) context.out.raw.write(CLEAR_SCREEN);
     show(context, readings, ids, flags);
   }
 }

@@ -6,5 +6,5 @@ export function register(system: Command, context: Context): void {
   system
     .command('dial-stdio', { hidden: true })
     .description('Proxy stdin and stdout to the API socket')
-    .action(() => context.api.carry(context.input, context.out));
+    .action(() => context.api.carry(context.input, context.out.raw));
 }

@@ -6,6 +6,7 @@ import { type Context, print } from '../../context.ts';
 import { collect, toTimestamp } from '../../options/parse.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { compile, render } from '../../output/list.ts';
+import { escapeLine } from '../../output/text-output.ts';
 
 interface ApiEvent {
   readonly Type: string;
@@ -61,7 +62,7 @@ async function events(context: Context, flags: EventFlags): Promise<void> {
 }
 
 function printer(format: string | undefined): (event: ApiEvent) => string {
-  if (!format) return describeEvent;
+  if (!format) return (event) => escapeLine(describeEvent(event));
   if (format === 'json') return (event) => JSON.stringify(event);
   const template = compile(format);
   return (event) => render(template, event);

@@ -50,7 +50,7 @@ async function once(context: Context, { view, sort, format }: TopFlags): Promise
   const found = sorted(rows(readings), sort);
   if (format !== undefined) printList(context, found, columns, { format }, ({ id }) => id);
   else {
-    const width = (context.isTerminal && context.out.columns) || Number.POSITIVE_INFINITY;
+    const width = (context.isTerminal && context.out.raw.columns) || Number.POSITIVE_INFINITY;
     for (const line of usageTable(found, columns, width)) print(context, line);
   }
   for (const reason of unreachableNodes(readings)) context.err.write(`${reason}\n`);

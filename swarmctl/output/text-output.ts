@@ -1,0 +1,53 @@
+/** C0 and C1 controls, DEL, bidirectional overrides, and Unicode's line and paragraph separators. */
+const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+/** Select Graphic Rendition: colours and bold. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the sequence starts with ESC
+const STYLE = /\x1b\[[\d;]*m/g;
+const STYLE_OR_CONTROL = new RegExp(`${STYLE.source}|${CONTROL.source}`, 'gu');
+const LAYOUT = ['\n', '\t'];
+
+/** A standard stream. A terminal has a size, and emits `resize`. */
+export interface Output extends NodeJS.WritableStream {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  readonly rows?: number;
+}
+
+/**
+ * Standard output or error for text. Registries, nodes and other users choose much of that text, so
+ * control characters other than line feed and tab are printed as `\uXXXX`, which keeps JSON valid.
+ */
+export class TextOutput {
+  readonly #open: () => Output;
+  readonly #allowed: ReadonlySet<string>;
+
+  /** The colours in `template`, which the user wrote, are let through. */
+  constructor(open: () => Output, template = '') {
+    this.#open = open;
+    this.#allowed = new Set([...LAYOUT, ...(template.match(STYLE) ?? [])]);
+  }
+
+  /** Unescaped: only for containers' output, archives, and the CLI's own cursor movements. */
+  get raw(): Output {
+    return this.#open();
+  }
+
+  write(text: string): void {
+    const shown = (match: string) => (this.#allowed.has(match) ? match : escapeLine(match));
+    this.raw.write(text.replace(STYLE_OR_CONTROL, shown));
+  }
+}
+
+/** Escapes line feeds and tabs too, for a value that must not forge a line or a column. */
+export function escapeLine(text: string): string {
+  return text.replace(CONTROL, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** `escapeLine` for a table cell. Colours are left for `TextOutput` to allow or escape. */
+export function escapeCell(text: string): string {
+  return text.replace(STYLE_OR_CONTROL, (match) => (match.length > 1 ? match : escapeLine(match)));
+}
+
+export function withoutStyles(text: string): string {
+  return text.replace(STYLE, '');
+}
