@@ -55,13 +55,19 @@ describe('the syslog log driver', () => {
       'syslog-tls-key': keyFile,
     };
     await untrusting.run('syslog', { ...options, 'syslog-tls-skip-verify': 'false' });
-    await untrusting.print('withheld\n');
+    await untrusting.print('withheld until trusted\n');
     await eventually(() => assert.match(untrusting.logs.warnings().join(), /self.signed/));
     await node.run('syslog', { ...options, 'syslog-tls-ca-cert': certFile });
     await node.print('grün\n');
     await eventually(() => assert.match(String(collector.bytes()), /^\d+ <30>1 .* - grün\n$/));
     const [length = ''] = String(collector.bytes()).split(' ');
     assert.equal(collector.bytes().length, length.length + 1 + Number(length));
+    const { env } = process;
+    process.env = { ...env, SSL_CERT_FILE: certFile };
+    t.after(() => {
+      process.env = env;
+    });
+    await eventually(() => assert.match(String(collector.bytes()), /withheld/));
   });
 });
 

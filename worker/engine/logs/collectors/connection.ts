@@ -3,7 +3,8 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { readFile, stat } from 'node:fs/promises';
 import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { onAbort } from '../../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
@@ -14,6 +15,7 @@ import type {
   TlsSettings,
 } from '../../../../common/docker/logs/collector-options.ts';
 import { errorCode } from '../../../../common/system-errors.ts';
+import { trustedRoots } from '../../../runtime/image/system-ca.ts';
 import { UnixDatagramSocket } from '../../../runtime/io/unix-datagram.ts';
 import { acknowledgements } from './fluentd.ts';
 
@@ -103,7 +105,22 @@ async function streamSender(
 async function tlsSocket({ host, port }: HostAddress, tls: TlsSettings): Promise<Socket> {
   const [ca, cert, key] = await Promise.all([tls.caFile, tls.certFile, tls.keyFile].map(readPem));
   const name = isIP(host) ? {} : { servername: host };
-  return connectTls({ host, port, ca, cert, key, rejectUnauthorized: !tls.skipVerify, ...name });
+  const secureContext = ca
+    ? createSecureContext({ ca, cert, key })
+    : await systemContext(cert, key);
+  return connectTls({ host, port, secureContext, rejectUnauthorized: !tls.skipVerify, ...name });
+}
+
+/** Parsing the system's CAs takes tens of milliseconds, too long for every retry. */
+let cached: { inputs: unknown[]; context: SecureContext } | undefined;
+
+async function systemContext(cert?: Buffer, key?: Buffer): Promise<SecureContext> {
+  const roots = await trustedRoots(process.env);
+  const inputs = [roots, cert, key];
+  if (!cached || !isDeepStrictEqual(cached.inputs, inputs)) {
+    cached = { inputs, context: createSecureContext({ ca: [...roots], cert, key }) };
+  }
+  return cached.context;
 }
 
 async function readPem(path: string | undefined): Promise<Buffer | undefined> {
