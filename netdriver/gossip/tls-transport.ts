@@ -167,8 +167,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   disconnect(nodeId: string): void {
     const peer = this.#peers.get(nodeId);
     peer?.tunnel?.close();
-    for (const { link } of peer?.links ?? []) link.close();
-    if (peer) this.#pubsub.forget(peer.peerId);
+    if (peer) this.#closeDirect(peer);
   }
 
   subscribe(topic: string): void {
@@ -203,6 +202,12 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     if (!peer) throw new Error('the peer is not a swarm member');
     const connection = await unlessAborted(this.#dial(peer, protocol), signal);
     return keepIn(peer.others, connection);
+  }
+
+  /** Spares the tunnel, which may have replaced these connections. */
+  #closeDirect(peer: Peer): void {
+    for (const { link } of peer.links) link.close();
+    this.#pubsub.forget(peer.peerId);
   }
 
   #addPeer(record: GossipPeer): void {
@@ -280,7 +285,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     const newest = peer.links.at(-1);
     if (newest && newest !== silent) return void stream.destroy();
     // Closing the silent connections starts the redialling, which ends the tunnel when it succeeds.
-    this.disconnect(peer.nodeId);
+    this.#closeDirect(peer);
     this.#useTunnel(peer, stream);
   }
 
@@ -350,7 +355,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     peer.inbound = socket;
     socket.setKeepAlive(true, Math.max(KEEPALIVE.minMs, KEEPALIVE.perPeerMs * this.#peers.size));
     socket.once('error', (error) => {
-      if (peer.inbound === socket && errorCode(error) === 'ETIMEDOUT') this.disconnect(peer.nodeId);
+      if (peer.inbound === socket && errorCode(error) === 'ETIMEDOUT') this.#closeDirect(peer);
     });
     socket.once('close', () => {
       if (peer.inbound === socket) peer.inbound = undefined;
