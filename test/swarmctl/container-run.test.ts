@@ -172,7 +172,9 @@ describe('run in the foreground', () => {
       }),
     );
     const running = run(engine, ['run', '--sig-proxy=false', 'alpine'], { terminal });
-    await eventually(() => assert.equal(engine.asked.includes(`POST /containers/${ID}/start`), true));
+    await eventually(() =>
+      assert.equal(engine.asked.includes(`POST /containers/${ID}/start`), true),
+    );
     assert.equal(terminal.signals.listenerCount('SIGTERM'), 0);
     client?.end();
     await running;
