@@ -70,6 +70,11 @@ export const BUILD_LIMITS = {
     subject: 'tags, build arguments, labels, cache sources, extra hosts or ulimits of a build',
     max: 1_024,
   },
+  buildKitMessage: {
+    subject: 'a build request to BuildKit, or its result',
+    max: 16 * MIB,
+    unit: 'bytes',
+  },
   option: { subject: 'one build option', max: 120 * KIB, unit: 'bytes' },
   options: { subject: 'all options of a build, as JSON', max: MIB, unit: 'bytes' },
 } as const satisfies LimitTable;

@@ -33,7 +33,7 @@ export const OTHER_ROUTES = {
       (action) => `/containers/:name/${action}`,
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/networks/:id/disconnect'],
-    ...['/auth', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
+    ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
   ],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'take an archive': ['/containers/:name/archive', '/images/load', '/swarm/recover'],

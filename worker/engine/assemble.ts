@@ -12,6 +12,7 @@ import { Runtime } from '../runtime/runtime.ts';
 import { Archives } from './archive/archives.ts';
 import { Builder } from './build/builder.ts';
 import { StepNetworks } from './build/step-networks.ts';
+import { BuildKit } from './buildkit/buildkit.ts';
 import type { AdoptionComponents } from './container/adoption.ts';
 import { Creator } from './container/creator.ts';
 import { ExitHandler } from './container/exit-handler.ts';
@@ -120,8 +121,13 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const adoption: AdoptionComponents = { ...base, starter, exits, health, volumes };
   const imageUsage = new ImageUsage(components);
   const images = new Images({ ...base, pauses, imageUsage }, { dir: stateDir });
+  const networks = new StepNetworks({ ...base, sandboxes });
+  const buildKit = new BuildKit(
+    { ...base, images, networks },
+    { dir: join(stateDir, 'buildkit'), runDir },
+  );
   const builder = new Builder(
-    { ...components, images, networks: new StepNetworks({ ...base, sandboxes }) },
+    { ...components, images, networks },
     { dir: join(stateDir, 'build'), runDir: join(runDir, 'build'), platform: runtime.platform },
   );
   const creator = new Creator(
@@ -153,6 +159,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     images,
     imageUsage,
     builder,
+    buildKit,
     creator,
     settings: new Settings({ ...base, sandboxes }, { cpus }),
     archives: new Archives({ ...base, volumes }, { dir: containersDir }),

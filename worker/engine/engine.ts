@@ -15,6 +15,7 @@ import { type Change, containerChanges } from './archive/changes.ts';
 import type { PathStat } from './archive/read.ts';
 import { assemble, type EngineComponents, type EngineInit, type EngineParts } from './assemble.ts';
 import type { Builder } from './build/builder.ts';
+import type { BuildKit } from './buildkit/buildkit.ts';
 import { adopt, removeFailedStarts } from './container/adoption.ts';
 import { checkTerminalSize } from './container/check-limits.ts';
 import type { ContainerEntry } from './container/container.ts';
@@ -54,6 +55,7 @@ type CgroupDriver = 'cgroupfs' | 'systemd';
 export class Engine implements EngineApi {
   readonly images: Images;
   readonly builder: Builder;
+  readonly buildKit: BuildKit;
   readonly volumes: Volumes;
   readonly runtime: Runtime;
   readonly #parts: EngineParts;
@@ -64,6 +66,7 @@ export class Engine implements EngineApi {
     const { images, builder, volumes, runtime } = this.#parts;
     this.images = images;
     this.builder = builder;
+    this.buildKit = this.#parts.buildKit;
     this.volumes = volumes;
     this.runtime = runtime;
   }
@@ -80,7 +83,12 @@ export class Engine implements EngineApi {
       mkdir(dirs.io, { recursive: true, mode: 0o700 }),
     ]);
     unmountBelow(dirs.containers);
-    await Promise.all([this.runtime.start(), this.#parts.database.open(), this.builder.start()]);
+    await Promise.all([
+      this.runtime.start(),
+      this.#parts.database.open(),
+      this.builder.start(),
+      this.buildKit.start(),
+    ]);
     this.#cgroupDriver = isSlice(this.#parts.starter.cgroupParent) ? 'systemd' : 'cgroupfs';
     await this.volumes.load();
     const toStart = await adopt(adoption, {
@@ -109,6 +117,7 @@ export class Engine implements EngineApi {
     }
     await this.#parts.logs.stop();
     await this.#parts.files.release();
+    await this.buildKit.stop();
     await this.runtime.stop();
     await this.#parts.database.close();
     await this.#parts.reserve.stop();

@@ -9,7 +9,7 @@ import type {
 } from '../runtime/config-types.ts';
 import type { LogLine } from '../runtime/io/log-format.ts';
 import type { LogOptions } from '../runtime/io/log-reader.ts';
-import type { BuilderApi } from './build/types.ts';
+import type { BuilderApi, BuildKitApi } from './build/types.ts';
 import type { ProcessTable } from './container/process-table.ts';
 import type { ImagesApi } from './image/types.ts';
 
@@ -265,6 +265,7 @@ export interface EngineApi {
   stop(): Promise<void>;
   readonly images: ImagesApi;
   readonly builder: BuilderApi;
+  readonly buildKit: BuildKitApi;
   readonly volumes: VolumesApi;
   setSwarmAttacher(attacher: SwarmAttacher | undefined): void;
   /** What containers have now, or are to run with again. */

@@ -7,7 +7,11 @@ import { hostFields } from './container-fields.ts';
 /** What clients may send and this engine cannot do, with the values that say nothing. */
 const REFUSED: readonly (readonly [key: string, empty: readonly string[], reason: string])[] = [
   ['remote', [''], 'the context is taken from the request only: fetch it and send it as a tar'],
-  ['version', ['', '1'], 'this engine has no BuildKit: build with DOCKER_BUILDKIT=0'],
+  [
+    'version',
+    ['', '1'],
+    'BuildKit is served to buildx only: install buildx, or build with DOCKER_BUILDKIT=0',
+  ],
   ['outputs', ['', '[]', 'null'], 'the result is an image; other outputs need BuildKit'],
   ['securityopt', ['', '[]', 'null'], 'security options of build steps cannot be set'],
   ['squash', ['', '0', 'false'], 'layers are not squashed'],

@@ -49,7 +49,12 @@ export function upgradeBody(request: IncomingMessage): Buffer | undefined {
  * is written goes to the client as it is. Without an upgrade the request's body and a chunked answer
  * stand in for the two directions.
  */
-export function hijack(request: FastifyRequest, reply: FastifyReply, contentType: string): Duplex {
+export function hijack(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  contentType: string,
+  protocol = 'tcp',
+): Duplex {
   const headers = reply.getHeaders();
   reply.hijack();
   const response = reply.raw;
@@ -62,7 +67,7 @@ export function hijack(request: FastifyRequest, reply: FastifyReply, contentType
   response.detachSocket(upgrade.socket as Parameters<typeof response.detachSocket>[0]);
   upgrade.socket.write(
     `HTTP/1.1 101 UPGRADED\r\nContent-Type: ${contentType}\r\n` +
-      'Connection: Upgrade\r\nUpgrade: tcp\r\n\r\n',
+      `Connection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`,
   );
   return upgrade.socket;
 }

@@ -1,17 +1,21 @@
+import type { FastifyRequest } from 'fastify';
 import type { RouteGroup } from '../components.ts';
 import { buildOptionsFromApi } from '../convert/build-options.ts';
-import { notImplemented } from '../http/errors.ts';
+import { badRequest, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { Query } from '../http/query.ts';
 import { registryConfig } from '../http/registry-auth.ts';
 import { clientSignal, progressReply } from '../http/stream-reply.ts';
+import { hijack, splice, upgradeBody } from '../http/upgrade.ts';
 import { keepsLabels, PRUNE_FILTERS, untilOf } from '../networks/prune.ts';
 
 const KEPT_SPACE = ['keep-storage', 'reserved-space', 'max-used-space', 'min-free-space'];
 
-/** Building as it was before BuildKit: the context is the body, what is printed the answer. */
+const GRPC = 'application/grpc';
+
+/** Builds: the classic `POST /build`, and the two connections of buildx. */
 export const buildRoutes: RouteGroup = (app, { clock, node }) => {
-  const { builder } = node.engine;
+  const { builder, buildKit } = node.engine;
 
   app.post('/build', async (request, reply) => {
     const query = new Query(request);
@@ -31,6 +35,19 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
     });
   });
 
+  // The upgrade succeeds even without buildkitd. If it failed, buildx would build in a container,
+  // keep the image there, and exit with 0.
+  app.post('/grpc', async (request, reply) => {
+    checkUpgrade(request);
+    buildKit.serve(hijack(request, reply, GRPC, 'h2c'));
+  });
+
+  app.post('/session', async (request, reply) => {
+    checkUpgrade(request);
+    const session = await buildKit.session(request.raw.headersDistinct);
+    await splice(hijack(request, reply, GRPC, 'h2c'), session);
+  });
+
   app.post('/build/prune', async (request) => {
     const query = new Query(request);
     const kept = KEPT_SPACE.find((key) => query.integer(key));
@@ -39,7 +56,15 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
     // Whether `all` is asked for or not: nothing refers to a part of the cache. It has no labels.
     const filters = new Filters(request, PRUNE_FILTERS);
     const until = untilOf(filters, clock.now()) ?? Number.POSITIVE_INFINITY;
-    const matchesFilters = keepsLabels(filters, {}) && (await builder.cache()).usedAt <= until;
-    return { CachesDeleted: [], SpaceReclaimed: matchesFilters ? await builder.prune() : 0 };
+    let SpaceReclaimed = 0;
+    for (const one of keepsLabels(filters, {}) ? [builder, buildKit] : []) {
+      if ((await one.cache()).usedAt <= until) SpaceReclaimed += await one.prune();
+    }
+    return { CachesDeleted: [], SpaceReclaimed };
   });
 };
+
+function checkUpgrade({ headers, raw }: FastifyRequest): void {
+  if (headers.upgrade === 'h2c' && upgradeBody(raw)) return;
+  throw badRequest('this route needs the headers "Connection: Upgrade" and "Upgrade: h2c"');
+}

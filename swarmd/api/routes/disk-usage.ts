@@ -26,18 +26,23 @@ export const diskUsageRoutes: RouteGroup = (app, { node, clock }) => {
       wants('volume') ? volumeUsage(engine) : {},
     ]);
     const cache = wants('build-cache')
-      ? { BuildCache: buildCache(await engine.builder.cache()) }
+      ? {
+          BuildCache: [
+            ...buildCache('cache', await engine.builder.cache()),
+            ...buildCache('buildkit', await engine.buildKit.cache()),
+          ],
+        }
       : {};
     return { ...images, ...containers, ...volumes, ...cache };
   });
 };
 
-/** All of it is one: nothing refers to a part between two builds. */
-function buildCache({ bytes, createdAt, usedAt }: BuildCache) {
+/** A builder's whole cache is one record, since it is pruned as a whole. */
+function buildCache(ID: string, { bytes, createdAt, usedAt }: BuildCache) {
   if (bytes === 0) return [];
   return [
     {
-      ID: 'cache',
+      ID,
       Type: 'regular',
       Description: 'cached layers of previous builds',
       InUse: false,

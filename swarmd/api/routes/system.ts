@@ -16,7 +16,6 @@ import {
   versionToApi,
 } from '../convert/system.ts';
 import { clusterVersionWarnings } from '../convert/version-warnings.ts';
-import { notImplemented } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 
@@ -74,10 +73,6 @@ export const systemRoutes: RouteGroup = (app, components) => {
     });
     return { Status: 'Login Succeeded', IdentityToken: '' };
   });
-
-  app.post('/session', async () => {
-    throw notImplemented('BuildKit is not supported: build with DOCKER_BUILDKIT=0');
-  });
 };
 
 /** One route may cover every network. */
@@ -87,6 +82,7 @@ function shortened(warnings: readonly string[], others: string): readonly string
   return [...warnings.slice(0, SHOWN_WARNINGS), `${more} more ${others}`];
 }
 
+/** Builder version 2 would promise `POST /build?version=2`; buildx uses `/grpc` whatever the version. */
 function ping(node: SwarmNodeApi, reply: FastifyReply): FastifyReply {
   return reply
     .header('cache-control', 'no-cache, no-store, must-revalidate')

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { connect } from 'node:http2';
 import { test } from 'node:test';
+import { Listener } from '../../../swarmd/api/listener.ts';
 import { apiBench } from './bench.ts';
 
 const ID = `sha256:${'4'.repeat(64)}`;
@@ -124,4 +128,32 @@ test('the cache stays where a filter does not mean it', async () => {
   assert.equal(await prune({ label: ['a'] }), 0);
   node.engine.builder.cacheUsedAt -= 7_200_000;
   assert.equal(await prune({ until: ['1h'] }), 7);
+});
+
+test('without buildkitd, buildx is connected and then told what to do', async () => {
+  const { app, call } = await apiBench({ swarm: false });
+  await app.ready();
+  const listener = new Listener(app.routing, { kind: 'tcp', host: '127.0.0.1', port: 0 });
+  await listener.start();
+  try {
+    const headers = { connection: 'Upgrade', upgrade: 'h2c' };
+    const post = (path: string) =>
+      request({ host: '127.0.0.1', port: listener.port, method: 'POST', path, headers }).end();
+    const upgrade = post('/grpc');
+    upgrade.on('response', ({ statusCode }) => upgrade.emit('error', new Error(`${statusCode}`)));
+    const [, socket, head] = await once(upgrade, 'upgrade');
+    socket.unshift(head);
+    const session = connect('http://engine', { createConnection: () => socket });
+    const path = '/moby.buildkit.v1.Control/ListWorkers';
+    const rpc = session.request({ ':method': 'POST', ':path': path }).end(Buffer.alloc(5));
+    const [response] = await once(rpc, 'response');
+    session.destroy();
+    assert.equal(response['grpc-status'], '9');
+    assert.match(decodeURI(response['grpc-message']), /requires buildkitd.*DOCKER_BUILDKIT=0/);
+    const [refused] = await once(post('/session'), 'response');
+    assert.match((await refused.toArray()).join(''), /requires buildkitd/);
+  } finally {
+    await listener.stop();
+  }
+  assert.equal((await call('POST', '/grpc')).status, 400);
 });

@@ -1,3 +1,5 @@
+import { systemClock } from '../../../common/async/clock.ts';
+import { BuildKit, type BuildKitComponents } from '../../../worker/engine/buildkit/buildkit.ts';
 import {
   type BuilderApi,
   type BuildOptions,
@@ -33,4 +35,10 @@ export class FakeBuilder implements BuilderApi {
   async cache() {
     return { bytes: this.cacheBytes, createdAt: 0, usedAt: this.cacheUsedAt };
   }
+}
+
+/** The real one, on a node without buildkitd. */
+export function missingBuildKit(): BuildKit {
+  const init = { dir: '/nonexistent', runDir: '/nonexistent', program: '/nonexistent/buildkitd' };
+  return new BuildKit({ clock: systemClock } as BuildKitComponents, init);
 }

@@ -14,7 +14,7 @@ import type {
   LogOptions,
   SwarmAttacher,
 } from '../../../worker/index.ts';
-import { FakeBuilder } from './fake-builder.ts';
+import { FakeBuilder, missingBuildKit } from './fake-builder.ts';
 import { FakeImages, FakeVolumes } from './fake-images.ts';
 import { FakeProcess, run } from './fake-process.ts';
 
@@ -41,6 +41,7 @@ interface Running {
 export class FakeEngine implements EngineApi {
   readonly images = new FakeImages();
   readonly builder = new FakeBuilder();
+  readonly buildKit = missingBuildKit();
   readonly volumes = new FakeVolumes((name) =>
     this.list().flatMap(({ hostConfig, id }) =>
       hostConfig.Mounts?.some(({ Source }) => Source === name) ? [id] : [],

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
-import { familiarReference } from '../../../common/docker/image-reference.ts';
 import {
   type Dockerfile,
   type Instruction,
@@ -33,6 +32,7 @@ import { type BuildPaths, buildArguments } from './buildah-arguments.ts';
 import { cachesCorrectly, checkDockerfile, checkTriggers } from './buildah-support.ts';
 import { builtArchive } from './built-archive.ts';
 import type { StepNetworks } from './step-networks.ts';
+import { nameOf } from './tags.ts';
 import { ToolVersion } from './tool-version.ts';
 
 export interface BuilderComponents {
@@ -290,13 +290,4 @@ function pathsIn(dir: string): BuildPaths {
     dockerfile: join(dir, 'Dockerfile'),
     idFile: join(dir, 'id'),
   };
-}
-
-function nameOf(tag: string): string {
-  const reference = parseReference(tag);
-  if (!reference.digest) return familiarReference(reference);
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `invalid tag "${tag}": a tag cannot contain a digest`,
-  );
 }

@@ -19,6 +19,9 @@ export interface StepNetworksComponents {
 export interface StepNetwork {
   /** For `buildah build`. */
   readonly arguments: readonly string[];
+  /** Set if the steps have a sandbox of their own. */
+  readonly netnsPath?: string;
+  readonly resolvConf?: string;
   close(): Promise<void>;
 }
 
@@ -72,7 +75,12 @@ export class StepNetworks {
       await netdriver.connect(containerId, endpoint);
       const { netnsPath = '', resolvConf = '' } = netdriver.sandbox(containerId)?.info ?? {};
       const place = netnsPath ? `ns:${netnsPath}` : 'host';
-      return { arguments: [`--network=${place}`, ...dnsArguments(resolvConf)], close };
+      return {
+        arguments: [`--network=${place}`, ...dnsArguments(resolvConf)],
+        netnsPath,
+        resolvConf,
+        close,
+      };
     } catch (error) {
       await close();
       throw error;

@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import type { HostConfig } from '../../runtime/config-types.ts';
 import type { Progress, RegistryAuth } from '../../runtime/image/types.ts';
 
@@ -55,6 +56,20 @@ export interface BuilderApi {
     options: BuildOptions,
     init: { progress: Progress; signal?: AbortSignal },
   ): Promise<BuiltImage>;
+  /** Removes the build cache. Resolves with the bytes reclaimed. */
+  prune(): Promise<number>;
+  cache(): Promise<BuildCache>;
+}
+
+/** What buildx uses of an engine. */
+export interface BuildKitApi {
+  /** Serves BuildKit's gRPC API on `client`. Without buildkitd, every call fails with the remedy. */
+  serve(client: Duplex): void;
+  /**
+   * Opens the stream on which BuildKit calls back a client for files, secrets and logins. `headers` name
+   * the session. Throws SWM_FAILED_PRECONDITION if buildkitd is missing.
+   */
+  session(headers: NodeJS.Dict<string[]>): Promise<Duplex>;
   /** Removes the build cache. Resolves with the bytes reclaimed. */
   prune(): Promise<number>;
   cache(): Promise<BuildCache>;

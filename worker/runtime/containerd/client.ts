@@ -53,6 +53,8 @@ type StreamMethod<Request, Response> = (
 
 /** One connection to a containerd, with a client for each service used, all in one namespace. */
 export class ContainerdClient {
+  readonly address: string;
+  readonly namespace: string;
   readonly containers: ContainersClient;
   readonly content: ContentClient;
   readonly diff: DiffClient;
@@ -65,7 +67,6 @@ export class ContainerdClient {
   readonly tasks: TasksClient;
   readonly version: VersionClient;
   readonly #clock: Clock;
-  readonly #namespace: string;
   readonly #channel: ChannelInterface;
   #hasAnswered = false;
   #awaited = 0;
@@ -82,7 +83,8 @@ export class ContainerdClient {
       'grpc.max_reconnect_backoff_ms': 1000,
     };
     this.#clock = components.clock;
-    this.#namespace = init.namespace;
+    this.address = init.address;
+    this.namespace = init.namespace;
     this.#channel = new Channel(target, insecure, options);
     const shared = { channelOverride: this.#channel as Channel };
     this.containers = new ContainersClient(target, insecure, shared);
@@ -135,7 +137,7 @@ export class ContainerdClient {
 
   metadata(init: CallInit = {}): Metadata {
     const metadata = new Metadata();
-    metadata.set('containerd-namespace', init.namespace ?? this.#namespace);
+    metadata.set('containerd-namespace', init.namespace ?? this.namespace);
     if (init.lease) metadata.set('containerd-lease', init.lease);
     return metadata;
   }

@@ -15,7 +15,7 @@ import { RegistryResponse } from './registry-response.ts';
 import { trustedRoots } from './system-ca.ts';
 import type { RegistryAuth } from './types.ts';
 
-const CERTIFICATES_DIR = '/etc/docker/certs.d';
+export const CERTIFICATES_DIR = '/etc/docker/certs.d';
 /** A download that stalls for this long is resumed on a new connection. */
 const BODY_TIMEOUT_MS = 60_000;
 const REDIRECTS = [301, 302, 303, 307, 308];

@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { image, Lab, lines, noLab } from '../lab.ts';
+
+/** The real buildx against the real buildkitd. HACKING.md says how to get them. */
+const which = (program: string) =>
+  spawnSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).stdout.trim();
+const missing = ['docker', 'docker-buildx', 'buildkitd'].find((program) => !which(program));
+const skip = noLab ?? (missing && `${missing} is not in PATH`);
+const hasComposePlugin = spawnSync('docker-compose', ['docker-cli-plugin-metadata']).status === 0;
+
+let lab: Lab;
+let dir: string;
+
+before(async () => {
+  if (skip) return;
+  dir = await mkdtemp(join(tmpdir(), 'buildx-'));
+  await mkdir(join(dir, 'config/cli-plugins'), { recursive: true });
+  for (const plugin of ['docker-buildx', ...(hasComposePlugin ? ['docker-compose'] : [])]) {
+    await symlink(which(plugin), join(dir, 'config/cli-plugins', plugin));
+  }
+  lab = await Lab.up({ workers: 0, swarm: false });
+  await docker('pull', image('alpine'));
+  await docker('tag', image('alpine'), 'only-here');
+});
+after(async () => {
+  await lab?.down();
+  if (dir) await rm(dir, { recursive: true });
+});
+
+const docker = (...args: string[]) =>
+  lab.exec('manager', 'env', 'DOCKER_BUILDKIT=1', `DOCKER_CONFIG=${dir}/config`, 'docker', ...args);
+const output = async (...args: string[]) => (await docker('run', '--rm', ...args)).trim();
+
+async function context(files: Record<string, string>): Promise<string> {
+  const folder = await mkdtemp(join(dir, 'context-'));
+  for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
+  return folder;
+}
+
+test('docker build leaves the image on the node, from a base that no registry has', {
+  skip,
+}, async () => {
+  const Dockerfile = `FROM only-here
+COPY word /
+RUN --mount=type=secret,id=key <<EOF
+cat /run/secrets/key >> /word
+EOF
+CMD cat /word`;
+  for (const word of ['first', 'second']) {
+    const folder = await context({ Dockerfile, word, key: ' secret' });
+    const options = ['--secret', `id=key,src=${folder}/key`, '--iidfile', `${folder}/id`];
+    await docker('build', '-t', 'app', '-t', 'app:2', ...options, folder);
+    assert.equal(await output('app'), `${word} secret`);
+    const id = await docker('inspect', '--format={{.Id}}', 'app:2');
+    assert.equal(id.trim(), await readFile(`${folder}/id`, 'utf8'));
+  }
+  assert.doesNotMatch(await docker('images'), /buildkit/);
+});
+
+test('an untagged build has an ID, and a failed one changes nothing', { skip }, async () => {
+  const id = await docker(
+    'build',
+    '-q',
+    await context({ Dockerfile: 'FROM app\nCMD echo untagged' }),
+  );
+  assert.equal(await output(id.trim()), 'untagged');
+  const broken = await context({ Dockerfile: 'FROM app\nRUN exit 7' });
+  await assert.rejects(docker('build', '-t', 'app', broken), /exit code: 7/);
+  assert.equal(await output('app'), 'second secret');
+});
+
+test('steps are on the default bridge, unless the build asks for the host', { skip }, async () => {
+  const folder = await context({ Dockerfile: 'FROM only-here\nRUN ip -o -4 addr > /seen' });
+  const seen = async (...options: string[]) => {
+    await docker('build', '-t', 'net', ...options, folder);
+    return output('net', 'cat', '/seen');
+  };
+  const format = '--format={{(index .IPAM.Config 0).Gateway}}';
+  const gateway = (await docker('network', 'inspect', format, 'bridge')).trim();
+  const onBridge = await seen();
+  assert.ok(onBridge.includes(gateway.replace(/\d+$/, '')), onBridge);
+  assert.ok(!onBridge.includes(`${gateway}/`), onBridge);
+  assert.ok((await seen('--network=host')).includes(`${gateway}/`));
+});
+
+test('--push, a base from a registry, and an output to a directory', { skip }, async () => {
+  const folder = await context({ Dockerfile: 'FROM only-here\nRUN echo pushed > /word' });
+  await docker('build', '--push', '-t', image('pushed'), folder);
+  await docker('rmi', image('pushed'));
+  const next = await context({ Dockerfile: `FROM ${image('pushed')}\nCMD cat /word` });
+  await docker('build', '-t', 'next', next);
+  assert.equal(await output('next'), 'pushed');
+  const files = await context({ Dockerfile: 'FROM scratch\nCOPY --from=next /word /' });
+  await docker('build', '--output', `${files}/out`, files);
+  assert.equal(await readFile(`${files}/out/word`, 'utf8'), 'pushed\n');
+});
+
+test('docker compose build', {
+  skip: skip || (!hasComposePlugin && 'docker-compose is not version 2 or later'),
+}, async () => {
+  const folder = await context({
+    Dockerfile: 'FROM only-here\nARG WORD\nRUN echo $WORD > /word\nCMD cat /word',
+    'compose.yaml': `name: shop
+services:
+  a: {build: {context: ., args: [WORD=one]}}
+  b: {build: {context: ., args: [WORD=two]}}`,
+  });
+  await docker('compose', '-f', `${folder}/compose.yaml`, 'build');
+  assert.deepEqual([await output('shop-a'), await output('shop-b')], ['one', 'two']);
+});
+
+test('the cache is counted and pruned, and the images stay whole', { skip }, async () => {
+  const caches = async () =>
+    lines(await docker('system', 'df', '--format={{.Type}} {{.TotalCount}}')).at(-1);
+  assert.equal(await caches(), 'Build Cache 1');
+  await docker('system', 'prune', '--force');
+  assert.equal(await caches(), 'Build Cache 0');
+  await docker('save', '--output', join(dir, 'app.tar'), 'app', 'next');
+  assert.equal(await output('app'), 'second secret');
+});

@@ -1,0 +1,147 @@
+import { existsSync } from 'node:fs';
+import { connect } from 'node:http2';
+import { createConnection } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
+import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import type { BuildCache, BuildKitApi, ImagesApi } from '../types.ts';
+import { Buildkitd, type BuildkitdComponents, type BuildkitdInit } from './daemon.ts';
+import { type Interceptor, proxyGrpc } from './grpc-proxy.ts';
+import {
+  asClassicWorkers,
+  PRUNE_ALL,
+  readUsage,
+  readUsages,
+  unwrapBytes,
+  wrapBytes,
+} from './messages.ts';
+import { MobyExporter } from './moby-exporter.ts';
+
+export interface BuildKitComponents extends BuildkitdComponents {
+  readonly images: Pick<ImagesApi, 'tag'>;
+}
+
+const CONTROL = '/moby.buildkit.v1.Control';
+const SESSION_HEADER = /^x-docker-expose-session-/;
+const NO_CACHE: BuildCache = { bytes: 0, createdAt: 0, usedAt: 0 };
+
+const unchanged = (message: Buffer): Buffer => message;
+
+/** The BuildKit that buildx expects inside an engine, served by a private buildkitd. */
+export class BuildKit implements BuildKitApi {
+  readonly #components: BuildKitComponents;
+  readonly #daemon: Buildkitd;
+  readonly #dir: string;
+
+  constructor(components: BuildKitComponents, init: BuildkitdInit) {
+    this.#components = components;
+    this.#daemon = new Buildkitd(components, init);
+    this.#dir = init.dir;
+  }
+
+  start(): Promise<void> {
+    return this.#daemon.killLeftover();
+  }
+
+  stop(): Promise<void> {
+    return this.#daemon.stop();
+  }
+
+  serve(client: Duplex): void {
+    if (client.destroyed) return;
+    const closed = new Promise((resolve) => client.once('close', resolve));
+    const upstream = this.#daemon.use(closed).then(() => {
+      const dial = () => createConnection(this.#daemon.socket);
+      const session = connect('http://buildkitd', { createConnection: dial });
+      session.on('error', () => client.destroy());
+      void closed.then(() => session.destroy());
+      return session;
+    });
+    // Each call reports the failure; a client may make none.
+    upstream.catch(() => {});
+    proxyGrpc(client, { upstream, intercept: (method) => this.#interceptor(method) });
+  }
+
+  async session(headers: NodeJS.Dict<string[]>): Promise<Duplex> {
+    const metadata = new Metadata();
+    for (const [name, values = []] of Object.entries(headers)) {
+      if (SESSION_HEADER.test(name)) for (const value of values) metadata.add(name, value);
+    }
+    const { client, close } = await this.#connect();
+    const call = client.makeBidiStreamRequest(
+      `${CONTROL}/Session`,
+      wrapBytes,
+      unwrapBytes,
+      metadata,
+    );
+    // Destroying a call of grpc-js does not cancel it.
+    call.once('close', () => {
+      call.on('error', () => {}).cancel();
+      close();
+    });
+    return call as unknown as Duplex;
+  }
+
+  async cache(): Promise<BuildCache> {
+    const records = await this.#ifUsed('DiskUsage', Buffer.alloc(0), readUsages);
+    return records.reduce(
+      (all, { bytes, createdAt, usedAt }) => ({
+        bytes: all.bytes + bytes,
+        createdAt: Math.min(all.createdAt || createdAt, createdAt),
+        usedAt: Math.max(all.usedAt, usedAt, createdAt),
+      }),
+      NO_CACHE,
+    );
+  }
+
+  async prune(): Promise<number> {
+    const removed = await this.#ifUsed('Prune', PRUNE_ALL, (record) => [readUsage(record)]);
+    return removed.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  #interceptor(method: string): Interceptor | undefined {
+    if (method === `${CONTROL}/ListWorkers`) return { response: asClassicWorkers };
+    if (method !== `${CONTROL}/Solve`) return undefined;
+    const { clock, images, runtime } = this.#components;
+    return new MobyExporter({ images, runtime, now: () => clock.now() });
+  }
+
+  /** The records of a call about the cache; none if BuildKit never ran here or is no longer installed. */
+  async #ifUsed(
+    method: string,
+    request: Buffer,
+    read: (response: Buffer) => BuildCache[],
+  ): Promise<BuildCache[]> {
+    if (!existsSync(this.#dir)) return [];
+    const connection = await this.#connect().catch((err: unknown) => {
+      this.#components.logger.warn({ err }, "cannot reach BuildKit's cache");
+    });
+    if (!connection) return [];
+    try {
+      const path = `${CONTROL}/${method}`;
+      const call = connection.client.makeServerStreamRequest(path, unchanged, read, request);
+      return (await call.toArray()).flat();
+    } finally {
+      connection.close();
+    }
+  }
+
+  async #connect(): Promise<{ client: Client; close(): void }> {
+    const client = new Client(`unix://${this.#daemon.socket}`, credentials.createInsecure(), {
+      ...GRPC_OPTIONS,
+      'grpc.max_receive_message_length': BUILD_LIMITS.buildKitMessage.max,
+      // A shared subchannel would still be backing off from the previous buildkitd.
+      'grpc.use_local_subchannel_pool': 1,
+    });
+    let close = () => {};
+    const closed = new Promise<void>((resolve) => {
+      close = resolve;
+    }).then(() => client.close());
+    await this.#daemon.use(closed).catch((error: unknown) => {
+      close();
+      throw error;
+    });
+    return { client, close };
+  }
+}
