@@ -8,7 +8,7 @@ export { clearKernel } from './drift/leftovers.ts';
 export { type AcceptLink, createGossip, ManagerTunnels, MemberLinks } from './gossip/index.ts';
 export type * from './gossip/types.ts';
 export { LinuxKernel } from './kernel/linux-kernel.ts';
-export { isUnixSocket, keepFromChildren, sendDatagram } from './kernel/sockets/unix-sockets.ts';
+export { keepFromChildren, sendDatagram, unixSocketPath } from './kernel/sockets/unix-sockets.ts';
 export type { Kernel } from './kernel/types.ts';
 export { NetDriver } from './net-driver.ts';
 export { RelayProcess } from './relay/relay-process.ts';

@@ -27,7 +27,14 @@ export const ENVIRONMENT: readonly Term[] = [
 
 export const SIGNALS: readonly Term[] = [
   ['SIGHUP', 'Reloads the configuration file.'],
-  ['SIGTERM, SIGINT', 'Stops the daemon. Containers and networks keep running.'],
+  [
+    'SIGTERM, SIGINT',
+    'Stops the daemon. Containers and networks keep running, unless systemd is shutting the host down.',
+  ],
+  [
+    'SIGPWR',
+    'For a host shutdown: stops all containers, then the daemon. "swarmd shutdown" sends it and waits.',
+  ],
 ];
 
 export const CONFIG_FILE_RULES =

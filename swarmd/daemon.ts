@@ -40,19 +40,23 @@ import {
   clusterAddresses,
   isPlainTcp,
   metricsAddress,
+  socketPaths,
 } from './options/api-addresses.ts';
 import { imageGcPolicy } from './options/image-gc.ts';
 import { logDefaults } from './options/log-defaults.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
 import { registrySettings } from './options/registry-options.ts';
+import { PidFile } from './supervision/pid-file.ts';
+import { StaleMounts } from './supervision/stale-mounts.ts';
+import type { PassedSocket } from './supervision/supervision.ts';
+import { refuseUnserved } from './supervision/unserved-sockets.ts';
 import { TurnQueue } from './turn-queue.ts';
 
 export interface DaemonComponents {
   /** The root of all loggers. */
   readonly logger: Logger;
-  /** File descriptors of the sockets that systemd passed. */
-  readonly passedSockets: readonly number[];
+  readonly passedSockets: readonly PassedSocket[];
   /** Called when how this node stands to swarms may have changed. */
   readonly onState: (state: SwarmNodeState) => void;
 }
@@ -96,21 +100,85 @@ export class Daemon implements Startable {
   }
 
   async start(): Promise<void> {
-    const { stateDir, runDir, containerd, cgroupParent, gossipPort, metricsAddr, balancer } =
-      this.#options;
+    const { stateDir, runDir, gossipPort, metricsAddr } = this.#options;
     const { passedSockets, onState } = this.#components;
     // Before anything starts: a daemon that may not serve its API must not touch what runs.
     const groups = await readFile('/etc/group', 'utf8').catch(() => '');
-    const listen = apiAddresses(this.#options, { passed: passedSockets, groups });
+    const environment = { passed: passedSockets, groups };
+    const listen = apiAddresses(this.#options, environment);
+    const hasClusterApi = this.#options.clusterApi === 'true';
+    const clusterListen = hasClusterApi ? clusterAddresses(this.#options, listen, environment) : [];
+    const addresses = [...listen, ...clusterListen];
     const metrics = metricsAddr ? metricsAddress(metricsAddr) : undefined;
-    const cdiSpecDirs = this.#options.cdiSpecDir;
-    const ociRuntimes = ociRuntimesOf(this.#options);
     for (const address of listen.filter(isPlainTcp)) {
       this.#logger.warn(
         { address },
         'this address has no authentication: every local user has root access through it',
       );
     }
+    const { base, engine, links, log, members, netdriver, tunnels } = await this.startEngine();
+    this.#systemInfo = await systemInfoWith(this.#options);
+    const node = new SwarmNode(
+      {
+        ...base,
+        logger: log('node'),
+        engine,
+        netdriver,
+        tunnels,
+        systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
+        onProposed: (ms) => this.#metrics.proposed(ms),
+      },
+      { stateDir, gossipPort },
+    );
+    const staleMounts = new StaleMounts(engine);
+    const api = createApiServer(
+      { ...base, logger: log('api'), node, warnings: () => staleMounts.warnings() },
+      { listen, extend: metricsRoute(this.#metrics, this.#watch) },
+    );
+    this.#node = node;
+    node.onState(() => onState(node.state()));
+    await this.#watch.start();
+    await node.start();
+    engine.setNeededImages((keys) => node.neededImages(keys));
+    engine.onEvent((event) => this.#metrics.engineEvent(event));
+    engine.images.collector.configure(imageGcPolicy(this.#options));
+    onState(node.state());
+    await api.start();
+    this.#api = api;
+    const keepImage = async ({ bytes, reference }: WantedImage, signal?: AbortSignal) => {
+      if (!(await hasDiskSpaceFor(stateDir, bytes))) throw new Error('not enough disk space');
+      await engine.images.pull(reference, signal ? { signal } : {});
+    };
+    if (hasClusterApi) {
+      const clusterApi = createClusterApi(
+        { ...base, logger: log('cluster-api'), node, links, route: api.route, keepImage },
+        { listen: clusterListen },
+      );
+      await clusterApi.start();
+      this.#clusterApi = clusterApi;
+    }
+    this.#imageCopies = new ImageCopies({
+      ...base,
+      logger: log('image-copies'),
+      node,
+      keep: (nodeId, image, signal) =>
+        nodeId === node.state().nodeId
+          ? keepImage(image, signal)
+          : this.#requestCopy(nodeId, image, signal),
+    });
+    if (members) await this.#imageCopies.start();
+    if (metrics) await this.#serveMetrics(metrics);
+    refuseUnserved(passedSockets, addresses);
+    await staleMounts.scan(socketPaths(this.#options, addresses, passedSockets));
+    for (const warning of staleMounts.warnings()) this.#logger.warn(warning);
+    this.#logger.info({ stateDir, runDir }, 'swarmd is ready');
+  }
+
+  /** The first half of `start`: adopts the containers. That is enough for `shutDown`. */
+  async startEngine() {
+    const { stateDir, runDir, containerd, cgroupParent, balancer } = this.#options;
+    const cdiSpecDirs = this.#options.cdiSpecDir;
+    const ociRuntimes = ociRuntimesOf(this.#options);
     await claimState(stateDir);
     const turns = new TurnQueue({ onTurn: (what) => this.#watch.note(what) });
     const base = { clock: systemClock, random: systemRandom, yieldTurn: turns.next };
@@ -159,57 +227,8 @@ export class Daemon implements Startable {
     this.#engine = engine;
     this.#netdriver = netdriver;
     await engine.start();
-    this.#systemInfo = await systemInfoWith(this.#options);
-    const node = new SwarmNode(
-      {
-        ...base,
-        logger: log('node'),
-        engine,
-        netdriver,
-        tunnels,
-        systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
-        onProposed: (ms) => this.#metrics.proposed(ms),
-      },
-      { stateDir, gossipPort },
-    );
-    const api = createApiServer(
-      { ...base, logger: log('api'), node },
-      { listen, extend: metricsRoute(this.#metrics, this.#watch) },
-    );
-    this.#node = node;
-    node.onState(() => onState(node.state()));
-    await this.#watch.start();
-    await node.start();
-    engine.setNeededImages((keys) => node.neededImages(keys));
-    engine.onEvent((event) => this.#metrics.engineEvent(event));
-    engine.images.collector.configure(imageGcPolicy(this.#options));
-    onState(node.state());
-    await api.start();
-    this.#api = api;
-    const keepImage = async ({ bytes, reference }: WantedImage, signal?: AbortSignal) => {
-      if (!(await hasDiskSpaceFor(stateDir, bytes))) throw new Error('not enough disk space');
-      await engine.images.pull(reference, signal ? { signal } : {});
-    };
-    if (this.#options.clusterApi === 'true') {
-      const clusterApi = createClusterApi(
-        { ...base, logger: log('cluster-api'), node, links, route: api.route, keepImage },
-        { listen: clusterAddresses(this.#options, listen, groups) },
-      );
-      await clusterApi.start();
-      this.#clusterApi = clusterApi;
-    }
-    this.#imageCopies = new ImageCopies({
-      ...base,
-      logger: log('image-copies'),
-      node,
-      keep: (nodeId, image, signal) =>
-        nodeId === node.state().nodeId
-          ? keepImage(image, signal)
-          : this.#requestCopy(nodeId, image, signal),
-    });
-    if (members) await this.#imageCopies.start();
-    if (metrics) await this.#serveMetrics(metrics);
-    this.#logger.info({ stateDir, runDir }, 'swarmd is ready');
+    await new PidFile(runDir).write();
+    return { base, engine, links, log, members, netdriver, tunnels };
   }
 
   /** Takes over what a running daemon can, and says what has to wait for a restart. */
@@ -238,6 +257,22 @@ export class Daemon implements Startable {
     await this.#engine?.stop();
     await this.#netdriver?.stop();
     await this.#watch.stop();
+  }
+
+  /**
+   * For a host shutdown: stops all containers, then the daemon and its containerd. The API, DNS and
+   * the manager keep serving until the last container has exited.
+   */
+  async shutDown(): Promise<void> {
+    const engine = this.#engine;
+    if (!engine) return;
+    // An agent stops its tasks itself, to report each to the managers.
+    await this.#node?.agent?.shutDown(engine.shutDown(({ taskId }) => taskId === ''));
+    // Everything on a node without an agent; otherwise the tasks that it was removing.
+    await engine.shutDown(() => true);
+    await this.stop();
+    await engine.runtime.terminate();
+    await new PidFile(this.#options.runDir).remove();
   }
 
   async #requestCopy(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void> {

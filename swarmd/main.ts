@@ -39,6 +39,11 @@ if (process.argv[2] === 'tear-down') {
   process.exit(await runTearDown(process.argv.toSpliced(2, 1)));
 }
 
+if (process.argv[2] === 'shutdown') {
+  const { runShutdown } = await import('./shutdown.ts');
+  process.exit(await runShutdown(process.argv.toSpliced(2, 1)));
+}
+
 // Prints help, the version or what is wrong with the command line, and ends, before all of the daemon is loaded.
 const { createDaemonCommand } = await import('./options/options.ts');
 createDaemonCommand().parse(process.argv);

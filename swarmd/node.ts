@@ -10,7 +10,7 @@ import {
 } from '../manager/index.ts';
 import type { NetDriverApi } from '../netdriver/index.ts';
 import { NodeRole } from '../proto/gen/swarm/types.ts';
-import { type EngineApi, sweepContainers } from '../worker/index.ts';
+import { type AgentApi, type EngineApi, sweepContainers } from '../worker/index.ts';
 import type {
   InitRequest,
   JoinRequest,
@@ -87,6 +87,11 @@ export class SwarmNode implements SwarmNodeApi {
 
   get manager(): ManagerApi | undefined {
     return this.#status.manager;
+  }
+
+  /** Undefined outside a swarm, and while the node is locked. */
+  get agent(): AgentApi | undefined {
+    return this.#status.membership?.agent;
   }
 
   systemInfo(): SystemInfo {

@@ -8,9 +8,11 @@ import { Daemon } from './daemon.ts';
 import { explain } from './explain.ts';
 import { setGrpcLogger } from './grpc-log.ts';
 import { readOptions } from './options/read-options.ts';
+import { isHostShuttingDown } from './supervision/host-state.ts';
 import { statusLine } from './supervision/status-line.ts';
-import { consumeSupervisionEnv } from './supervision/supervision.ts';
+import { consumeSupervisionEnv, type PassedSocket } from './supervision/supervision.ts';
 import { Supervisor } from './supervision/supervisor.ts';
+import { refuseWaiting } from './supervision/unserved-sockets.ts';
 
 const STDOUT = 1;
 
@@ -30,10 +32,12 @@ export async function run(argv: readonly string[]): Promise<void> {
     logger.error({ err: reason }, 'unhandled rejection');
   });
   let daemon: Daemon | undefined;
+  let passed: readonly PassedSocket[] = [];
   try {
+    const supervision = consumeSupervisionEnv(process.env, process.pid);
+    passed = supervision.passed;
     const options = readOptions(argv);
     logger.level = options.logLevel;
-    const supervision = consumeSupervisionEnv(process.env, process.pid);
     const monotonicUs = () => process.hrtime.bigint() / 1_000n;
     const supervisor = new Supervisor(
       { clock: systemClock, logger, monotonicUs, send: sendDatagram },
@@ -42,7 +46,7 @@ export async function run(argv: readonly string[]): Promise<void> {
     daemon = new Daemon(
       {
         logger,
-        passedSockets: supervision.passed,
+        passedSockets: passed,
         onState: (state) => supervisor.status(statusLine(state)),
       },
       options,
@@ -54,20 +58,20 @@ export async function run(argv: readonly string[]): Promise<void> {
     logger.fatal({ err: error }, 'swarmd could not start');
     // The log may be in a file that nobody looks at now.
     if (reader === 'program') explain(error);
+    await refuseWaiting(passed, error);
     await daemon?.stop().catch(() => undefined);
     process.exit(1);
   }
 }
 
 function handleSignals(running: Running, started: Promise<void>): void {
-  const { daemon, logger, supervisor } = running;
+  const { logger, supervisor } = running;
   let stopping = false;
-  const stop = (signal: string) => {
+  const onSignal = (signal: NodeJS.Signals) => {
     if (stopping) return;
     stopping = true;
     supervisor.stopping();
-    logger.info({ signal }, 'stopping; containers keep running');
-    daemon.stop().then(
+    stop(running, signal, started).then(
       () => process.exit(0),
       (error: unknown) => {
         logger.error({ err: error }, 'did not stop cleanly');
@@ -75,13 +79,26 @@ function handleSignals(running: Running, started: Promise<void>): void {
       },
     );
   };
-  process.on('SIGTERM', () => stop('SIGTERM'));
-  process.on('SIGINT', () => stop('SIGINT'));
+  for (const signal of ['SIGTERM', 'SIGINT', 'SIGPWR']) process.on(signal, onSignal);
   // One after the other, and none before all has started.
   let last = started;
   process.on('SIGHUP', () => {
     last = last.then(() => reload(running));
   });
+}
+
+async function stop(running: Running, signal: string, started: Promise<void>): Promise<void> {
+  const { daemon, logger, supervisor } = running;
+  if (signal !== 'SIGPWR' && !(supervisor.isPresent && (await isHostShuttingDown()))) {
+    logger.info({ signal }, 'stopping; containers keep running');
+    return daemon.stop();
+  }
+  logger.info({ signal }, 'the host is shutting down: stopping all containers');
+  await started;
+  supervisor.status('Stopping containers');
+  supervisor.extendStopTimeout();
+  await daemon.shutDown();
+  logger.info('all containers have stopped');
 }
 
 async function reload({ daemon, logger, supervisor, argv }: Running): Promise<void> {

@@ -31,7 +31,7 @@ async function tearDown(logger: Logger, options: DaemonOptions): Promise<void> {
   const { stateDir, runDir, cgroupParent, containerd } = options;
   if (await isSocketListening(join(runDir, 'swarmd.sock'))) {
     throw new SwarmError('SWM_FAILED_PRECONDITION', 'swarmd is running on this node', {
-      hint: 'Stop it first: systemctl stop swarmd',
+      hint: 'Stop it first: systemctl stop swarmd.socket swarmd',
     });
   }
   // Since the last start of the machine there was no daemon.

@@ -36,7 +36,7 @@ import { Grants } from './grants.ts';
 import { heartbeatPeriodOf } from './heartbeat-period.ts';
 import { type GossipOpinion, Liveness } from './liveness.ts';
 import { neededImages } from './needed-images.ts';
-import { noteCondition } from './node-condition.ts';
+import { type Condition, noteCondition } from './node-condition.ts';
 import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-records.ts';
 import { OrphanTimers } from './orphan-timers.ts';
 import { RegistrationLimit } from './rate-limit.ts';
@@ -170,7 +170,7 @@ export class Dispatcher implements Startable {
   }
 
   /** Returns when the next beat is due. Throws SWM_NOT_FOUND `node not registered`. */
-  heartbeat(caller: Caller, sessionId: string, news = { conntrackFull: false }): HeartbeatResponse {
+  heartbeat(caller: Caller, sessionId: string, news: Condition = {}): HeartbeatResponse {
     const session = this.#require(caller, sessionId);
     noteCondition(this.#components, session, news);
     return { period: msToDuration(this.#liveness.beat(session.nodeId)) };

@@ -1,5 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { HeartbeatRequest } from '../../proto/gen/swarm/dispatcher.ts';
+import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx, Store } from '../store/types.ts';
@@ -11,16 +11,57 @@ const CONNTRACK_FULL = 'its table of connections is full';
 /** Between two writes for one session: a node may beat as often as it likes. */
 const REST_MS = 4_000;
 
+interface ShutdownStatus {
+  readonly state: NodeState;
+  readonly message: string;
+}
+
+/** Not DOWN yet: that would start replacements while the old tasks are in their grace period. */
+const STOPPING = { state: NodeState.DISCONNECTED, message: 'host is shutting down' };
+const STOPPED = { state: NodeState.DOWN, message: 'host was shut down' };
+
 /** Whether the node says that its host takes no new connections. */
 export function isConntrackFull({ status }: Pick<Node, 'status'>): boolean {
   return status?.message === CONNTRACK_FULL;
 }
 
-/** Keeps what heartbeats say of a node that is ready in the message of its status. */
+/** What a heartbeat reports about the node's host. */
+export type Condition = Partial<Omit<HeartbeatRequest, 'sessionId'>>;
+
+interface Components {
+  readonly clock: Clock;
+  readonly store: Store;
+}
+
+/** Stores a heartbeat's condition in the node's status. */
 export function noteCondition(
-  { clock, store }: { readonly clock: Clock; readonly store: Store },
+  components: Components,
   session: Session,
-  { conntrackFull }: Pick<HeartbeatRequest, 'conntrackFull'>,
+  { conntrackFull = false, shutdown }: Condition,
+): void {
+  if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
+  else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
+  else noteConntrack(components, session, conntrackFull);
+}
+
+/** Only a new registration makes the node ready again. */
+function noteShutdown({ clock, store }: Components, nodeId: string, next: ShutdownStatus): void {
+  const isNews = (tx: ReadTx) => {
+    const state = tx.get('node', nodeId)?.status?.state;
+    return state !== next.state && state !== NodeState.DOWN;
+  };
+  if (!store.view(isNews)) return;
+  const written = store.update((tx) => {
+    if (isNews(tx)) setNodeState(tx, nodeId, next.state, next.message, new Date(clock.now()));
+  });
+  // The heartbeat timeout remains as the fallback.
+  written.catch(() => undefined);
+}
+
+function noteConntrack(
+  { clock, store }: Components,
+  session: Session,
+  conntrackFull: boolean,
 ): void {
   const { nodeId, notedAt } = session;
   const isNews = (tx: ReadTx) => {

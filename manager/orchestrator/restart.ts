@@ -67,7 +67,9 @@ function restartTask(
   const place = placementOf(plan, task);
   if (!mayRestart(task, history) || !mayPlace(place)) return;
   if (siblings.length > 0 && !replaceBeside(plan, task, siblings)) return;
-  const delayMs = hasEnded(task) ? restartOf(task.spec?.restart).delayMs : 0;
+  // The delay is for tasks that crash, not for those that their node stopped for a host shutdown.
+  const isDelayed = hasEnded(task) && stateOf(task) !== TaskState.SHUTDOWN;
+  const delayMs = isDelayed ? restartOf(task.spec?.restart).delayMs : 0;
   const waits = delayMs > 0 || mustWait(plan, task);
   const replacement = plan.create(place, waits ? TaskState.READY : targetStateOf(plan.service));
   starts.set(replacement.id, now + delayMs);

@@ -13,6 +13,8 @@ export interface ApiComponents extends Pacing {
   readonly clock: Clock;
   readonly random: Random;
   readonly events: EventHub;
+  /** The daemon's own warnings, for `info`. */
+  readonly warnings?: (() => readonly string[]) | undefined;
 }
 
 /** Adds one group of routes. */

@@ -4,6 +4,7 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { type Random, systemRandom } from '../../common/random.ts';
 import { createApp } from './app.ts';
+import type { ApiComponents } from './components.ts';
 import { EventHub } from './events/event-hub.ts';
 import { EventSources } from './events/event-sources.ts';
 import { rejectBrowserRequests } from './http/browser-guard.ts';
@@ -17,6 +18,7 @@ export interface ApiServerComponents extends Pacing {
   readonly node: SwarmNodeApi;
   readonly logger?: Logger;
   readonly random?: Random;
+  readonly warnings?: ApiComponents['warnings'];
 }
 
 export interface ApiServerInit {
@@ -35,10 +37,10 @@ export interface ApiServer extends Startable {
 /** The Docker Engine API of one node, on all the sockets of `init.listen`. */
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
   const { node, logger = silentLogger } = components;
-  const { clock, random = systemRandom, yieldTurn } = components;
+  const { clock, random = systemRandom, yieldTurn, warnings } = components;
   const events = new EventHub();
   const sources = new EventSources({ node, events, clock });
-  const app = createApp({ node, logger, clock, yieldTurn, random, events }, init.extend);
+  const app = createApp({ node, logger, clock, yieldTurn, random, events, warnings }, init.extend);
   const route: RequestListener = (request, response) => app.routing(request, response);
   const listeners = init.listen.map(
     (address) => new Listener(rejectBrowserRequests(route, address), address),

@@ -16,7 +16,12 @@ import { upgradeListener } from './http/upgrade.ts';
 export type ListenAddress =
   | { readonly kind: 'unix'; readonly path: string; readonly gid?: number | undefined }
   /** A Unix socket that listens already, and goes on when this process has ended. */
-  | { readonly kind: 'passed'; readonly fd: number }
+  | {
+      readonly kind: 'passed';
+      readonly fd: number;
+      /** Without it, the socket unit decides the file's group. */
+      readonly group?: { readonly path: string; readonly gid: number };
+    }
   | {
       readonly kind: 'tcp';
       readonly host: string;
@@ -67,6 +72,7 @@ export class Listener implements Startable {
     }
     if (address.kind === 'passed') {
       await this.#listen({ fd: address.fd }, `systemd socket ${address.fd}`);
+      if (address.group) await chown(address.group.path, 0, address.group.gid);
       return;
     }
     // A socket that a killed daemon left behind would be in the way; one that answers is in use.

@@ -117,7 +117,7 @@ export class Membership {
     return this.#record;
   }
 
-  get agent(): Pick<AgentApi, 'neededImages'> | undefined {
+  get agent(): AgentApi | undefined {
     return this.#agent;
   }
 

@@ -1,4 +1,5 @@
-import { join } from 'node:path';
+import { realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { isLoopback } from '../../common/net/loopback.ts';
 import {
@@ -9,6 +10,7 @@ import {
 } from '../../common/net/tls-files.ts';
 import type { ListenAddress } from '../api/index.ts';
 import { joinHostPort, splitHostPort } from '../machine/addresses.ts';
+import type { PassedSocket } from '../supervision/supervision.ts';
 
 const DEFAULT_TLS_PORT = 2376;
 /** As it was between Docker's port and that of first Swarm. */
@@ -24,14 +26,14 @@ export interface ApiFlags extends TlsFlags {
 }
 
 export interface ApiEnvironment {
-  /** File descriptors of the Unix sockets that systemd passed. */
-  readonly passed: readonly number[];
+  readonly passed: readonly PassedSocket[];
   /** The text of /etc/group. */
   readonly groups: string;
 }
 
 /** Its members may use the API, if there is such a group: as Docker's `docker`. */
 const DEFAULT_GROUP = 'swarm';
+const CLUSTER_SOCKET = 'cluster.sock';
 
 /**
  * Where the API is served. Whoever reaches it is root on this machine: other machines need a client
@@ -42,36 +44,84 @@ export function apiAddresses(
   flags: ApiFlags,
   { passed, groups }: ApiEnvironment = { passed: [], groups: '' },
 ): ListenAddress[] {
-  const { host, runDir } = flags;
-  const standard = passed.length > 0 ? 'fd://' : `unix://${join(runDir, 'swarmd.sock')}`;
-  const hosts = host.length > 0 ? host : [standard];
+  const forApi = passed.filter(({ path }) => basename(path) !== CLUSTER_SOCKET);
+  const hosts = flags.host.length > 0 ? flags.host : defaultHosts(flags.runDir, forApi);
   const tls = identityOf(flags, hosts);
   const gid = groupId(flags.group, groups);
-  return hosts.flatMap((text): ListenAddress[] => {
+  const addresses = hosts.flatMap((text): ListenAddress[] => {
     const parsed = parseHost(text);
     if (parsed.kind === 'tcp') return [tcpAddress(text, parsed, tls)];
-    if (parsed.kind === 'unix') return [{ ...parsed, gid }];
-    if (passed.length > 0) return passed.map((fd) => ({ kind: 'passed', fd }));
+    if (parsed.kind === 'unix') return [unixAddress(parsed.path, gid, forApi)];
+    if (forApi.length > 0) return forApi.map((socket) => passedAddress(socket, gid));
     throw invalid(
       'systemd passed no socket for fd://',
       'Start swarmd through a socket unit, or listen on unix:///run/swarm/swarmd.sock.',
     );
   });
+  // Several hosts may name one passed socket, through a link such as /var/run/docker.sock.
+  return addresses.filter(
+    (address) =>
+      address.kind !== 'passed' || address === addresses.find((one) => usesFd(one, address.fd)),
+  );
+}
+
+function usesFd(address: ListenAddress, fd: number): boolean {
+  return address.kind === 'passed' && address.fd === fd;
+}
+
+/** An administrator's socket unit replaces the socket in `runDir`; the package's cannot know `runDir`. */
+function defaultHosts(runDir: string, passed: readonly PassedSocket[]): string[] {
+  const inRunDir = `unix://${join(runDir, 'swarmd.sock')}`;
+  if (passed.length === 0) return [inRunDir];
+  return passed.some(({ isPackaged }) => isPackaged) ? ['fd://', inRunDir] : ['fd://'];
+}
+
+/** Uses the passed socket if systemd already listens on `path`. */
+function unixAddress(
+  path: string,
+  gid: number | undefined,
+  passed: readonly PassedSocket[],
+): ListenAddress {
+  const socket = passed.find((one) => resolved(one.path) === resolved(path));
+  return socket ? passedAddress(socket, gid) : { kind: 'unix', path, gid };
+}
+
+function passedAddress({ fd, isPackaged, path }: PassedSocket, gid = 0): ListenAddress {
+  return { kind: 'passed', fd, ...(isPackaged ? { group: { path, gid } } : {}) };
+}
+
+function resolved(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch {
+    return path;
+  }
 }
 
 /** Where the engines of all nodes are served as one: to those who may use the API of this node. */
 export function clusterAddresses(
   { group, runDir }: ApiFlags,
   api: readonly ListenAddress[],
-  groups: string,
+  { passed, groups }: ApiEnvironment,
 ): ListenAddress[] {
-  const path = join(runDir, 'cluster.sock');
+  const path = join(runDir, CLUSTER_SOCKET);
   const remote = api.flatMap((address) =>
     address.kind === 'tcp' && address.tls
       ? [{ ...address, port: address.port + CLUSTER_PORT_OFFSET }]
       : [],
   );
-  return [{ kind: 'unix', path, gid: groupId(group, groups) }, ...remote];
+  return [unixAddress(path, groupId(group, groups), passed), ...remote];
+}
+
+/** Every path by which the daemon's Unix sockets are configured or bound. */
+export function socketPaths(
+  { host }: ApiFlags,
+  addresses: readonly ListenAddress[],
+  passed: readonly PassedSocket[],
+): string[] {
+  const all = [...host.map(parseHost), ...addresses];
+  const own = all.flatMap((address) => (address.kind === 'unix' ? [address.path] : []));
+  return [...own, ...passed.map(({ path }) => path)];
 }
 
 /** Throws SWM_INVALID_ARGUMENT for what is no address to serve the API on. */

@@ -1,5 +1,13 @@
 import { SwarmError } from '../../common/errors.ts';
-import { isUnixSocket, keepFromChildren } from '../../netdriver/index.ts';
+import { keepFromChildren, unixSocketPath } from '../../netdriver/index.ts';
+
+/** A listening Unix socket that systemd passed. */
+export interface PassedSocket {
+  readonly fd: number;
+  readonly path: string;
+  /** From the package's swarmd.socket, which leaves the socket's group to the daemon. */
+  readonly isPackaged: boolean;
+}
 
 /** How systemd wants to hear of a service that it started, and what it gave to it. */
 export interface Supervision {
@@ -7,12 +15,13 @@ export interface Supervision {
   readonly notifySocket?: string | undefined;
   /** Without a sign of life for so long, the service is taken for dead. */
   readonly watchdogMs?: number | undefined;
-  /** File descriptors of listening Unix sockets. */
-  readonly passed: readonly number[];
+  readonly passed: readonly PassedSocket[];
 }
 
 /** File descriptors are passed from this one on. */
 const FIRST_PASSED = 3;
+/** FileDescriptorName= in the package's swarmd.socket. */
+const PACKAGED_NAME = 'swarm-ts';
 
 /**
  * Takes what systemd says out of the environment: the programs that this one starts would believe that
@@ -30,12 +39,14 @@ export function consumeSupervisionEnv(env: NodeJS.ProcessEnv, pid: number): Supe
   const isWatched = (take('WATCHDOG_PID') ?? own) === own;
   const count = Number(take('LISTEN_FDS') ?? 0);
   const isPassed = take('LISTEN_PID') === own;
-  take('LISTEN_FDNAMES');
-  const passed = Array.from({ length: isPassed ? count : 0 }, (_, i) => FIRST_PASSED + i);
-  for (const fd of passed) {
+  const names = take('LISTEN_FDNAMES')?.split(':') ?? [];
+  const passed = Array.from({ length: isPassed ? count : 0 }, (_, index) => {
+    const fd = FIRST_PASSED + index;
     keepFromChildren(fd);
-    if (!isUnixSocket(fd)) throw notUnix();
-  }
+    const path = unixSocketPath(fd);
+    if (path === undefined) throw notUnix();
+    return { fd, path, isPackaged: names[index] === PACKAGED_NAME };
+  });
   return {
     notifySocket,
     watchdogMs: isWatched && watchdogUs > 0 ? watchdogUs / 1_000 : undefined,

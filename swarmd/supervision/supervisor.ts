@@ -3,6 +3,9 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Supervision } from './supervision.ts';
 
+/** Renewed after a third of it. */
+const STOP_EXTENSION_MS = 30_000;
+
 export interface SupervisorComponents {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly logger: Logger;
@@ -25,6 +28,11 @@ export class Supervisor {
     this.#supervision = supervision;
   }
 
+  /** Whether systemd started the daemon. */
+  get isPresent(): boolean {
+    return Boolean(this.#supervision.notifySocket);
+  }
+
   /** It serves: after its start, and after a reload. */
   ready(): void {
     this.#notify('READY=1');
@@ -38,6 +46,12 @@ export class Supervisor {
 
   stopping(): void {
     this.#notify('STOPPING=1');
+  }
+
+  /** Extends TimeoutStopSec= for as long as the event loop runs: grace periods may be longer. */
+  extendStopTimeout(): void {
+    this.#notify(`EXTEND_TIMEOUT_USEC=${STOP_EXTENSION_MS * 1_000}`);
+    this.#components.clock.setTimer(STOP_EXTENSION_MS / 3, () => this.extendStopTimeout());
   }
 
   /** One sentence, as `systemctl status` shows it. */

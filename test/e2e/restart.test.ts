@@ -3,6 +3,7 @@ import { after, before, test } from 'node:test';
 import type { FaultKind } from '../storm/plan.ts';
 import { runStorm } from '../storm/storm.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { Traffic } from './traffic.ts';
 
 /** Daemons are killed; containers and objects are not. */
 const skip = noLab;
@@ -42,6 +43,8 @@ test('kill -9 of a worker’s daemon: its containers run on, serve, and are adop
   const before = { containers: await containers('worker-1'), pids: await pids('worker-1') };
   assert.ok(before.containers.length > 0);
   const tasksBefore = await tasks();
+  const mount = ['-v', '/run/swarm/swarmd.sock:/var/run/docker.sock'];
+  await lab.swarmctl('worker-1', 'run', '-d', '--name', 'proxy', ...mount, image('whoami'));
   await lab.verb('kill', 'worker-1');
   for (const pid of before.pids) await lab.exec('worker-1', 'kill', '-0', pid);
   await serves('worker-1');
@@ -52,6 +55,16 @@ test('kill -9 of a worker’s daemon: its containers run on, serve, and are adop
     assert.deepEqual(await tasks(), tasksBefore);
   });
   await serves('worker-1');
+});
+
+test('info names a container whose mounted socket is stale, until it restarts', {
+  skip,
+}, async () => {
+  const warnings = () => lab.swarmctl('worker-1', 'info', '--format', '{{json .Warnings}}');
+  await converges(async () => assert.match(await warnings(), /cannot reach the API: proxy\. Run/));
+  await lab.swarmctl('worker-1', 'restart', 'proxy');
+  assert.doesNotMatch(await warnings(), /proxy/);
+  await lab.swarmctl('worker-1', 'rm', '-f', 'proxy');
 });
 
 test('a firewall that is loaded anew closes no published port', { skip }, async () => {
@@ -228,11 +241,24 @@ test('containers that are to run always run again, on every kind of network', {
   await lab.swarmctl('manager', 'network', 'rm', 'open');
 });
 
-test('drain moves tasks away, and a drained node still answers', { skip }, async () => {
-  await lab.swarmctl('manager', 'node', 'update', '--availability', 'drain', 'worker-1');
-  await converges(async () => assert.deepEqual(await containers('worker-1'), []));
+test('swarmd shutdown loses no request, and the node is down at once', { skip }, async () => {
+  assert.notDeepEqual(await containers('worker-1'), []);
+  const traffic = new Traffic(lab, { hosts: ['manager', 'worker-2'], port: 8080 });
+  await lab.exec('worker-1', 'swarmd', 'shutdown');
+  assert.doesNotMatch(await lab.exec('worker-1', 'ps', '-e'), /httpd|containerd$/m);
+  await lab.verb('poweroff', 'worker-1');
+  const status = ['node', 'inspect', '-f', '{{.Status.State}}: {{.Status.Message}}', 'worker-1'];
+  assert.equal(await lab.swarmctl('manager', ...status), 'down: host was shut down');
+  assert.deepEqual((await traffic.stop()).failed, []);
+  await lab.verb('restart', 'worker-1');
   await serves('worker-1');
-  await lab.swarmctl('manager', 'node', 'update', '--availability', 'active', 'worker-1');
+});
+
+test('drain moves tasks away, and a drained node still answers', { skip }, async () => {
+  await lab.swarmctl('manager', 'node', 'update', '--availability', 'drain', 'manager');
+  await converges(async () => assert.deepEqual(await containers('manager'), []));
+  await serves('manager');
+  await lab.swarmctl('manager', 'node', 'update', '--availability', 'active', 'manager');
 });
 
 test('a short storm leaves no difference between the hosts and the store', { skip }, async () => {

@@ -61,7 +61,7 @@ test('a demoted manager loses its open streams and its rights, and stays a node'
   const beat = callUnary(
     client,
     DispatcherService.heartbeat,
-    { sessionId: '', conntrackFull: false },
+    { sessionId: '', conntrackFull: false, shutdown: 0 },
     OPTIONS,
   );
   await assert.rejects(beat, { code: 'SWM_NOT_FOUND', message: `node ${nodeId} not registered` });

@@ -106,7 +106,7 @@ describe('several managers', { concurrency: 3 }, () => {
       const call = callUnary(
         client,
         DispatcherService.heartbeat,
-        { sessionId: 'none', conntrackFull: false },
+        { sessionId: 'none', conntrackFull: false, shutdown: 0 },
         { clock: systemClock, timeoutMs: 20_000 },
       );
       // The dispatcher of the leader knows who calls: the session of this very node is not there.

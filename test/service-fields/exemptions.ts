@@ -32,7 +32,6 @@ export const NOT_IN_CREATE_BODY: Exemptions = {
   'task.logDriver': 'copied to the task by the orchestrator',
   [`${CONTAINER}.secrets`]: 'mounted by worker/agent/container/files.ts',
   [`${CONTAINER}.configs`]: 'mounted by worker/agent/container/files.ts',
-  [`${CONTAINER}.stopGracePeriod`]: 'used by the agent when it stops the container',
   [`${CONTAINER}.isolation`]: 'Windows only',
   [`${CONTAINER}.privileges.credentialSpec`]: 'Windows only',
   [`${CONTAINER}.privileges.selinuxContext.user`]: 'no SELinux support; the manager warns',

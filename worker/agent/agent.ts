@@ -6,7 +6,7 @@ import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
-import type { SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
+import { HostShutdown, type SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
 import type { EngineApi } from '../engine/types.ts';
@@ -60,6 +60,8 @@ export interface AgentInit {
 }
 
 const LEAVE_TIMEOUT_MS = 5_000;
+/** How long a host shutdown waits for the managers, at its start and at its end. */
+const SHUTDOWN_REPORT_TIMEOUT_MS = 3_000;
 /** Within it all nodes get grants of a new key; the ones that they have are good for 12 hours more. */
 const GRANT_RENEWAL_MS = 60 * 60 * 1000;
 /** The same for grants that nobody believes any more. */
@@ -86,6 +88,7 @@ export class Agent implements AgentApi {
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #localFailed = false;
+  #shutdown = HostShutdown.NONE;
   #grantRenewal: Timer | undefined;
   #loop: Promise<void> = Promise.resolve();
 
@@ -145,6 +148,13 @@ export class Agent implements AgentApi {
     if (leave) await this.#worker.removeAll();
     else await this.#worker.stop();
     await this.#components.db.close();
+  }
+
+  async shutDown(others: Promise<unknown>): Promise<void> {
+    // First, so that no replacement is scheduled on this node.
+    await this.#reportShutdown(HostShutdown.STOPPING);
+    await Promise.all([this.#worker.shutDown(), others]);
+    await this.#reportShutdown(HostShutdown.STOPPED);
   }
 
   async ready(signal?: AbortSignal): Promise<void> {
@@ -217,7 +227,7 @@ export class Agent implements AgentApi {
         if (grantKey && this.#worker.liveTasks().some(lacksGrant)) throw new Redescribed();
       },
       reportStatuses: (send, ending) => this.#reporter.run(send, ending),
-      isConntrackFull: this.#init.isConntrackFull,
+      condition: () => this.#condition(),
       beside: [(line, ending) => this.#logs.run(line, ending)],
     };
     const init = { description: this.#description, previousSessionId: this.#sessionId, grantKey };
@@ -298,6 +308,24 @@ export class Agent implements AgentApi {
     if (this.#connection) return Promise.resolve(this.#connection);
     const connected = new Promise<ManagerConnection>((resolve) => this.#waiters.push(resolve));
     return unlessAborted(connected, signal);
+  }
+
+  #condition(): ReturnType<SessionHandlers['condition']> {
+    return { conntrackFull: this.#init.isConntrackFull?.() ?? false, shutdown: this.#shutdown };
+  }
+
+  /** Sends a heartbeat ahead of its time. Later heartbeats repeat it, to a new leader too. */
+  async #reportShutdown(shutdown: HostShutdown): Promise<void> {
+    const { clock, logger } = this.#components;
+    const late = () => new Error('no response');
+    this.#shutdown = shutdown;
+    await within(clock, { ms: SHUTDOWN_REPORT_TIMEOUT_MS, late }, async (signal) => {
+      if (shutdown === HostShutdown.STOPPED) await this.#reporter.flush(signal);
+      const connection = await this.#connected(signal);
+      await connection.heartbeat({ sessionId: this.#sessionId, ...this.#condition() }, signal);
+    }).catch((error: unknown) => {
+      logger.warn({ err: errorMessage(error) }, 'failed to notify the managers of the shutdown');
+    });
   }
 
   async #leave(): Promise<void> {

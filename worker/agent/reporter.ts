@@ -26,6 +26,7 @@ export class Reporter {
   readonly #components: ReporterComponents;
   readonly #pending = new Map<string, TaskStatus>();
   readonly #due = new Trigger();
+  readonly #sent = new Trigger();
   #passing: Timer | undefined;
 
   constructor(components: ReporterComponents) {
@@ -43,6 +44,11 @@ export class Reporter {
   /** The task is gone. */
   drop(taskId: string): void {
     this.#pending.delete(taskId);
+  }
+
+  /** Resolves when the leader has every status. */
+  async flush(signal: AbortSignal): Promise<void> {
+    while (this.#pending.size > 0) await this.#sent.wait(signal);
   }
 
   /** Sends with `send` until aborted; throws what `send` throws once it failed twice in a row. */
@@ -71,6 +77,7 @@ export class Reporter {
         for (const [taskId, status] of batch) {
           if (this.#pending.get(taskId) === status) this.#pending.delete(taskId);
         }
+        this.#sent.fire();
       } catch (error) {
         signal.throwIfAborted();
         if (failed) throw error;

@@ -22,8 +22,8 @@ export interface SessionHandlers {
     send: (updates: readonly TaskStatusUpdate[], signal: AbortSignal) => Promise<void>,
     signal: AbortSignal,
   ) => Promise<never>;
-  /** Asked for each heartbeat. */
-  readonly isConntrackFull?: (() => boolean) | undefined;
+  /** Called for each heartbeat. */
+  readonly condition: () => Omit<HeartbeatRequest, 'sessionId'>;
   /** Whatever else goes on for as long as the session lasts. */
   readonly beside: readonly ((
     connection: ManagerConnection,
@@ -66,7 +66,7 @@ export async function runSession(
       timed({ clock }, 'a status report', sending, (limit) =>
         connection.updateTaskStatus({ sessionId, updates }, limit),
       );
-    const beat = () => ({ sessionId, conntrackFull: handlers.isConntrackFull?.() ?? false });
+    const beat = () => ({ sessionId, ...handlers.condition() });
     parts = [
       follow(messages, handlers.onMessage),
       heartbeats(connection, clock, beat, ended),

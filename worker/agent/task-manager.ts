@@ -28,6 +28,7 @@ export class TaskManager {
   readonly #components: TaskManagerComponents;
   readonly #closing = new AbortController();
   readonly #updated = new Trigger();
+  readonly #entered = new Trigger();
   #task: Task;
   #status: TaskStatus;
   #toldAt = 0;
@@ -60,6 +61,15 @@ export class TaskManager {
       this.#inFlight.abort.abort(new Superseded('superseded by a task update'));
     }
     this.#updated.fire();
+  }
+
+  /** Stops the task without an order from the managers; resolves when it has ended. */
+  async shutDown(): Promise<void> {
+    this.update({ ...this.#task, desiredState: TaskState.SHUTDOWN });
+    const closing = this.#closing.signal;
+    while (this.#status.state <= TaskState.RUNNING && !closing.aborted) {
+      await this.#entered.wait(closing).catch(() => undefined);
+    }
   }
 
   /** Stops leading the task and leaves it as it is. */
@@ -136,6 +146,7 @@ export class TaskManager {
       portStatus: known?.ports ?? this.#status.portStatus,
     };
     this.#components.report(this.#task.id, this.#status);
+    this.#entered.fire();
   }
 
   #fail(error: unknown): void {

@@ -23,6 +23,11 @@ export interface AgentApi {
   start(): Promise<void>;
   /** `leave`: tells the leader and ends all tasks first; otherwise containers go on running. */
   stop(options: { leave: boolean }): Promise<void>;
+  /**
+   * For a host shutdown: stops all tasks, and reports the node down once `others`, the stop of the
+   * standalone containers, has ended too. Needs no manager.
+   */
+  shutDown(others: Promise<unknown>): Promise<void>;
   /** Resolves with the first session. */
   ready(signal?: AbortSignal): Promise<void>;
   readonly session: SessionState | undefined;

@@ -6,6 +6,7 @@ import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { Assigned } from './assigned.ts';
+import { stopTimeoutOf } from './container/create-body.ts';
 import { type Controller, TaskExitError } from './controller.ts';
 import { withHeldGrants } from './grants.ts';
 import { failureState } from './next-step.ts';
@@ -24,6 +25,8 @@ export interface WorkerComponents {
 }
 
 const STOP_MS = 1_000;
+/** How long after its grace period a task that does not end may hold up a host shutdown. */
+const SHUTDOWN_MARGIN_MS = 60_000;
 
 /** Runs exactly the tasks that are assigned to this node, also while no manager can be reached. */
 export class Worker {
@@ -32,6 +35,7 @@ export class Worker {
   readonly #removals = new Map<string, Promise<void>>();
   readonly #listeners = new Set<(task: Task) => void>();
   #sweeping: Promise<void> = Promise.resolve();
+  #isShuttingDown = false;
   readonly assigned = new Assigned();
 
   constructor(components: WorkerComponents) {
@@ -51,6 +55,22 @@ export class Worker {
     await Promise.all([...this.#managers.values()].map((manager) => manager.close()));
     const removals = Promise.all([...this.#removals.values(), this.#sweeping]);
     await endsWithin(this.#components.clock, STOP_MS, removals);
+  }
+
+  /**
+   * For a host shutdown: stops all tasks in parallel and starts no more. Network attachments stay,
+   * so that standalone containers keep their addresses across the reboot.
+   */
+  async shutDown(): Promise<void> {
+    this.#isShuttingDown = true;
+    const { clock } = this.#components;
+    const stops = [...this.#managers.values()].flatMap((manager) => {
+      const runtime = manager.task.spec?.runtime;
+      if (runtime?.$case !== 'container') return [];
+      const timeoutMs = stopTimeoutOf(runtime.container) * 1000 + SHUTDOWN_MARGIN_MS;
+      return [endsWithin(clock, timeoutMs, manager.shutDown())];
+    });
+    await Promise.all(stops);
   }
 
   /** Ends every task and forgets it. */
@@ -114,7 +134,7 @@ export class Worker {
       logger.warn({ taskId: task.id, err: errorMessage(error) }, 'failed to store task');
     });
     if (manager) manager.update(task);
-    else this.#lead(task, task.status ?? TaskStatus.fromPartial({}));
+    else if (!this.#isShuttingDown) this.#lead(task, task.status ?? TaskStatus.fromPartial({}));
     for (const listener of this.#listeners) listener(task);
   }
 

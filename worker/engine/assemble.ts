@@ -138,6 +138,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     dirs: { state: stateDir, run: runDir, containers: containersDir, io: ioDir },
     labels,
     clock: components.clock,
+    logger: components.logger,
     runtime,
     database,
     reserve,

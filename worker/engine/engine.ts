@@ -22,6 +22,7 @@ import type { ContainerEntry } from './container/container.ts';
 import { inspectContainer } from './container/inspect.ts';
 import { shownLinks } from './container/links.ts';
 import { type ProcessTable, processesByPs, processTable } from './container/process-table.ts';
+import { stopForShutdown } from './container/shutdown.ts';
 import { statsSample } from './container/stats.ts';
 import { attach } from './exec/attach.ts';
 import type { Images } from './image/images.ts';
@@ -127,6 +128,11 @@ export class Engine implements EngineApi {
   runtimeInfo(): { containerdVersion: string; runcVersion: string; cgroupDriver: CgroupDriver } {
     const { containerd, runc } = this.runtime.versions;
     return { containerdVersion: containerd, runcVersion: runc, cgroupDriver: this.#cgroupDriver };
+  }
+
+  /** For a host shutdown: refuses further starts, and stops the selected containers in parallel. */
+  shutDown(select: (container: { readonly taskId: string }) => boolean): Promise<void> {
+    return stopForShutdown(this.#parts, select);
   }
 
   /** From the next pull, push or login on. */

@@ -28,11 +28,15 @@ export function sendDatagram(path: string, text: string): void {
   }
 }
 
-/** Whether `fd` is a Unix socket. Throws a KernelError when it is no socket at all. */
-export function isUnixSocket(fd: number): boolean {
+/**
+ * The path of the Unix socket `fd`: '' for an abstract one, undefined for another address family.
+ * Throws a KernelError when it is no socket at all.
+ */
+export function unixSocketPath(fd: number): string | undefined {
   const address = Buffer.alloc(ADDRESS_BYTES);
   syscall('getsockname', fd, address, [address.length]);
-  return address.readUInt16LE() === AF_UNIX;
+  if (address.readUInt16LE() !== AF_UNIX) return undefined;
+  return address.toString('utf8', PATH_AT, address.indexOf(0, PATH_AT));
 }
 
 /** Sets close-on-exec, so that child processes do not inherit `fd`. */

@@ -56,6 +56,7 @@ export const systemRoutes: RouteGroup = (app, components) => {
         ...versionWarnings,
         ...node.netdriver.warnings(),
         ...shortened(node.engine.logWarnings(), 'problems with logs'),
+        ...(components.warnings?.() ?? []),
         ...shortened(conflicts, 'subnets overlap routes of nodes'),
         ...shortened(overLimits, 'stored objects are over a limit'),
       ],

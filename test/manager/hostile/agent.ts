@@ -96,7 +96,7 @@ export class TestAgent {
   }
 
   async #beat(): Promise<boolean> {
-    const request = { sessionId: this.#sessionId, conntrackFull: false };
+    const request = { sessionId: this.#sessionId, conntrackFull: false, shutdown: 0 };
     await callUnary(this.#client, DispatcherService.heartbeat, request, OPTIONS);
     return true;
   }

@@ -96,6 +96,18 @@ test('a task that fails is replaced in its slot after the delay', async () => {
   await sim.stop();
 });
 
+test('a task that a host shutdown stopped is replaced without the restart delay', async () => {
+  const sim = await ClusterSim.start(NODES);
+  sim.behaviours['good'] = { end: { state: TaskState.SHUTDOWN, afterMs: 1_000 } };
+  const restart = { condition: 1, maxAttempts: 1, delay: { seconds: 3_600 } };
+  await sim.create('s', replicated(1, {}, { restart }));
+  for (let round = 0; round < 3; round++) {
+    await sim.until(() => sim.running('s').length === 1, 1_000);
+    await sim.until(() => sim.running('s').length === 0);
+  }
+  await sim.stop();
+});
+
 test('a new leader honours the rest of the delay', async () => {
   const sim = await ClusterSim.start(NODES);
   sim.behaviours['flaky'] = { end: { state: TaskState.FAILED, afterMs: 1_000 } };

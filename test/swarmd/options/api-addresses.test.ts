@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
-import { chmod, writeFile } from 'node:fs/promises';
+import { chmod, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isSwarmError } from '../../../common/errors.ts';
@@ -110,7 +110,10 @@ test('metrics have a default port, and listen everywhere without a host', () => 
 });
 
 test('the sockets that systemd passes are served, unless others are named', () => {
-  const surroundings = { passed: [3, 4], groups: '' };
+  const surroundings = {
+    passed: [3, 4].map((fd) => ({ fd, path: `/${fd}`, isPackaged: false })),
+    groups: '',
+  };
   const addresses = (...host: string[]) =>
     apiAddresses({ host, runDir: '/run/swarm' }, surroundings);
   const passed = [3, 4].map((fd) => ({ kind: 'passed', fd }));
@@ -120,6 +123,28 @@ test('the sockets that systemd passes are served, unless others are named', () =
   assert.deepEqual(addresses('fd://', 'unix:///x.sock'), [...passed, unix]);
   const none = () => apiAddresses({ host: ['fd://'], runDir: '/run/swarm' });
   assert.throws(none, { message: 'systemd passed no socket for fd://' });
+});
+
+test('a passed socket serves the paths that name it, with the configured group', async (t) => {
+  const runDir = await tempDir(t);
+  const [api = '', cluster = '', link = ''] = ['swarmd', 'cluster', 'docker'].map((name) =>
+    join(runDir, `${name}.sock`),
+  );
+  await writeFile(api, '');
+  await symlink('swarmd.sock', link);
+  const passed = [api, cluster].map((path, index) => ({ fd: 3 + index, path, isPackaged: true }));
+  const environment = { passed, groups: 'swarm:x:998:\n' };
+  const served = [{ kind: 'passed', fd: 3, group: { path: api, gid: 998 } }];
+  for (const host of [[], ['fd://'], [`unix://${link}`], [`unix://${api}`, `unix://${link}`]]) {
+    assert.deepEqual(apiAddresses({ host, runDir }, environment), served, host.join());
+  }
+  assert.deepEqual(clusterAddresses({ host: [], runDir, group: '7' }, [], environment), [
+    { kind: 'passed', fd: 4, group: { path: cluster, gid: 7 } },
+  ]);
+  assert.deepEqual(apiAddresses({ host: [], runDir: '/other' }, environment), [
+    ...served,
+    { kind: 'unix', path: '/other/swarmd.sock', gid: 998 },
+  ]);
 });
 
 test('the socket is for the group that is named, or else for swarm where there is one', () => {
@@ -142,7 +167,10 @@ test('the cluster is served to whom the node is, and never without certificates'
   const served = (host: string, tls: Flags) => {
     const flags = { host: [host], runDir: '/run/swarm', group: 'docker', ...tls };
     const groups = 'docker:x:42:\n';
-    return clusterAddresses(flags, apiAddresses(flags, { passed: [], groups }), groups);
+    return clusterAddresses(flags, apiAddresses(flags, { passed: [], groups }), {
+      passed: [],
+      groups,
+    });
   };
   const socket = { kind: 'unix', path: '/run/swarm/cluster.sock', gid: 42 };
   assert.deepEqual(served('tcp://127.0.0.1:2375', {}), [socket]);

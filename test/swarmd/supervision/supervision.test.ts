@@ -14,7 +14,7 @@ function takenBy(fd: number): string {
   const script = `
     import { consumeSupervisionEnv } from './swarmd/supervision/supervision.ts';
     const env = { LISTEN_FDS: '1', LISTEN_PID: String(process.pid) };
-    console.log(JSON.stringify(consumeSupervisionEnv(env, process.pid).passed));
+    console.log(JSON.stringify(consumeSupervisionEnv(env, process.pid).passed.map(({ fd }) => fd)));
   `;
   const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
   const stdio = ['ignore', 'pipe', 'pipe', fd] as const;

@@ -57,6 +57,14 @@ test('the watchdog hears twice in its time, from the start on', () => {
   assert.deepEqual(waits, [15_000, 15_000, 15_000]);
 });
 
+test('the stop timeout is extended again before each extension runs out', () => {
+  const { supervisor, heard, waits, pass } = supervised({ NOTIFY_SOCKET: '/n' });
+  supervisor.extendStopTimeout();
+  pass();
+  assert.deepEqual(heard, Array(2).fill('/n EXTEND_TIMEOUT_USEC=30000000'));
+  assert.deepEqual(waits, [10_000, 10_000]);
+});
+
 test('nobody is told where nobody asked, or where another process is meant', () => {
   const env = { WATCHDOG_USEC: '1000', WATCHDOG_PID: '1', LISTEN_PID: '1', LISTEN_FDS: '2' };
   assert.deepEqual(consumeSupervisionEnv({ ...env }, PID).passed, []);

@@ -24,9 +24,9 @@ export function directConnection(
     async *assignments(request, signal) {
       yield* dispatcher().assignments(caller, request, line(signal));
     },
-    async heartbeat({ sessionId }, signal) {
+    async heartbeat({ sessionId, ...condition }, signal) {
       line(signal);
-      return dispatcher().heartbeat(caller, sessionId);
+      return dispatcher().heartbeat(caller, sessionId, condition);
     },
     async updateTaskStatus({ sessionId, updates }, signal) {
       line(signal);

@@ -1,5 +1,4 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
-import { durationMs } from '../../../common/docker/duration.ts';
 import { pullProgressText } from '../../../common/docker/pull-progress.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
@@ -11,7 +10,7 @@ import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import { type Controller, TaskExitError, TemporaryError } from '../controller.ts';
-import { createBody } from './create-body.ts';
+import { createBody, stopTimeoutOf } from './create-body.ts';
 import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
 import { type Dependencies, injectedFiles } from './files.ts';
@@ -30,8 +29,6 @@ export interface ContainerControllerComponents {
   readonly logger: Logger;
   readonly node: () => TaskNode;
 }
-
-const DEFAULT_GRACE_MS = 10_000;
 
 /** A task that is a container. It is found again by its task id, so a new daemon takes it over. */
 export class ContainerController implements Controller {
@@ -178,9 +175,8 @@ export class ContainerController implements Controller {
       );
     }
     signal.throwIfAborted();
-    const grace = durationMs(this.#spec.stopGracePeriod, DEFAULT_GRACE_MS);
     try {
-      await engine.stopContainer(container.id, { timeout: Math.ceil(grace / 1000) });
+      await engine.stopContainer(container.id, { timeout: stopTimeoutOf(this.#spec) });
     } catch (error) {
       if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw temporary(error);
     }

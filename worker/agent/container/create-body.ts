@@ -1,5 +1,6 @@
-import { durationNs } from '../../../common/docker/duration.ts';
+import { durationMs, durationNs } from '../../../common/docker/duration.ts';
 import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -20,6 +21,14 @@ import { isPredefined } from './endpoints.ts';
 import { mountConfig } from './mounts.ts';
 import { systemLabels } from './task-context.ts';
 
+const DEFAULT_GRACE_MS = 10_000;
+
+/** The task's stop grace period in whole seconds. */
+export function stopTimeoutOf({ stopGracePeriod }: ContainerSpec): number {
+  const seconds = Math.ceil(durationMs(stopGracePeriod, DEFAULT_GRACE_MS) / 1000);
+  return Math.min(seconds, ENGINE_LIMITS.duration.max);
+}
+
 /** What the engine is asked to create for a task: the spec, its placeholders expanded. */
 export function createBody(
   task: Task,
@@ -36,6 +45,8 @@ export function createBody(
     ...(spec.user ? { User: spec.user } : {}),
     ...(spec.dir ? { WorkingDir: spec.dir } : {}),
     ...(spec.stopSignal ? { StopSignal: spec.stopSignal } : {}),
+    // For a host shutdown without an agent: the node is locked, or the daemon is stopped.
+    ...(spec.stopGracePeriod ? { StopTimeout: stopTimeoutOf(spec) } : {}),
     ...(spec.healthcheck ? { Healthcheck: healthcheck(spec.healthcheck) } : {}),
     Tty: spec.tty,
     OpenStdin: spec.openStdin,

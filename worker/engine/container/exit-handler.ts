@@ -58,6 +58,8 @@ export class ExitHandler {
   readonly #parts: ExitHandlerComponents;
   readonly #stopping = new AbortController();
   after: AfterExit | undefined;
+  /** Set for a host shutdown: a container that is due to restart waits for the next boot. */
+  defersRestarts = false;
 
   constructor(components: ExitHandlerComponents) {
     this.#parts = components;
@@ -139,7 +141,7 @@ export class ExitHandler {
     entry.record = record;
     entry.run = undefined;
     await table.note(entry, {
-      restartCount: record.restartCount + (restarts && !atBoot ? 1 : 0),
+      restartCount: record.restartCount + (restarts && !atBoot && !this.defersRestarts ? 1 : 0),
       state: {
         ...record.state,
         status: restarts ? 'restarting' : 'exited',
@@ -196,6 +198,7 @@ export class ExitHandler {
    * dependency, such as the managers of its network, does not count as an attempt.
    */
   startLater(entry: ContainerEntry, ranForMs = 0, maxMs = Infinity): void {
+    if (this.defersRestarts) return;
     entry.restartDelayMs = Math.min(restartDelay(entry.restartDelayMs, ranForMs), maxMs);
     entry.restartTimer = this.#parts.clock.setTimer(entry.restartDelayMs, () => {
       entry.restartTimer = undefined;

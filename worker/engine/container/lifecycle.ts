@@ -119,6 +119,12 @@ export class Lifecycle {
     });
   }
 
+  /** Unlike `stop`, leaves the restart policy in force for the next boot. */
+  async stopForShutdown(entry: ContainerEntry): Promise<void> {
+    entry.cancelRestart();
+    await entry.lock.run(() => this.#terminate(entry, signalNumber(stopSignalOf(entry))));
+  }
+
   restart(entry: ContainerEntry, options: StopOptions = {}): Promise<void> {
     entry.stopAttaching();
     return starting(entry, undefined, async (signal) => {
@@ -194,7 +200,8 @@ export class Lifecycle {
   }
 
   async #start(entry: ContainerEntry, signal: AbortSignal): Promise<void> {
-    const { events, table } = this.#parts;
+    const { events, exits, table } = this.#parts;
+    if (exits.defersRestarts) throw new SwarmError('SWM_UNAVAILABLE', 'the host is shutting down');
     let started: Started;
     try {
       started = await this.#parts.starter.start(entry, signal);
@@ -202,7 +209,7 @@ export class Lifecycle {
       await this.#startFailed(entry, error).finally(() => entry.endLaunch());
       throw error;
     }
-    const run = this.#parts.exits.watch(entry, started);
+    const run = exits.watch(entry, started);
     entry.run = run;
     await table.note(entry, {
       ...this.#sandboxOf(entry),
@@ -259,21 +266,25 @@ export class Lifecycle {
   }
 
   async #stop(entry: ContainerEntry, options: StopOptions): Promise<boolean> {
-    const { clock, events } = this.#parts;
     const number = signalNumber(options.signal || stopSignalOf(entry));
-    const seconds = options.timeout ?? entry.record.config.StopTimeout ?? STOP_TIMEOUT_S;
     await this.#noteStopped(entry);
     entry.cancelRestart();
     if (entry.record.state.status === 'restarting') {
       await this.#markExited(entry);
       return true;
     }
+    return this.#terminate(entry, number, options.timeout);
+  }
+
+  /** Drains, signals, and kills after the timeout. Returns false if the container was not running. */
+  async #terminate(entry: ContainerEntry, number: number, timeout?: number): Promise<boolean> {
+    const { clock, events } = this.#parts;
     const { run } = entry;
     if (!run || !entry.active) return false;
     if (servesTraffic(entry)) await this.#drain(entry);
     await this.#parts.pauses.thaw(entry);
     await this.#signal(entry, number);
-    const grace = seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1000;
+    const grace = gracePeriodMs(entry, timeout);
     if (!(await endsWithin(clock, grace, run.over))) await this.#killAndWait(entry);
     // The container had just exited by itself.
     if (entry.cancelRestart()) await this.#markExited(entry);
@@ -380,6 +391,11 @@ function starting<T>(
   action: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   return entry.starts.run((signal) => entry.lock.run(() => action(signal)), cancel);
+}
+
+export function gracePeriodMs(entry: ContainerEntry, timeout?: number): number {
+  const seconds = timeout ?? entry.record.config.StopTimeout ?? STOP_TIMEOUT_S;
+  return seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1000;
 }
 
 function stopSignalOf(entry: ContainerEntry): string {
