@@ -5,6 +5,14 @@ export const QEMU = 'qemu-system-x86_64';
 const EXIT = /^guest: exit (\d+)/m;
 /** Translated code: what does not fit is translated again. */
 const CODE_MB = 1024;
+export const EMULATION = [
+  '-accel',
+  `tcg,thread=multi,tb-size=${CODE_MB}`,
+  '-cpu',
+  'max',
+  '-smp',
+  '2',
+];
 
 export interface Boot {
   readonly kernel: string;
@@ -38,7 +46,7 @@ function run({ devices = [], onOutput, timeoutMs, ...options }: Boot): Promise<s
   // Nobody attacks it, and protection against that costs twice where all is emulated.
   const parameters = ['console=ttyS0', 'quiet', 'panic=-1', 'mitigations=off', ...variables];
   const child = spawn(QEMU, [
-    ...['-accel', `tcg,thread=multi,tb-size=${CODE_MB}`, '-cpu', 'max', '-smp', '2'],
+    ...EMULATION,
     ...['-m', String(memoryMb), '-kernel', kernel, '-initrd', archive],
     ...['-append', parameters.join(' '), '-nodefaults', '-nographic', '-serial', 'stdio'],
     ...['-no-reboot', ...devices],

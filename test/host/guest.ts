@@ -1,0 +1,128 @@
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { systemClock } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
+import { EMULATION, QEMU } from '../support/guest/boot.ts';
+
+const BUILD = 'test/host/build-image.sh';
+const CACHE = '/var/tmp/swarm-host';
+const TIMEOUT_MS = 1_000_000;
+/** The guest's gateway, which QEMU maps to this machine's loopback. */
+export const GATEWAY = '172.30.2.2';
+
+/** The directory with the guest's disk and kernel, built once for each version of the script. */
+function image(): string {
+  const dir = join(
+    CACHE,
+    createHash('sha256').update(readFileSync(BUILD)).digest('hex').slice(0, 12),
+  );
+  if (existsSync(join(dir, 'disk.img'))) return dir;
+  mkdirSync(dir, { recursive: true });
+  execFileSync(BUILD, [dir], { stdio: ['ignore', 'ignore', 'inherit'] });
+  return dir;
+}
+
+/** A Debian host in QEMU. Its disk keeps changes across reboots, and drops them at the end. */
+export class Guest {
+  readonly #dir = mkdtempSync(join(tmpdir(), 'swarm-host-'));
+  #qemu: ChildProcess | undefined;
+  #port: Socket | undefined;
+  #lines: AsyncIterator<string> | undefined;
+
+  /** `files` appear in /mnt: each is a path on this machine, or the content. */
+  async boot(files: Readonly<Record<string, string | Buffer>>): Promise<void> {
+    const base = image();
+    const [payload, port] = [this.#payload(files), join(this.#dir, 'port')];
+    const server = createServer().listen(port);
+    await once(server, 'listening');
+    this.#qemu = spawn(
+      QEMU,
+      [
+        ...[...EMULATION, '-m', '3072', '-nodefaults', '-nographic'],
+        ...['-kernel', join(base, 'vmlinuz'), '-initrd', join(base, 'initrd.img')],
+        ...[
+          '-append',
+          'root=/dev/vda rw console=ttyS0 net.ifnames=0 mitigations=off systemd.default_timeout_start_sec=600',
+        ],
+        ...['-drive', `file=${base}/disk.img,format=raw,if=virtio,snapshot=on`],
+        ...['-drive', `file=${payload},format=raw,if=virtio,readonly=on`],
+        ...['-nic', `user,model=virtio-net-pci,net=172.30.2.0/24,host=${GATEWAY},ipv6=off`],
+        ...['-device', 'virtio-rng-pci', '-serial', `file:${this.#dir}/console`],
+        ...['-device', 'virtio-serial', '-chardev', `socket,id=test,path=${port}`],
+        ...['-device', 'virtserialport,chardev=test,name=test'],
+      ],
+      { stdio: ['ignore', 'ignore', 'inherit'] },
+    );
+    const [socket] = (await once(server, 'connection')) as [Socket];
+    server.close();
+    this.#port = socket;
+    this.#lines = createInterface(socket)[Symbol.asyncIterator]();
+    await this.#untilReady();
+  }
+
+  /** Runs a script with `sh -e`; resolves with its output, and rejects with that if it fails. */
+  async run(script: string): Promise<string> {
+    this.#send(script);
+    const [status, encoded = ''] = (await this.#nextLine()).split(' ');
+    const output = Buffer.from(encoded, 'base64').toString().trim();
+    if (status !== '0') throw new Error(`exit code ${status} from: ${script}\n${output}`);
+    return output;
+  }
+
+  async reboot(): Promise<void> {
+    this.#send('systemctl reboot');
+    await this.#untilReady();
+  }
+
+  async close(): Promise<void> {
+    this.#port?.destroy();
+    if (this.#qemu?.kill('SIGKILL')) await once(this.#qemu, 'exit');
+    rmSync(this.#dir, { recursive: true });
+  }
+
+  #send(script: string): void {
+    this.#port?.write(`${Buffer.from(script).toString('base64')}\n`);
+  }
+
+  async #untilReady(): Promise<void> {
+    while ((await this.#nextLine()) !== 'ready');
+    await this.run('systemctl is-system-running --wait || true');
+  }
+
+  #nextLine(): Promise<string> {
+    const late = () => {
+      const screen = readFileSync(join(this.#dir, 'console'), 'utf8').slice(-4_000);
+      return new Error(`the guest does not answer; its console ends with:\n${screen}`);
+    };
+    return within(systemClock, { ms: TIMEOUT_MS, late }, async () => {
+      const line = await this.#lines?.next();
+      if (!line || line.done) throw late();
+      return line.value;
+    });
+  }
+
+  #payload(files: Readonly<Record<string, string | Buffer>>): string {
+    const [tree, disk] = [join(this.#dir, 'files'), join(this.#dir, 'files.img')];
+    cpSync('test/host/agent.sh', join(tree, 'agent.sh'));
+    for (const [name, from] of Object.entries(files)) {
+      if (typeof from === 'string') cpSync(from, join(tree, name));
+      else writeFileSync(join(tree, name), from);
+    }
+    execFileSync('mke2fs', ['-q', '-t', 'ext4', '-d', tree, disk, '512M']);
+    return disk;
+  }
+}
