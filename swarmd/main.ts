@@ -34,19 +34,19 @@ setFlagsFromString('--semi-space-growth-factor=1');
 if (Number.parseInt(process.versions.node, 10) < 22)
   setFlagsFromString('--interrupt-budget=540000');
 
-if (process.argv[2] === 'tear-down') {
-  const { runTearDown } = await import('./tear-down.ts');
-  process.exit(await runTearDown(process.argv.toSpliced(2, 1)));
-}
-
-if (process.argv[2] === 'shutdown') {
-  const { runShutdown } = await import('./shutdown.ts');
-  process.exit(await runShutdown(process.argv.toSpliced(2, 1)));
-}
-
 // Prints help, the version or what is wrong with the command line, and ends, before all of the daemon is loaded.
 const { createDaemonCommand } = await import('./options/options.ts');
-createDaemonCommand().parse(process.argv);
+const [action] = createDaemonCommand().parse(process.argv).args;
+
+if (action === 'tear-down') {
+  const { runTearDown } = await import('./tear-down.ts');
+  process.exit(await runTearDown(process.argv));
+}
+
+if (action === 'shutdown') {
+  const { runShutdown } = await import('./shutdown.ts');
+  process.exit(await runShutdown(process.argv));
+}
 
 const { run } = await import('./run.ts');
 await run(process.argv);

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Argument, Command } from 'commander';
 import ipaddr from 'ipaddr.js';
 import { DEFAULT_LOG_DRIVER, LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
 import { VERSION } from '../../common/version.ts';
@@ -224,6 +224,13 @@ export const daemonOptions: readonly DaemonOption[] = [
 export function createDaemonCommand(): Command {
   const command = new Command('swarmd')
     .description('Run a swarm node: manage its containers and swarm membership, and serve the API.')
+    .addArgument(
+      new Argument(
+        '[action]',
+        'instead of running the daemon: shutdown stops all containers and the daemon before a ' +
+          'host shutdown; tear-down removes what a stopped daemon left in the kernel',
+      ).choices(['shutdown', 'tear-down']),
+    )
     .version(VERSION, '--version', 'print the version')
     .option(
       '--config <file>',

@@ -22,12 +22,12 @@ import { type HealthChecks, servesTraffic } from './health.ts';
 import type { Pauses } from './pauses.ts';
 import { isWaiting } from './restart-policy.ts';
 import type { Started, Starter } from './starter.ts';
+import { gracePeriodMs, stopSignalOf } from './stop-settings.ts';
 import type { ContainerTable } from './table.ts';
 
 /** The exit code of a failed start that the program did not cause. */
 const CANNOT_START = 128;
 const SIGKILL = 9;
-const STOP_TIMEOUT_S = 10;
 /** After SIGKILL, only the kernel can delay the exit. */
 const KILL_TIMEOUT_MS = 10_000;
 
@@ -122,6 +122,7 @@ export class Lifecycle {
   /** Unlike `stop`, leaves the restart policy in force for the next boot. */
   async stopForShutdown(entry: ContainerEntry): Promise<void> {
     entry.cancelRestart();
+    entry.starts.cancel(entry.id, 'stopped');
     await entry.lock.run(() => this.#terminate(entry, signalNumber(stopSignalOf(entry))));
   }
 
@@ -391,15 +392,6 @@ function starting<T>(
   action: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   return entry.starts.run((signal) => entry.lock.run(() => action(signal)), cancel);
-}
-
-export function gracePeriodMs(entry: ContainerEntry, timeout?: number): number {
-  const seconds = timeout ?? entry.record.config.StopTimeout ?? STOP_TIMEOUT_S;
-  return seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1000;
-}
-
-function stopSignalOf(entry: ContainerEntry): string {
-  return entry.record.config.StopSignal || 'SIGTERM';
 }
 
 function conflict(message: string): SwarmError {

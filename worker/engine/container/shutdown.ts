@@ -4,8 +4,9 @@ import { errorMessage } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContainerEntry } from './container.ts';
 import type { ExitHandler } from './exit-handler.ts';
-import { gracePeriodMs, type Lifecycle } from './lifecycle.ts';
+import type { Lifecycle } from './lifecycle.ts';
 import type { ContainerRecord } from './record.ts';
+import { gracePeriodMs } from './stop-settings.ts';
 import type { ContainerTable } from './table.ts';
 
 /** What a stop may take beyond its grace period. A start that hangs must not hold up the host. */
