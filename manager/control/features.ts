@@ -28,6 +28,7 @@ export const FEATURES: readonly Feature[] = [
   ...logFeatures('a log driver other than json-file', isNewLogDriver),
   ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
   feature(2, 'nodes', 'service', 'a service with devices', hasDevices),
+  feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -75,6 +76,12 @@ function hasProxyProtocol({ proxyProtocol }: PortConfig): boolean {
 
 function prefersLocal({ preferLocal }: PortConfig): boolean {
   return preferLocal ?? false;
+}
+
+function hasTmpfsOptions({ spec }: Service): boolean {
+  const runtime = spec?.task?.runtime;
+  if (runtime?.$case !== 'container') return false;
+  return runtime.container.mounts.some(({ tmpfsOptions }) => tmpfsOptions?.options);
 }
 
 function hasFixedVip({ spec }: Service): boolean {

@@ -7,6 +7,7 @@ import {
 import { DEVICES_LABEL, deviceSource, devicesIn } from '../../common/docker/devices.ts';
 import { durationMs } from '../../common/docker/duration.ts';
 import { parseSeccompProfile } from '../../common/docker/seccomp-parser.ts';
+import { isTmpfsOption } from '../../common/docker/tmpfs-options.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
@@ -122,7 +123,7 @@ function* mountViolations(mounts: readonly Mount[]): Violations {
   }
 }
 
-function validateMount({ target, source, type }: Mount): void {
+function validateMount({ target, source, tmpfsOptions, type }: Mount): void {
   if (!target.startsWith('/')) {
     throw invalid(`invalid mount target, must be an absolute path: ${target}`);
   }
@@ -131,6 +132,10 @@ function validateMount({ target, source, type }: Mount): void {
   }
   if (type === Mount_MountType.TMPFS && source !== '') {
     throw invalid(`invalid tmpfs mount of ${target}: it takes no source, but got ${source}`);
+  }
+  const unknown = tmpfsOptions?.options.split(',').find((one) => one && !isTmpfsOption(one));
+  if (type === Mount_MountType.TMPFS && unknown) {
+    throw invalid(`invalid tmpfs mount of ${target}: invalid option: ${unknown}`);
   }
   if (type === Mount_MountType.NPIPE || type === Mount_MountType.CLUSTER) {
     const kind = Mount_MountType[type].toLowerCase();

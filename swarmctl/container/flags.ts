@@ -13,6 +13,7 @@ import {
 import { DEVICE_SYNTAX, parseDevice, parseGpus } from '../options/devices.ts';
 
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
+import { parseMount } from '../options/mount.ts';
 import {
   collect,
   collectParsed,
@@ -22,7 +23,6 @@ import {
   parseCpus,
   parseInteger,
 } from '../options/parse.ts';
-import { parseMount } from '../service/attachments.ts';
 import { parseUlimit } from '../service/values.ts';
 import { parseDetachKeys } from './detach-keys.ts';
 

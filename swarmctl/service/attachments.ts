@@ -3,13 +3,7 @@ import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
-import {
-  parseBooleanField,
-  parseBytes,
-  parseFields,
-  parseFileMode,
-  splitPair,
-} from '../options/parse.ts';
+import { parseFields, parseFileMode, splitPair } from '../options/parse.ts';
 
 export interface NetworkFlag {
   readonly Target: string;
@@ -36,44 +30,6 @@ export function parseNetwork(text: string): NetworkFlag {
     ...(aliases.length > 0 ? { Aliases: aliases } : {}),
     ...(Object.keys(options).length > 0 ? { DriverOpts: options } : {}),
   };
-}
-
-/** `--mount type=volume,source=…,target=…,…`. */
-export function parseMount(text: string): Record<string, unknown> {
-  const mount: Record<string, unknown> = { Type: 'volume' };
-  const group = (name: string) => {
-    mount[name] ??= {};
-    return mount[name] as Record<string, unknown>;
-  };
-  for (const [key, value] of parseFields(text)) {
-    if (key === 'type') mount['Type'] = value;
-    else if (key === 'source' || key === 'src') mount['Source'] = value;
-    else if (key === 'target' || key === 'dst' || key === 'destination') mount['Target'] = value;
-    else if (key === 'readonly' || key === 'ro') mount['ReadOnly'] = parseBooleanField(key, value);
-    else if (key === 'consistency') mount['Consistency'] = value;
-    else if (key === 'bind-propagation') group('BindOptions')['Propagation'] = value;
-    else if (key === 'volume-nocopy')
-      group('VolumeOptions')['NoCopy'] = parseBooleanField(key, value);
-    else if (key === 'volume-subpath') group('VolumeOptions')['Subpath'] = value;
-    else if (key === 'volume-label') addPair(group('VolumeOptions'), 'Labels', value);
-    else if (key === 'volume-driver') driverConfig(group('VolumeOptions'))['Name'] = value;
-    else if (key === 'volume-opt') addPair(driverConfig(group('VolumeOptions')), 'Options', value);
-    else if (key === 'tmpfs-size') group('TmpfsOptions')['SizeBytes'] = parseBytes(value);
-    else if (key === 'tmpfs-mode') group('TmpfsOptions')['Mode'] = parseFileMode(value);
-    else throw new InvalidArgumentError(`"${text}": unexpected key '${key}'.`);
-  }
-  if (!mount['Target']) throw new InvalidArgumentError(`"${text}": target is required.`);
-  return mount;
-}
-
-function driverConfig(options: Record<string, unknown>): Record<string, unknown> {
-  options['DriverConfig'] ??= {};
-  return options['DriverConfig'] as Record<string, unknown>;
-}
-
-function addPair(options: Record<string, unknown>, key: string, pair: string): void {
-  const [name, value] = splitPair(pair);
-  options[key] = { ...(options[key] as object | undefined), [name]: value };
 }
 
 export interface FileFlag {

@@ -28,9 +28,11 @@ export function configSamples({ image }: Fixtures): Sample[] {
 
 /** `wrap` puts a field of HostConfig into a body. */
 export function hostSamples(
-  { address }: Fixtures,
+  { image, address }: Fixtures,
   wrap: (fields: Record<string, unknown>) => Record<string, unknown>,
 ): Sample[] {
+  const ImageOptions = { Subpath: '.' };
+  const imageMount = { Type: 'image', Source: image, Target: '/image1000', ImageOptions };
   const fields = {
     ...FALSE('AutoRemove Init OomKillDisable Privileged PublishAllPorts ReadonlyRootfs'),
     Annotations: LABELS,
@@ -99,7 +101,7 @@ export function hostSamples(
     { body: wrap({ Memory: 2 ** 26, MemorySwap: -1 }) },
     { body: wrap({ CgroupParent: '/extremes' }), isInert: true },
     ...SYSCTLS.map((Sysctls) => ({ body: wrap({ Sysctls }) })),
-    ...MOUNTS.map((mount) => ({ body: wrap({ Mounts: [mount] }) })),
+    ...[...MOUNTS, imageMount].map((mount) => ({ body: wrap({ Mounts: [mount] }) })),
   ];
 }
 

@@ -39,7 +39,6 @@ export const NOT_IN_CREATE_BODY: Exemptions = {
   [`${CONTAINER}.privileges.selinuxContext.type`]: 'no SELinux support; the manager warns',
   [`${CONTAINER}.privileges.selinuxContext.level`]: 'no SELinux support; the manager warns',
   [`${CONTAINER}.mounts.consistency`]: 'no meaning on Linux',
-  [`${CONTAINER}.mounts.tmpfsOptions.options`]: 'not implemented by the engine',
   'task.resources.limits.generic': 'generic resources can only be reserved',
 };
 
@@ -56,11 +55,6 @@ export const NOT_IN_CLI: Exemptions = {
   [`${CONTAINER}.configs.runtime`]: 'Windows only',
   [`${CONTAINER}.privileges`]: API_ONLY,
   [`${CONTAINER}.openStdin`]: API_ONLY,
-  [`${CONTAINER}.mounts.bindOptions.nonrecursive`]: API_ONLY,
-  [`${CONTAINER}.mounts.bindOptions.createmountpoint`]: API_ONLY,
-  [`${CONTAINER}.mounts.bindOptions.readonlynonrecursive`]: API_ONLY,
-  [`${CONTAINER}.mounts.bindOptions.readonlyforcerecursive`]: API_ONLY,
-  [`${CONTAINER}.mounts.tmpfsOptions.options`]: API_ONLY,
 };
 
 export const NOT_IN_CLI_CREATE: Exemptions = { 'task.forceUpdate': 'only updates can be forced' };

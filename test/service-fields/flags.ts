@@ -19,9 +19,10 @@ const LISTS = `
   --device /dev/zero --generic-resource gpu=1
   --group g --host db:10.0.0.1 --label k=v --sysctl k=v --ulimit nofile=1:2
   --network name=net,alias=a,driver-opt=k=v --placement-pref spread=node.labels.a
-  --mount type=bind,source=/a,target=/a,readonly,consistency=cached,bind-propagation=shared
+  --mount type=bind,source=/a,target=/a,readonly,consistency=cached,bind-propagation=shared,bind-create-src
+  --mount type=bind,source=/d,target=/d,bind-recursive=disabled,bind-recursive=writable,bind-recursive=readonly
   --mount target=/b,volume-nocopy,volume-subpath=s,volume-label=k=v,volume-driver=local,volume-opt=k=v
-  --mount type=tmpfs,target=/c,tmpfs-size=1k,tmpfs-mode=700
+  --mount type=tmpfs,target=/c,tmpfs-size=1k,tmpfs-mode=700,tmpfs-opt=exec
   --publish name=p,target=53,published=53,protocol=udp,mode=host,ip=10.0.0.5
   --publish target=80,prefer=local,proxy-protocol=v2`;
 

@@ -71,8 +71,8 @@ export interface ContainerState {
 
 /** A mount as decided at creation: what `Mounts` of the inspect answer lists. */
 export interface MountPoint {
-  readonly type: 'bind' | 'volume' | 'tmpfs';
-  /** A volume's name; '' otherwise. */
+  readonly type: 'bind' | 'volume' | 'tmpfs' | 'image';
+  /** A volume's name or an image's reference; '' otherwise. */
   readonly name: string;
   /** On the host; '' for tmpfs. */
   readonly source: string;
@@ -86,6 +86,8 @@ export interface MountPoint {
   readonly tmpfsOptions: string;
   /** Made for this container alone; removed with it. */
   readonly anonymous: boolean;
+  /** For type image: its snapshot's key, and where that is mounted while the container starts. */
+  readonly image?: { readonly id: string; readonly snapshot: string; readonly root: string };
 }
 
 /** A container's place on a network, as GET /containers has it. */

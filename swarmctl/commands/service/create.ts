@@ -3,13 +3,13 @@ import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.
 import { type Context, print } from '../../context.ts';
 import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
+import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import type { PortConfig } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
   parseFile,
-  parseMount,
   parseNetwork,
   resolveFiles,
   resolveNetworks,

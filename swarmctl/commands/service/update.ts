@@ -9,13 +9,13 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
+import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
 import { type PortConfig, type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
   parseFile,
-  parseMount,
   parseNetwork,
   resolveFiles,
   resolveNetworks,

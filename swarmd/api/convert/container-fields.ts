@@ -9,6 +9,7 @@ import {
   mapOf,
   object,
   objects,
+  optionPairs,
   text,
   textLists,
   textMap,
@@ -59,7 +60,7 @@ export const containerFields: Fields<ContainerConfig> = {
 
 const mountType: Field<Mount['Type']> = (json, name) => {
   const type = json.string(name);
-  if (type === 'bind' || type === 'volume' || type === 'tmpfs') return type;
+  if (type === 'bind' || type === 'volume' || type === 'tmpfs' || type === 'image') return type;
   throw badRequest(`invalid mount config for type "${type}": mount type unknown`);
 };
 
@@ -79,10 +80,11 @@ const mountFields: Fields<Mount> = {
     ReadOnlyNonRecursive: flag,
   }),
   Consistency: text,
+  ImageOptions: object({ Subpath: text }),
   ReadOnly: flag,
   Source: text,
   Target: mountTarget,
-  TmpfsOptions: object({ Mode: unsigned(32), SizeBytes: integer }),
+  TmpfsOptions: object({ Mode: unsigned(32), Options: optionPairs, SizeBytes: integer }),
   Type: mountType,
   VolumeOptions: object({
     DriverConfig: object({ Name: text, Options: textMap }),

@@ -31,6 +31,14 @@ export const integers: Field<number[]> = (json, name) => {
   const isRight = Array.isArray(list) && list.every(Number.isSafeInteger);
   return isRight ? (list as number[]) : json.fail(name, 'a list of integers');
 };
+export const optionPairs: Field<string[][]> = (json, name) => {
+  const isPart = (part: unknown) => typeof part === 'string' && part !== '' && !/[,=]/.test(part);
+  const isPair = (pair: unknown) =>
+    Array.isArray(pair) && (pair.length === 1 || pair.length === 2) && pair.every(isPart);
+  const list = json.value(name);
+  const isRight = Array.isArray(list) && list.every(isPair);
+  return isRight ? (list as string[][]) : json.fail(name, 'a list of [name] and [name, value]');
+};
 export const texts: Field<string[]> = (json, name) => json.strings(name);
 export const textLists: Field<string[][]> = (json, name) => {
   const lists = json.value(name);

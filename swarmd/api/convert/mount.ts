@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
 import {
   type BindOptions,
   Mount_MountConsistency as Consistency,
@@ -9,6 +10,7 @@ import {
   type TmpfsOptions,
   type VolumeOptions,
 } from '../../../proto/gen/swarm/specs.ts';
+import { badRequest } from '../http/errors.ts';
 import {
   type Complete,
   driverFromApi,
@@ -22,6 +24,7 @@ import {
   uint32FromApi,
 } from './common.ts';
 import { consistencies, mountTypes, propagations } from './container-words.ts';
+import { optionPairs } from './json-fields.ts';
 
 export function mountToApi(mount: Mount): Api.Mount {
   const consistency = mount.consistency === Consistency.DEFAULT ? undefined : mount.consistency;
@@ -42,6 +45,11 @@ export function mountToApi(mount: Mount): Api.Mount {
 }
 
 export function mountFromApi(json: JsonReader): Complete<Mount> {
+  if (json.string('Type').toLowerCase() === 'image') {
+    throw badRequest(
+      'services cannot have mounts of type image: nodes pull and pin only the image of the service. Copy the files into that image, or use a volume',
+    );
+  }
   const bind = json.object('BindOptions');
   const volume = json.object('VolumeOptions');
   const tmpfs = json.object('TmpfsOptions');
@@ -114,32 +122,16 @@ function tmpfsToApi(tmpfs: TmpfsOptions): Api.Mount['TmpfsOptions'] {
   return {
     ...nonZero('SizeBytes', tmpfs.sizeBytes),
     ...nonZero('Mode', tmpfs.mode),
-    ...nonEmptyList('Options', tmpfs.options === '' ? [] : optionPairs(tmpfs.options)),
+    ...nonEmptyList('Options', tmpfsOptionPairs(tmpfs.options)),
   };
 }
 
 /** The API has [["noexec"],["uid","10"]]; the mount command and our spec have "noexec,uid=10". */
 function tmpfsFromApi(json: JsonReader): Complete<TmpfsOptions> {
-  const pairs = json.value('Options') ?? [];
-  const valid =
-    Array.isArray(pairs) &&
-    pairs.every(
-      (pair) =>
-        Array.isArray(pair) &&
-        (pair.length === 1 || pair.length === 2) &&
-        pair.every((part) => typeof part === 'string' && part !== '' && !/[,=]/.test(part)),
-    );
-  if (!valid) json.fail('Options', 'a list of [name] and [name, value]');
+  const pairs = json.has('Options') ? optionPairs(json, 'Options') : [];
   return {
     sizeBytes: json.integer('SizeBytes'),
     mode: uint32FromApi(json, 'Mode'),
-    options: (pairs as string[][]).map((pair) => pair.join('=')).join(','),
+    options: pairs.map((pair) => pair.join('=')).join(','),
   };
-}
-
-function optionPairs(options: string): string[][] {
-  return options.split(',').map((option) => {
-    const equals = option.indexOf('=');
-    return equals < 0 ? [option] : [option.slice(0, equals), option.slice(equals + 1)];
-  });
 }

@@ -97,6 +97,11 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     await writeFile(join(mountpoint, 'real', 'file'), 'of the volume');
     await symlink('real', join(mountpoint, 'inner'));
     await symlink(join(host, 'sub'), join(mountpoint, 'outer'));
+    const refusesStart = async (body: Partial<ContainerCreateBody>, error: RegExp) => {
+      const id = await create(body);
+      await assert.rejects(engine.startContainer(id), error);
+      await remove(id);
+    };
     const of = (Subpath: string) => ({
       HostConfig: {
         Mounts: [
@@ -105,8 +110,8 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
       },
     });
     await assert.rejects(create(of('../parts')), /must be a relative path within the volume/);
-    await assert.rejects(create(of('outer')), /escapes the base directory/);
-    await assert.rejects(create(of('none')), /subpath none of volume parts does not exist/);
+    await refusesStart(of('outer'), /escapes the base directory/);
+    await refusesStart(of('none'), /cannot access path: .*none does not exist/);
     assert.equal(await output('cat /part/file', of('inner')), 'of the volume');
     assert.equal(await output('cat /part', of('real/file')), 'of the volume');
 
@@ -117,7 +122,7 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     const options = { type: 'none', o: 'bind', device: join(mountpoint, 'outer') };
     await engine.volumes.create({ name: 'view', options });
     const viewed = { HostConfig: { Binds: ['view:/part'] } };
-    await assert.rejects(create(viewed), /failed to mount local volume: .*ENOENT/);
+    await refusesStart(viewed, /failed to mount local volume: .*ENOENT/);
     await engine.volumes.remove('view', false);
 
     const id = await create(of('real'));

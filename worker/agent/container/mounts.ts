@@ -1,4 +1,5 @@
 import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
+import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import {
   type Mount,
@@ -26,9 +27,16 @@ export function mountConfig(mount: Mount, scope: TemplateScope): MountConfig {
 
 function tmpfsOptions({
   mode,
+  options,
   sizeBytes,
 }: NonNullable<Mount['tmpfsOptions']>): MountConfig['TmpfsOptions'] {
-  return { ...(sizeBytes ? { SizeBytes: sizeBytes } : {}), ...(mode ? { Mode: mode } : {}) };
+  // Earlier releases stored any option and ignored it; such a service must keep running.
+  const known = tmpfsOptionPairs(options.split(',').filter(isTmpfsOption).join(','));
+  return {
+    ...(sizeBytes ? { SizeBytes: sizeBytes } : {}),
+    ...(mode ? { Mode: mode } : {}),
+    ...(known.length > 0 ? { Options: known } : {}),
+  };
 }
 
 function engineType(mount: Mount): MountConfig['Type'] {

@@ -18,6 +18,7 @@ import type { EventBus } from '../events.ts';
 import type { FsHelper, RunOptions } from '../fs-helper/fs-helper.ts';
 import { etcFiles } from '../network/etc-files.ts';
 import type { EngineApi } from '../types.ts';
+import { withImagesMounted } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import type { SourceBind } from './bind-sources.ts';
 import { type PathStat, readWhole } from './read.ts';
@@ -180,7 +181,9 @@ export class Archives {
     const remote = isRemote ? `container ${id}` : undefined;
     const placeholders = etc.map(({ destination }) => destination);
     const args = { root, binds, placeholders, readOnly: hostConfig.ReadonlyRootfs ?? false };
-    await fsHelper.run('bindSources', args, { remote, signal });
+    await withImagesMounted(runtime, record.mounts, () =>
+      fsHelper.run('bindSources', args, { remote, signal }),
+    );
     return { root, remote, close: () => undo.unwind() };
   }
 }

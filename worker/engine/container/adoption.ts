@@ -7,6 +7,7 @@ import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { TaskInfo } from '../../runtime/task.ts';
 import type { EngineDatabase } from '../database.ts';
+import { snapshotOwner } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { ContainerEntry } from './container.ts';
 import { type ExitHandler, KILLED_EXIT_CODE } from './exit-handler.ts';
@@ -163,7 +164,7 @@ async function removeStrays(
     await runtime.tasks.undefine(id);
   }
   for (const key of await runtime.snapshots.keys(init.labels)) {
-    if (!table.byId(key)) await runtime.snapshots.remove(key);
+    if (!table.byId(snapshotOwner(key))) await runtime.snapshots.remove(key);
   }
   for (const dir of [init.containersDir, init.ioDir]) {
     for (const id of await readdir(dir).catch(() => [])) {

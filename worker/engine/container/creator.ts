@@ -6,7 +6,6 @@ import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
-import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { parsePlatform, platformText, runsOn } from '../../runtime/image/platform.ts';
 import type { StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
@@ -22,9 +21,9 @@ import type { ContainerLogs } from '../logs/container-logs.ts';
 import { resolveLogConfig } from '../logs/settings.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
-import type { ContainerCreateBody, EngineApi, HostConfig, MountPoint } from '../types.ts';
+import type { ContainerCreateBody, EngineApi, HostConfig } from '../types.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
-import { makeMountPoints, prepareVolumes } from '../volume/mount-points.ts';
+import { makeMountPoints, populateVolumes } from '../volume/mount-points.ts';
 import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
@@ -184,12 +183,11 @@ export class Creator {
     await mkdir(dir, { recursive: true, mode: 0o710 });
     const parent = chainIds(image.config.rootfs.diff_ids).at(-1) ?? '';
     undo.push(() => runtime.snapshots.remove(id));
-    const rootfs = await runtime.snapshots.prepare(id, parent, {
-      now: clock.now(),
-      labels: this.#labels,
-    });
-    const mounts = await makeMountPoints(requests, { ...this.#parts, signal }, undo);
-    await this.#prepareVolumes(wanted, requests, mounts, rootfs);
+    const snapshot = { now: clock.now(), labels: this.#labels };
+    const rootfs = await runtime.snapshots.prepare(id, parent, snapshot);
+    const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
+    const mounts = await makeMountPoints(requests, context, undo);
+    await populateVolumes(requests, mounts, { ...context, rootfs });
     undo.push(() => files.remove(id));
     const injected = await files.write(id, task?.files ?? []);
     return {
@@ -220,24 +218,6 @@ export class Creator {
     const name = Runtime || ociRuntimes.defaultName;
     ociRuntimes.get(name);
     return name === RUNC ? {} : { Runtime: name };
-  }
-
-  /** Mounts volumes that have a device for the duration of the call. */
-  async #prepareVolumes(
-    { id, signal }: Creation,
-    requests: readonly MountRequest[],
-    mounts: readonly MountPoint[],
-    rootfs: readonly Mount[],
-  ): Promise<void> {
-    const { fsHelper, volumes } = this.#parts;
-    const names = mounts.flatMap(({ name, type }) => (type === 'volume' ? [name] : []));
-    await volumes.acquire(names, id, signal);
-    try {
-      const mountDir = join(this.#dir, id, 'mount');
-      await prepareVolumes(requests, mounts, { fsHelper, mountDir, rootfs, signal, volumes });
-    } finally {
-      await volumes.release(names, id);
-    }
   }
 
   #inherited({ VolumesFrom }: HostConfig): MountRequest[] {

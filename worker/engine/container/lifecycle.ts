@@ -13,6 +13,7 @@ import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import { removeImageMounts } from '../volume/image-mounts.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import type { ContainerEntry } from './container.ts';
@@ -359,6 +360,7 @@ export class Lifecycle {
     await Promise.all([
       sandboxes.close(entry).then(() => sandboxes.release(entry)),
       runtime.tasks.undefine(id).then(() => runtime.snapshots.remove(id)),
+      removeImageMounts(runtime, entry.record.mounts),
       files.remove(id),
       rm(join(this.#init.containersDir, id), { recursive: true, force: true }),
       rm(join(this.#init.ioDir, id), { recursive: true, force: true }),

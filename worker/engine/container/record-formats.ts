@@ -17,7 +17,7 @@ const state = is.object<ContainerState>({
 });
 
 const mount = is.object<MountPoint>({
-  type: is.oneOf('bind', 'volume', 'tmpfs'),
+  type: is.oneOf('bind', 'volume', 'tmpfs', 'image'),
   name: is.string,
   source: is.string,
   destination: is.string,
@@ -28,6 +28,13 @@ const mount = is.object<MountPoint>({
   nonRecursive: is.boolean,
   tmpfsOptions: is.string,
   anonymous: is.boolean,
+  image: is.optional(
+    is.object<NonNullable<MountPoint['image']>>({
+      id: is.string,
+      snapshot: is.string,
+      root: is.string,
+    }),
+  ),
 });
 
 const probe = is.object<HealthResult>({

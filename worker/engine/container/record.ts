@@ -75,6 +75,15 @@ export const newState: ContainerState = {
 export const isActive = ({ state }: ContainerRecord): boolean =>
   state.status === 'running' || state.status === 'paused';
 
+/** The ids of the container's own image and of those that it mounts. */
+export const imagesOf = ({
+  imageId,
+  mounts,
+}: Pick<ContainerRecord, 'imageId' | 'mounts'>): string[] => [
+  imageId,
+  ...mounts.flatMap(({ image }) => (image ? [image.id] : [])),
+];
+
 /** The names of the volumes that the container mounts. */
 export const volumesOf = ({ mounts }: ContainerRecord): string[] =>
   mounts.flatMap(({ name, type }) => (type === 'volume' ? [name] : []));

@@ -17,6 +17,7 @@ import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import { HeldSources } from '../volume/held-sources.ts';
+import { withImagesMounted } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { Accounts } from './accounts.ts';
 import { withCdiEdits } from './cdi-edits.ts';
@@ -130,7 +131,9 @@ export class Starter {
       const filesDir = join(this.#init.containersDir, record.id);
       const sources = new HeldSources(this.#parts, { dir: filesDir });
       undo.push(() => sources.release());
-      const mounts = await sources.hold(record.mounts, signal);
+      const mounts = await withImagesMounted(runtime, record.mounts, () =>
+        sources.hold(record.mounts, signal),
+      );
       undo.push(() => sharedMemory.close(record));
       const Env = [...linkVariables(record, recordOf), ...(record.config.Env ?? [])];
       const input = await specInput(

@@ -4,7 +4,7 @@ import type { Logger } from '../../../common/logger.ts';
 import type { EngineDatabase } from '../database.ts';
 import type { ContainerState } from '../types.ts';
 import type { ContainerEntry } from './container.ts';
-import type { ContainerRecord } from './record.ts';
+import { type ContainerRecord, volumesOf } from './record.ts';
 
 /** This node's containers, by ID and by name. Every change is written through to the database. */
 export class ContainerTable {
@@ -31,7 +31,7 @@ export class ContainerTable {
   /** The ids of the containers that mount a volume. */
   usersOfVolume(name: string): string[] {
     return this.all()
-      .filter(({ record }) => record.mounts.some((mount) => mount.name === name))
+      .filter(({ record }) => volumesOf(record).includes(name))
       .map(({ id }) => id);
   }
 

@@ -12,7 +12,7 @@ import { saveArchive } from '../../runtime/image/save.ts';
 import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import type { ContainerRecord } from '../container/record.ts';
+import { type ContainerRecord, imagesOf } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
@@ -339,7 +339,7 @@ export class Images implements ImagesApi {
 
   #users(image: StoredImage): ContainerRecord[] {
     const records = this.#parts.table.all().map(({ record }) => record);
-    return records.filter(({ imageId }) => imageId === image.id);
+    return records.filter((record) => imagesOf(record).includes(image.id));
   }
 
   async #named(image: StoredImage): Promise<NamedImage> {

@@ -2,13 +2,14 @@ import { join } from 'node:path';
 import type { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
-import { unlessMissing } from '../../runtime/held-file.ts';
+import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import { MountFlag } from '../../runtime/libc.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
-import type { RootedFs } from '../../runtime/rooted-fs.ts';
 import { openRootfs, readOnlyMounts } from '../../runtime/rootfs.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { MountPoint } from '../types.ts';
+import { type ImageMountInit, prepareImageMount } from './image-mounts.ts';
 import type { MountRequest } from './mounts.ts';
 import { remoteMountOf } from './source.ts';
 import type { Volumes } from './volumes.ts';
@@ -16,14 +17,15 @@ import type { Volumes } from './volumes.ts';
 /** A volume that is half filled is never filled again, so a cancelled copy gets time to finish. */
 const FILL_GRACE_MS = 5_000;
 
-export interface MountContext {
+export interface MountContext extends ImageMountInit {
+  readonly runtime: Runtime;
   readonly volumes: Volumes;
   readonly fsHelper: FsHelper;
   /** Cancels waits for remote mounts. */
   readonly signal: AbortSignal;
 }
 
-/** Creates the requested volumes, and checks or creates bind source directories. */
+/** Creates the requested volumes, takes snapshots of images, and checks or creates bind sources. */
 export async function makeMountPoints(
   requests: readonly MountRequest[],
   context: MountContext,
@@ -31,7 +33,17 @@ export async function makeMountPoints(
 ): Promise<MountPoint[]> {
   const points: MountPoint[] = [];
   let remotes: RemoteMounts | undefined;
-  for (const request of requests) {
+  for (const [index, request] of requests.entries()) {
+    if (request.type === 'image') {
+      const { source: name, subpath } = request;
+      const image = await prepareImageMount(
+        context.runtime,
+        { ...context, reference: name, index },
+        undo,
+      );
+      points.push(pointOf(request, { name, source: join(image.root, subpath), image }));
+      continue;
+    }
     if (request.type === 'bind') {
       remotes ??= new RemoteMounts();
       await checkBindSource(request, context, remotes);
@@ -43,39 +55,45 @@ export async function makeMountPoints(
 }
 
 /**
- * Checks subpaths and populates volumes: as in Docker, the first container to mount an empty volume
- * or subpath copies the image's content at that path into it. `rootfs` is the container's.
+ * As in Docker, the first container to mount an empty volume or subpath copies the image's content
+ * at that path into it. Other volumes are not touched before the start. `rootfs` is the container's.
  */
-export async function prepareVolumes(
+export async function populateVolumes(
   requests: readonly MountRequest[],
   points: readonly MountPoint[],
-  init: MountContext & { rootfs: readonly Mount[]; mountDir: string },
+  context: MountContext & { rootfs: readonly Mount[] },
 ): Promise<void> {
-  const { fsHelper, mountDir, rootfs, signal, volumes } = init;
-  let remotes: RemoteMounts | undefined;
-  let image: RootedFs | undefined;
+  const wanted = points.filter(({ type }, index) => type === 'volume' && !requests[index]?.noCopy);
+  if (wanted.length === 0) return;
+  const image = openRootfs(readOnlyMounts(context.rootfs), join(context.dir, 'mount'));
   try {
-    for (const [index, point] of points.entries()) {
-      if (point.type !== 'volume') continue;
-      const { noCopy = false, subpath = '' } = requests[index] ?? {};
-      const source = volumes.sourceOf(point);
-      remotes ??= new RemoteMounts();
-      const options = { remote: remoteMountOf(source, remotes), signal };
-      const found = await fsHelper.run('probeSource', source, options);
-      if (!found && subpath) {
-        throw invalidMount(`subpath ${subpath} of volume ${point.name} does not exist`);
-      }
-      if (noCopy || !found?.isDirectory || found.flags & MountFlag.readOnly) continue;
-      const root = image ?? openRootfs(readOnlyMounts(rootfs), mountDir);
-      image = root;
-      const content = unlessMissing(() => root.directory(point.destination));
-      if (!content) continue;
-      const args = { source, from: content.sharedPath };
-      const fill = () => fsHelper.run('fillSource', args, { ...options, graceMs: FILL_GRACE_MS });
-      await volumes.whileFilling(point.name, signal, fill).finally(() => content.close());
+    for (const point of wanted) {
+      const content = unlessMissing(() => image.directory(point.destination));
+      if (content) await populate(point, content, context).finally(() => content.close());
     }
   } finally {
-    image?.close();
+    image.close();
+  }
+}
+
+async function populate(
+  point: MountPoint,
+  content: HeldFile,
+  { containerId, fsHelper, signal, volumes }: MountContext,
+): Promise<void> {
+  await volumes.acquire([point.name], containerId, signal);
+  try {
+    const source = volumes.sourceOf(point);
+    const options = { remote: remoteMountOf(source, new RemoteMounts()), signal };
+    const found = await fsHelper.run('probeSource', source, options);
+    // Another container may still create a missing subpath: the start checks it.
+    if (!found?.isDirectory || found.flags & MountFlag.readOnly) return;
+    const args = { source, from: content.sharedPath };
+    await volumes.whileFilling(point.name, signal, () =>
+      fsHelper.run('fillSource', args, { ...options, graceMs: FILL_GRACE_MS }),
+    );
+  } finally {
+    await volumes.release([point.name], containerId);
   }
 }
 

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -9,7 +10,7 @@ import type { ContainerConfig, HostConfig, MountConfig, MountPoint } from '../ty
 
 /** A requested mount. An anonymous volume gets its name when it is created. */
 export interface MountRequest {
-  readonly type: 'bind' | 'volume' | 'tmpfs';
+  readonly type: MountPoint['type'];
   readonly source: string;
   readonly target: string;
   readonly readOnly: boolean;
@@ -26,7 +27,12 @@ export interface MountRequest {
   readonly tmpfsOptions: string;
 }
 
-const OPTIONS = { bind: 'BindOptions', volume: 'VolumeOptions', tmpfs: 'TmpfsOptions' } as const;
+const OPTIONS = {
+  bind: 'BindOptions',
+  volume: 'VolumeOptions',
+  tmpfs: 'TmpfsOptions',
+  image: 'ImageOptions',
+} as const;
 /** Docker's mode for a shared volume. No SELinux labels are set here. */
 const SHARED = 'z';
 const DEFAULT_TMPFS = 'mode=1777';
@@ -36,10 +42,6 @@ const BIND_WORDS = [
   ...['ro', 'rw', 'z', 'Z', 'nocopy', 'volume-nocopy'],
   ...['consistent', 'cached', 'delegated'],
 ];
-/** The mount(8) options that affect only the tmpfs itself, not other mounts. */
-const TMPFS_FLAG =
-  /^(defaults|ro|rw|a?sync|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime))$/;
-const TMPFS_SETTING = /^(size|mode|uid|gid|nr_inodes|nr_blocks|mpol)=[^\s=]+$/;
 
 /**
  * All mounts of a container: binds, mounts, tmpfs, those `inherited` from other containers, and
@@ -78,15 +80,19 @@ export function shownMounts({ hostConfig, mounts }: ContainerRecord): MountPoint
 
 const cleanPath = (path: string) => posix.normalize(path).replace(/(.)\/$/, '$1');
 
-/** The volumes and binds that `--volumes-from` inherits from another container. */
+/** The mounts that `--volumes-from` inherits from another container. */
 export function inheritedMounts(
   points: readonly MountPoint[],
   init: { readOnly: boolean; mountpointOf: (volume: string) => string },
 ): MountRequest[] {
   return points.flatMap((point) => {
     if (point.type === 'tmpfs') return [];
-    const { destination, name, nonRecursive, propagation, source, type } = point;
+    const { destination, image, name, nonRecursive, propagation, source, type } = point;
     const readOnly = init.readOnly || !point.readWrite;
+    if (image) {
+      const subpath = posix.relative(image.root, source);
+      return [request({ type, source: image.id, target: destination, readOnly, subpath })];
+    }
     const from = type === 'volume' ? name : source;
     const more =
       type === 'bind'
@@ -125,7 +131,7 @@ function fromMount(mount: MountConfig): MountRequest {
     Target: target = '',
     ReadOnly: readOnly = false,
   } = mount;
-  if (!['bind', 'volume', 'tmpfs'].includes(type)) {
+  if (!Object.hasOwn(OPTIONS, type)) {
     throw invalidMount(`mount type unknown: "${type}"`);
   }
   if (!target) throw invalidMount('field Target must not be empty');
@@ -138,8 +144,12 @@ function fromMount(mount: MountConfig): MountRequest {
     if (source) throw invalidMount('field Source must not be specified');
     return request({ ...common, tmpfsOptions: tmpfsOptions(mount) });
   }
+  if (!source && type !== 'volume') throw invalidMount('field Source must not be empty');
+  if (type === 'image') {
+    const subpath = subpathOf(mount.ImageOptions?.Subpath ?? '');
+    return request({ ...common, readOnly: true, propagation: 'rprivate', subpath });
+  }
   if (type === 'bind') {
-    if (!source) throw invalidMount('field Source must not be empty');
     if (!source.startsWith('/')) {
       throw invalid(`invalid mount path: '${source}' mount path must be absolute`);
     }
@@ -175,12 +185,11 @@ function subpathOf(path: string): string {
   if (path === '') return '';
   const clean = posix.normalize(path);
   if (!posix.isAbsolute(clean) && !/^\.\.(\/|$)/.test(clean)) return clean;
-  throw invalidMount(`subpath ${path} must be a relative path within the volume`);
+  throw invalidMount(`subpath must be a relative path within the volume: ${path}`);
 }
 
 function checkedTmpfs(options: string): string {
-  const isKnown = (word: string) => TMPFS_FLAG.test(word) || TMPFS_SETTING.test(word);
-  const unknown = options.split(',').find((word) => word !== '' && !isKnown(word));
+  const unknown = options.split(',').find((word) => word !== '' && !isTmpfsOption(word));
   if (unknown) throw invalid(`invalid tmpfs option ${JSON.stringify(unknown)}`);
   return options;
 }
@@ -189,6 +198,10 @@ function tmpfsOptions({ TmpfsOptions, ReadOnly }: MountConfig): string {
   const words: string[] = [];
   if (TmpfsOptions?.SizeBytes) words.push(`size=${TmpfsOptions.SizeBytes}`);
   words.push(`mode=${(TmpfsOptions?.Mode ?? 0o1777).toString(8)}`);
+  for (const option of (TmpfsOptions?.Options ?? []).map((pair) => pair.join('='))) {
+    if (!isTmpfsOption(option)) throw invalidMount(`invalid option: ${option}`);
+    words.push(option);
+  }
   if (ReadOnly) words.push('ro');
   return words.join(',');
 }

@@ -193,7 +193,8 @@ export class Volumes implements VolumesApi {
     await fill().finally(unlock);
   }
 
-  sourceOf({ source, type }: Pick<MountPoint, 'source' | 'type'>): Source {
+  sourceOf({ image, source, type }: Pick<MountPoint, 'image' | 'source' | 'type'>): Source {
+    if (image) return { path: source, base: image.root, isSubpath: true };
     return { ...this.#locate(source), isSubpath: type === 'volume' };
   }
 

@@ -56,7 +56,7 @@ it('ten containers wait while everything else works, and rm -f ends them', async
   const waiting = [];
   for (const [index, name] of names.entries()) {
     const source = index % 2 ? 'remote' : join(lab.dir, 'link', name);
-    const action = () => create({ Binds: [`${source}:/m`] }, { name });
+    const action = () => create({ Binds: [`${source}:/data`] }, { name });
     waiting.push(
       index < 3 ? await blocked(action, REMOVED) : { ended: assert.rejects(action(), REMOVED) },
     );

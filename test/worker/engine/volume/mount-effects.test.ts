@@ -97,6 +97,49 @@ describe('mounts as a container sees them', { skip: skipReason }, () => {
     }
   });
 
+  it('a tmpfs gets its options', async () => {
+    const of = (Options: string[][]): HostConfig => ({
+      Mounts: [{ Type: 'tmpfs', Target: '/m/t', TmpfsOptions: { Options } }],
+    });
+    assert.deepEqual(await restrictions(of([['exec']])), { t: 'nosuid,nodev' });
+    await assert.rejects(restrictions(of([['rshared']])), /invalid option: rshared/);
+  });
+
+  it('an image is mounted read-only, and stays while a container has it', async () => {
+    const { engine } = lab;
+    const tar = pack();
+    tar.entry({ name: 'dir/file' }, 'mounted\n');
+    tar.entry({ name: 'out', type: 'symlink', linkname: '/' });
+    tar.finalize();
+    await engine.images.import(tar as never, { repo: 'files' });
+    const of = (Subpath: string, Source = 'files'): Partial<ContainerCreateBody> => ({
+      HostConfig: {
+        Mounts: [
+          { Type: 'image', Source, Target: '/all' },
+          { Type: 'image', Source, Target: '/part', ImageOptions: { Subpath } },
+        ],
+      },
+    });
+    await assert.rejects(create('true', of('', 'absent')), { code: 'SWM_INVALID_ARGUMENT' });
+    const escaping = await create('true', of('out'));
+    await assert.rejects(engine.startContainer(escaping), /escapes the base directory/);
+    await engine.remove(escaping, { force: true, volumes: true });
+
+    const id = await create('cat /all/dir/file /part/file; echo >/all/new', of('dir'));
+    assert.equal((await engine.archiveStat(id, '/part/file')).size, 8);
+    await assert.rejects(
+      engine.images.remove('files', { force: false, noprune: false }),
+      /is using/,
+    );
+    await engine.images.remove('files', { force: true, noprune: false });
+    await lab.restartEngine();
+    const output = await outputOf(id);
+    assert.match(output, /mounted\nmounted\n/);
+    assert.match(output, /Read-only file system/);
+    await lab.engine.remove(id, { force: true, volumes: true });
+    await assert.rejects(lab.engine.runtime.snapshots.mounts(`${id}/image-0`));
+  });
+
   it('cp -a gives files to the container’s user', async () => {
     const owners = async (User: string) => {
       const id = await create('/bin/busybox stat -c %u:%g /kept /given', { User });
