@@ -6,7 +6,11 @@ const OUTPUT = 'dist/npm';
 
 rmSync(OUTPUT, { recursive: true, force: true });
 await build({
-  entryPoints: { swarmd: 'swarmd/main.ts', swarmctl: 'swarmctl/main.ts' },
+  entryPoints: {
+    swarmd: 'swarmd/main.ts',
+    swarmctl: 'swarmctl/main.ts',
+    'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+  },
   outdir: OUTPUT,
   outExtension: { '.js': '.mjs' },
   bundle: true,
