@@ -323,3 +323,15 @@ test('a task without a runtime is rejected', async () => {
   assert.equal(world.manager.task('t1').status?.message, 'resolving controller failed');
   await world.agent.stop({ leave: false });
 });
+
+for (const call of ['create', 'start'] as const) {
+  test(`a task that waits for a mount in ${call} can be shut down`, async () => {
+    const world = await AgentWorld.start();
+    world.engine.hangsIn = call;
+    await world.manager.put({ tasks: [task('t1', 'n1')] });
+    await world.reaches('t1', call === 'create' ? TaskState.PREPARING : TaskState.STARTING);
+    await change(world, 't1', { desiredState: TaskState.SHUTDOWN });
+    await world.reaches('t1', TaskState.SHUTDOWN);
+    await world.agent.stop({ leave: false });
+  });
+}

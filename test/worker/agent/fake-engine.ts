@@ -1,3 +1,4 @@
+import { unlessAborted } from '../../../common/async/abort.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type {
   Container,
@@ -44,6 +45,8 @@ export class FakeEngine {
   /** What standalone containers have. */
   attachments: ContainerAttachment[] = [];
   startError: Error | undefined;
+  /** The call that waits for a hung mount until it is cancelled. */
+  hangsIn: 'create' | 'start' | undefined;
   readonly #logs = new Map<string, LogLine[]>();
   readonly #logged = new Set<() => void>();
   readonly #listeners = new Set<(event: EngineEvent) => void>();
@@ -53,8 +56,10 @@ export class FakeEngine {
   api(): EngineApi {
     const partial: Partial<EngineApi> = {
       images: this.#images(),
-      create: async (body, options) => this.#create(body, options),
-      startContainer: async (id) => this.#start(id),
+      create: async (body, options) =>
+        this.hangsIn === 'create' ? hang(options.signal) : this.#create(body, options),
+      startContainer: async (id, signal) =>
+        this.hangsIn === 'start' ? hang(signal) : this.#start(id),
       serves: async () => undefined,
       stopContainer: async (id, options) => this.#stop(id, options?.timeout),
       remove: async (id) => this.#remove(id),
@@ -247,4 +252,8 @@ export class FakeEngine {
     };
     for (const listener of [...this.#listeners]) listener(event);
   }
+}
+
+function hang(signal = new AbortController().signal): Promise<never> {
+  return unlessAborted(new Promise<never>(() => {}), signal);
 }
