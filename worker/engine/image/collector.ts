@@ -8,6 +8,7 @@ import { PRIVATE_LABEL } from '../../runtime/exchange/blob-source.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
 import type { NamedImage } from '../../runtime/image/store.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { imagesOf } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
@@ -76,7 +77,7 @@ export class ImageCollector {
 
   async #check(): Promise<void> {
     const { imageUsage, table } = this.#parts;
-    for (const { record } of table.all()) imageUsage.touch(record.imageId);
+    for (const id of table.all().flatMap(({ record }) => imagesOf(record))) imageUsage.touch(id);
     const policy = this.#policy;
     if (policy?.enabled && (await this.#used()) >= policy.highPercent) {
       await this.#runs.run(() => this.#collect(Math.min(policy.lowPercent, policy.highPercent)));
@@ -100,7 +101,7 @@ export class ImageCollector {
   #candidates(images: readonly NamedImage[]): { image: NamedImage }[] {
     const { clock, imageUsage, table } = this.#parts;
     if (!this.#policy?.enabled || this.#isStopped) return [];
-    const inUse = new Set(table.all().map(({ record }) => record.imageId));
+    const inUse = new Set(table.all().flatMap(({ record }) => imagesOf(record)));
     const facts = images.map((image) => ({
       image,
       hasContainer: inUse.has(image.id),
