@@ -192,3 +192,9 @@ test('a port of a task on the network host is the one that it listens on', () =>
 test('a mount that this node cannot make is refused', () => {
   assert.throws(() => body({ mounts: [{ type: 4, source: 'v', target: '/v' }] }), /type cluster/);
 });
+
+test("a task's container has its stop grace period as the timeout of docker stop", () => {
+  assert.equal(body({ stopGracePeriod: { seconds: 41, nanos: 1 } }).StopTimeout, 42);
+  assert.equal(body({ stopGracePeriod: { seconds: 0 } }).StopTimeout, 0);
+  assert.equal(body({}).StopTimeout, undefined);
+});
