@@ -11,7 +11,6 @@ interface Row {
 const [, boundaries = ''] = readFileSync('docs/security.md', 'utf8').split('## Tested boundaries');
 const lines = boundaries.split('\n');
 const rows = lines
-  .slice(lines.indexOf('## Tested boundaries'))
   .map((line) => line.split('|').map((cell) => cell.trim()))
   .filter(([, who = '', may = '']) => may !== '' && !/^(-+|Subject)$/.test(who))
   .map(([, who = '', , , proof = '']): Row => {
