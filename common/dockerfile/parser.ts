@@ -162,7 +162,10 @@ class Heredocs {
       if (end !== undefined) next = end + 1;
       // Anything else without a terminator is the shell's shift operator, as in `$((1 << 2))`.
       else if (/^[a-z_]\w*$/i.test(name) && attached)
-        throw dockerfileError(line, `unterminated heredoc: no line consists of ${name}`);
+        throw dockerfileError(
+          line,
+          `unterminated heredoc: no line is exactly ${name}, without spaces`,
+        );
     }
     return next;
   }

@@ -92,7 +92,13 @@ export const engineRoutes: Readonly<Record<string, readonly string[]>> = {
     'DELETE /images/{name}',
     'GET /distribution/{name}/json',
   ],
-  building: ['POST /build', 'POST /build/cancel', 'POST /build/prune', 'POST /session'],
+  building: [
+    'POST /build',
+    'POST /build/cancel',
+    'POST /build/prune',
+    'POST /grpc',
+    'POST /session',
+  ],
   plugins: [
     'GET /plugins',
     'POST /plugins/create',

@@ -114,6 +114,16 @@ services:
   assert.deepEqual([await output('shop-a'), await output('shop-b')], ['one', 'two']);
 });
 
+test('a daemon that was killed replaces its buildkitd', { skip }, async () => {
+  const pid = async () => (await lab.exec('manager', 'cat', '/run/swarm/buildkitd.pid')).trim();
+  const old = await pid();
+  await lab.verb('kill', 'manager');
+  await lab.verb('restart', 'manager');
+  await docker('build', '-t', 'later', await context({ Dockerfile: 'FROM app\nRUN touch /later' }));
+  assert.equal(await output('later', 'ls', '/later'), '/later');
+  assert.notEqual(await pid(), old);
+});
+
 test('the cache is counted and pruned, and the images stay whole', { skip }, async () => {
   const caches = async () =>
     lines(await docker('system', 'df', '--format={{.Type}} {{.TotalCount}}')).at(-1);

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer as createHttp2Server } from 'node:http2';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { describe, it } from 'node:test';
 import protobuf from 'protobufjs';
 import { buildkitdConfig } from '../../../worker/engine/buildkit/config.ts';
+import { proxyGrpc } from '../../../worker/engine/buildkit/grpc-proxy.ts';
 import { asClassicWorkers } from '../../../worker/engine/buildkit/messages.ts';
 import {
   MobyExporter,
@@ -114,4 +118,29 @@ http = true
 mirrors = ["cache:5000/hub"]
 `,
   );
+});
+
+it('the proxy forwards repeated metadata, the body and the trailers', async () => {
+  const dial = async (server: Server) => {
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  };
+  const buildkitd = createHttp2Server((request, response) => {
+    const count = request.rawHeaders.filter((name) => name === 'method').length;
+    response.addTrailers({ 'grpc-status': '0', count: `${count}` });
+    request.pipe(response);
+  });
+  const upstream = dial(buildkitd);
+  const proxy = createServer((socket) =>
+    proxyGrpc(socket, { upstream, intercept: () => undefined }),
+  );
+  const client = await dial(proxy);
+  try {
+    const call = client.request({ ':method': 'POST', method: ['a', 'b'] }).end('bytes');
+    const [[trailers], body] = await Promise.all([once(call, 'trailers'), call.toArray()]);
+    assert.deepEqual([trailers.count, body.join('')], ['2', 'bytes']);
+  } finally {
+    for (const session of [client, await upstream]) session.destroy();
+    for (const server of [proxy, buildkitd]) server.close();
+  }
 });

@@ -34,7 +34,8 @@ const PREFIX_BYTES = 5;
 /** Serves gRPC on `client` by forwarding each call, whatever its service, until the connection closes. */
 export function proxyGrpc(client: Duplex, { upstream, intercept }: ProxyInit): void {
   const server = createServer();
-  server.on('stream', async (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+  server.on('stream', async (stream: ServerHttp2Stream, ...rest: unknown[]) => {
+    const headers = distinctHeaders(rest[2] as string[]);
     // A reset by the client also closes the stream, which cancels the forwarded call.
     stream.on('error', () => {});
     const interceptor = intercept(String(headers[':path']));
@@ -47,6 +48,17 @@ export function proxyGrpc(client: Duplex, { upstream, intercept }: ProxyInit): v
   });
   server.on('sessionError', () => client.destroy());
   server.emit('connection', client);
+}
+
+/** Node joins repeated headers with commas, but a session lists its methods in one header each. */
+function distinctHeaders(raw: readonly string[]): IncomingHttpHeaders {
+  const headers = new Map<string, string | string[]>();
+  for (let at = 0; at < raw.length; at += 2) {
+    const [name = '', value = ''] = raw.slice(at, at + 2);
+    const earlier = headers.get(name);
+    headers.set(name, earlier === undefined ? value : [earlier, value].flat());
+  }
+  return Object.fromEntries(headers);
 }
 
 async function forward(
