@@ -30,6 +30,30 @@ export function forwardingFile(stateDir: string): StateFile<ForwardingRecord> {
   return new StateFile(`${stateDir}/forwarding.json`, FORMAT);
 }
 
+/**
+ * For uninstalling: disables the forwarding that the daemon enabled, which would make the host an open
+ * router without our rules. It stays on if a bridge is left, since Docker or libvirt may rely on it by now.
+ */
+export async function restoreForwarding(kernel: Kernel, stateDir: string): Promise<void> {
+  const record = await forwardingFile(stateDir)
+    .load()
+    .catch(() => undefined);
+  if (record?.bootId !== bootIdOf(kernel)) return;
+  const links = kernel.links(HOST);
+  if (links.some(({ kind }) => kind === 'bridge')) return;
+  if (record.ip6) kernel.setSysctls(HOST, { [FORWARDING_SYSCTLS.ip6]: '0' });
+  if (!record.ip) return;
+  kernel.setSysctls(HOST, { [FORWARDING_SYSCTLS.ip]: '0' });
+  for (const { name } of links) {
+    if (record.ip.includes(name))
+      kernel.setSysctls(HOST, { [`net/ipv4/conf/${name}/forwarding`]: '1' });
+  }
+}
+
+function bootIdOf(kernel: Kernel): string {
+  return kernel.sysctl(HOST, 'kernel.random.boot_id') ?? '';
+}
+
 interface Components {
   readonly kernel: Kernel;
   readonly logger: Logger;
@@ -55,7 +79,7 @@ export class IpForwarding {
 
   async start(): Promise<void> {
     const { file, kernel, logger } = this.#components;
-    const bootId = kernel.sysctl(HOST, 'kernel.random.boot_id') ?? '';
+    const bootId = bootIdOf(kernel);
     const stored = await file.loadUnlessDamaged(logger);
     this.#record = stored?.bootId === bootId ? stored : { bootId };
   }

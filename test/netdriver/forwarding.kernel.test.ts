@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { containerNetns } from '../../netdriver/base/names.ts';
 import { forwardingFile } from '../../netdriver/bridge/ip-forwarding.ts';
 import type { NetDriverInit } from '../../netdriver/compose.ts';
+import { clearKernel } from '../../netdriver/drift/leftovers.ts';
 import { eventually } from '../support/eventually.ts';
 import { endpointConfig, sandboxConfig } from './support/builders.ts';
 import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
@@ -114,5 +115,11 @@ describe('a host with two networks', { skip: noRoot }, () => {
     await host.driver.removeSandbox(container.containerId);
     await restart();
     await drops();
+  });
+
+  test('stops forwarding when the package is removed', async () => {
+    await host.driver.stop();
+    await clearKernel(host.kernel, { stateDir: host.stateDir });
+    assert.equal(sh('sysctl -n net.ipv4.ip_forward net.ipv6.conf.all.forwarding'), '0\n0\n');
   });
 });
