@@ -14,7 +14,7 @@ export interface SubnetConfig {
   /** VXLAN network identifier; overlay only. */
   readonly vni?: number;
   /**
-   * The IPv6 subnet of the same endpoints, whose IPv6 addresses derive from their IPv4 ones. On an IPv6-only
+   * The IPv6 subnet of the same endpoints, whose IPv6 addresses by default derive from their IPv4 ones. On an IPv6-only
    * network, `subnet` only numbers them (see `ordinalsOf`) and is never shown.
    */
   readonly ipv6?: Pick<SubnetConfig, 'subnet' | 'gateway' | 'range' | 'reserved'>;
@@ -75,6 +75,10 @@ export interface EndpointConfig extends DeviceSettings {
   readonly network: NetworkConfig;
   /** CIDR. Overlay: allocated by the manager. Bridge: as requested, or empty to allocate one. */
   readonly addresses: readonly string[];
+  /** Bridge only: the IPv6 address, if it is not the one paired with the IPv4 address. */
+  readonly ipv6Address?: string;
+  /** Bridge only: additional link-local addresses (CIDR). */
+  readonly linkLocal?: readonly string[];
   /** Bridge only: on an overlay it derives from the IP address. */
   readonly macAddress?: string;
   /** The endpoint with the highest priority provides the default gateway. Defaults to 0. */

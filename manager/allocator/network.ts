@@ -7,7 +7,7 @@ import {
   parseSubnet,
   type Subnet,
 } from '../../common/net/cidr.ts';
-import { canPairAll, isOrdinal } from '../../common/net/dual-stack.ts';
+import { canPairAll, isOrdinal, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -111,9 +111,13 @@ function checkRanges(configs: readonly IPAMConfig[]): void {
   const ipv6 = configs.filter(({ family }) => family === IPFamily.IPV6);
   for (const [index, own] of configs.filter((config) => !ipv6.includes(config)).entries()) {
     if (rangeOf(own, ipv6[index])) continue;
+    const ipv4 = own.range || own.subnet;
+    const [start = '', prefix] = ipv4.split('/');
+    const paired = pairedIpv6Of(start, { ipv4: own.subnet, ipv6: ipv6[index]?.subnet ?? '' });
     throw invalidRequest(
       `invalid ip-range ${ipv6[index]?.range}: none of its addresses has the same offset in its ` +
-        `subnet as an address of ${own.range || own.subnet}; choose a matching range, or omit it`,
+        `subnet as an address of ${ipv4}, which an overlay requires; ` +
+        `choose a range within ${paired}/${Number(prefix) + 96}, or omit it`,
     );
   }
 }

@@ -36,9 +36,21 @@ export function ipv4For({ subnets }: Subnets, ipv6: string): string | undefined 
   return undefined;
 }
 
+/** An endpoint's IPv4 address or ordinal (CIDR), and its IPv6 address if that is not the paired one. */
+export interface EndpointAddresses {
+  readonly address: string;
+  readonly ipv6Address?: string | undefined;
+}
+
+/** An endpoint's IPv6 address; undefined on an IPv4-only network. */
+export function endpointIpv6(network: Subnets, endpoint: EndpointAddresses): string | undefined {
+  return endpoint.ipv6Address ?? ipv6For(network, ipOf(endpoint.address));
+}
+
 /** An endpoint's interface addresses (CIDR), from its IPv4 address or ordinal. */
-export function addressesOf(network: Subnets, address: string): string[] {
-  const ipv6 = ipv6CidrFor(network, ipOf(address));
+export function addressesOf(network: Subnets, address: string, ipv6Address?: string): string[] {
+  const paired = ipv6CidrFor(network, ipOf(address));
+  const ipv6 = paired && ipv6Address ? `${ipv6Address}/${paired.split('/')[1]}` : paired;
   return [...(isOrdinal(address) ? [] : [address]), ...(ipv6 ? [ipv6] : [])];
 }
 
@@ -64,12 +76,13 @@ export function numberedSubnet(ipv6: NonNullable<SubnetConfig['ipv6']>): SubnetC
     const ordinal = ordinalOf(address, subnet);
     return ordinal ? [[name, ordinal] as const] : [];
   });
+  const start = range && ordinalOf(ipOf(range), subnet);
   return {
     subnet: ordinalsOf(subnet),
     // A gateway beyond the range of ordinals gets one that no endpoint has.
     gateway: ordinalOf(gateway, subnet) ?? '0.0.0.0',
     ipv6: { ...ipv6, gateway: canonicalIpv6(gateway) },
-    ...(range ? { range: `${ordinalOf(ipOf(range), subnet)}/${prefixOf(ordinalsOf(range))}` } : {}),
+    ...(range && start ? { range: `${start}/${prefixOf(ordinalsOf(range))}` } : {}),
     ...(reserved ? { reserved: Object.fromEntries(names) } : {}),
   };
 }

@@ -8,13 +8,7 @@ import {
 import { MTU_OPTION } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import {
-  addressesOf,
-  hasIpv6,
-  ipv4For,
-  ipv6Sysctls,
-  primaryAddressOf,
-} from '../base/dual-stack.ts';
+import { addressesOf, hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { hostVeth } from '../base/names.ts';
@@ -29,9 +23,9 @@ import {
 import type { Repair } from '../reconcile/reconciler.ts';
 import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
 import type { NetworkConfig } from '../types.ts';
+import { allocateAddresses } from './address-allocator.ts';
 import type { HostFirewall } from './host-firewall.ts';
 import { deviceOf, type LocalNetworks } from './local-networks.ts';
-import { nextFreeAddress } from './pools.ts';
 
 const DEFAULT_MTU = 1500;
 
@@ -41,6 +35,9 @@ export interface BridgeEndpointRequest {
   readonly name: string;
   /** An address of the subnet, or '' for the next free one. */
   readonly address: string;
+  /** As in `EndpointConfig`. */
+  readonly ipv6Address?: string | undefined;
+  readonly linkLocal?: readonly string[] | undefined;
   readonly mac: string;
   readonly netns: Netns;
   readonly ifname: string;
@@ -51,6 +48,8 @@ export interface BridgeEndpointRequest {
 export interface BridgeEndpoint {
   /** CIDR. */
   readonly address: string;
+  /** As in `EndpointConfig`. */
+  readonly ipv6Address?: string;
   readonly mac: string;
   /** '' on an internal network, and on one without IPv4. */
   readonly gateway: string;
@@ -174,7 +173,9 @@ export class Bridges {
     network: NetworkConfig,
     request: BridgeEndpointRequest,
   ): Promise<BridgeEndpointRequest> {
-    const endpoint = { ...request, address: this.#choose(network, request.address) };
+    const others = [...(this.#endpoints.get(network.id)?.values() ?? [])];
+    const { address, ipv6Address } = allocateAddresses(network, others, request);
+    const endpoint = { ...request, address, ipv6Address };
     const isFirst = this.#add(network.id, endpoint);
     if (!isFirst) return endpoint;
     try {
@@ -188,46 +189,15 @@ export class Bridges {
   }
 
   async #wire(network: NetworkConfig, endpoint: BridgeEndpointRequest): Promise<void> {
-    const { netns, ifname } = endpoint;
+    const { netns, ifname, linkLocal = [] } = endpoint;
     await this.#kernel.apply(HOST, [pairOp(network, endpoint)]);
-    if (hasIpv6(network)) this.#kernel.setSysctls(netns, ipv6Sysctls(ifname));
+    const needsIpv6 = hasIpv6(network) || linkLocal.some((address) => address.includes(':'));
+    if (needsIpv6) this.#kernel.setSysctls(netns, ipv6Sysctls(ifname));
     const configured = { ...endpointOf(network, endpoint), ifname };
-    await this.#kernel.apply(netns, configureOps(network, configured));
-  }
-
-  #choose(network: NetworkConfig, wanted: string): string {
-    const used = new Set(
-      [...(this.#endpoints.get(network.id)?.values() ?? [])].map((e) => ipOf(e.address)),
-    );
-    for (const { gateway, ipv6, reserved = {} } of network.subnets) {
-      for (const ip of [gateway, ...Object.values(reserved)]) used.add(ipOf(ip));
-      const beside = ipv6 && ipv4For(network, ipv6.gateway);
-      if (beside) used.add(beside);
-    }
-    if (wanted) {
-      const ip = ipOf(wanted);
-      if (!network.subnets.some(({ subnet }) => contains(subnet, ip))) {
-        throw new SwarmError(
-          'SWM_INVALID_ARGUMENT',
-          `no configured subnet or ip-range contain the IP address ${ip}`,
-        );
-      }
-      if (used.has(ip))
-        throw new SwarmError(
-          'SWM_CONFLICT',
-          `Address already in use: ${primaryAddressOf(network, ip)}`,
-        );
-      return ip;
-    }
-    for (const { subnet, range } of network.subnets) {
-      const ip = nextFreeAddress(subnet, used, range);
-      if (ip) return ip;
-    }
-    throw new SwarmError(
-      'SWM_RESOURCE_EXHAUSTED',
-      `no available addresses on network ${network.name}`,
-      { hint: `All ${used.size} addresses are in use; use a larger subnet.` },
-    );
+    await this.#kernel.apply(netns, [
+      ...configureOps(network, configured),
+      ...addressOps(ifname, linkLocal),
+    ]);
   }
 
   #add(networkId: string, endpoint: BridgeEndpointRequest): boolean {
@@ -343,14 +313,16 @@ function pairOp(network: NetworkConfig, endpoint: BridgeEndpointRequest): LinkOp
 /** Inside the container's namespace. */
 export function configureOps(
   network: Pick<NetworkConfig, 'subnets'>,
-  { ifname, address, mac }: Pick<BridgeEndpoint, 'address' | 'mac'> & { ifname: string },
+  { ifname, address, ipv6Address, mac }: Omit<BridgeEndpoint, 'gateway'> & { ifname: string },
 ): LinkOp[] {
   return [
-    ...addressesOf(network, address).map(
-      (one): LinkOp => ({ op: 'add-address', dev: ifname, address: one }),
-    ),
+    ...addressOps(ifname, addressesOf(network, address, ipv6Address)),
     { op: 'set-link', name: ifname, mac, up: true },
   ];
+}
+
+export function addressOps(dev: string, addresses: readonly string[]): LinkOp[] {
+  return addresses.map((address) => ({ op: 'add-address', dev, address }));
 }
 
 /** The ways out of who is on a bridge, for packets of at most `mtu` bytes. */
@@ -370,13 +342,14 @@ export function defaultRouteOps(
 
 function endpointOf(
   network: NetworkConfig,
-  { address, mac }: Pick<BridgeEndpointRequest, 'address' | 'mac'>,
+  { address, ipv6Address, mac }: BridgeEndpointRequest,
 ): BridgeEndpoint {
   const ip = ipOf(address);
   const subnet = network.subnets.find((s) => contains(s.subnet, ip));
   const hasGateway = !network.internal && !isOrdinal(ip);
   return {
     address: `${ip}/${prefixOf(subnet?.subnet ?? '')}`,
+    ...(ipv6Address ? { ipv6Address } : {}),
     mac: mac || macOf(ip),
     gateway: hasGateway ? ipOf(subnet?.gateway ?? '') : '',
   };

@@ -2,10 +2,8 @@ import { SwarmError } from '../../common/errors.ts';
 import { newHexId } from '../../common/ids.ts';
 import {
   canonicalIpv6,
-  canPairAll,
   overlaps as ipv6Overlap,
   isOrdinal,
-  ordinalOf,
   ordinalsOf,
   pairedIpv6Of,
 } from '../../common/net/dual-stack.ts';
@@ -55,16 +53,8 @@ export class SubnetAllocator {
   #ipv6Alone([wanted = {}, ...more]: readonly Partial<SubnetConfig>[]): SubnetConfig[] {
     const subnet = this.#ipv6Subnet(wanted.subnet);
     const ipv4 = ordinalsOf(subnet);
-    if (parseCidr(ipv4).prefix > 30) {
-      const message = `invalid subnet ${subnet}: too small for any endpoint`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
-    }
     const first = pairedIpv6Of(defaultGateway(ipv4), { ipv4, ipv6: subnet });
-    const { gateway = first, range = '' } = wanted;
-    if (range && !ordinalOf(ipOf(range), subnet)) {
-      const message = `invalid ip-range ${range}: it is too far from the start of ${subnet}`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
-    }
+    const { gateway = first } = wanted;
     return [numberedSubnet({ ...wanted, subnet, gateway }), ...more.map(unfit)];
   }
 
@@ -72,6 +62,10 @@ export class SubnetAllocator {
   #ipv6Subnet(wanted: string | undefined): string {
     const [, one, two, three] = /^(..)(....)(....)/.exec(newHexId(this.#components.random)) ?? [];
     const subnet = wanted ?? `fd${one}:${two}:${three}::/64`;
+    if (parseCidr(ordinalsOf(subnet)).prefix > 30) {
+      const message = `invalid subnet ${subnet}: too small for any endpoint`;
+      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    }
     this.#checkFree(subnet, ({ ipv6 }) => ipv6 && ipv6Overlap(ipv6.subnet, subnet));
     return subnet;
   }
@@ -83,18 +77,13 @@ export class SubnetAllocator {
   ): NonNullable<SubnetConfig['ipv6']> {
     const { gateway, range, reserved } = wanted;
     const subnet = this.#ipv6Subnet(wanted.subnet);
-    if (range || reserved) {
-      const message = `cannot set an ip-range or reserved addresses on ${subnet}: set them on ${ipv4} instead`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-        hint: 'The IPv6 address of a container is derived from its IPv4 address.',
-      });
-    }
-    if (!canPairAll({ ipv4, ipv6: subnet })) {
-      const message = `invalid subnet ${subnet}: it has fewer addresses than ${ipv4}`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
-    }
     const first = pairedIpv6Of(defaultGateway(ipv4), { ipv4, ipv6: subnet });
-    return { subnet, gateway: gateway ? canonicalIpv6(gateway) : first };
+    return {
+      subnet,
+      gateway: gateway ? canonicalIpv6(gateway) : first,
+      ...(range ? { range } : {}),
+      ...(reserved ? { reserved } : {}),
+    };
   }
 
   /** Fills in what the user left open and refuses what cannot be. */

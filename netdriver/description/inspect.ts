@@ -1,6 +1,5 @@
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { ipv6CidrFor, primaryAddressOf } from '../base/dual-stack.ts';
-import { ipOf } from '../base/ipv4.ts';
+import { addressesOf, type EndpointAddresses, primaryAddressOf } from '../base/dual-stack.ts';
 import { INGRESS_SANDBOX_KEY } from '../base/names.ts';
 import { balancerName } from '../overlay/balancer-endpoint.ts';
 import type { Overlay } from '../overlay/overlay.ts';
@@ -49,7 +48,7 @@ function containersOn(
       name: sandbox.config.containerName,
       endpointId: endpoint.config.endpointId,
       macAddress: endpoint.mac,
-      ...addressesIn(network, endpoint.address),
+      ...addressesIn(network, endpoint),
     };
   }
   return result;
@@ -60,15 +59,16 @@ function balancerView({ network, balancer }: Overlay): Record<string, ContainerV
   const { id, mac, address } = balancer.endpoint;
   const key = network.ingress ? INGRESS_SANDBOX_KEY : `lb-${network.name}`;
   const name = balancerName(network);
-  const addresses = addressesIn(network, address);
+  const addresses = addressesIn(network, { address });
   return { [key]: { name, endpointId: id, macAddress: mac, ...addresses } };
 }
 
 function addressesIn(
   network: NetworkConfig,
-  address: string,
+  { address, ipv6Address: unpaired }: EndpointAddresses,
 ): Pick<ContainerView, 'ipv4Address' | 'ipv6Address'> {
-  const ipv6Address = ipv6CidrFor(network, ipOf(address)) ?? '';
+  const ipv6Address =
+    addressesOf(network, address, unpaired).find((one) => one.includes(':')) ?? '';
   return { ipv4Address: isOrdinal(address) ? '' : address, ipv6Address };
 }
 

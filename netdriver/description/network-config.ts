@@ -59,8 +59,8 @@ export function driverOf(network: Network): NetworkDriverName {
 }
 
 /**
- * An endpoint without its IPv6 address, which follows from the other one. On a bridge that may be all that
- * was asked for: then it says which IPv4 address is meant. Throws SWM_INVALID_ARGUMENT.
+ * Leaves only the IPv4 address or ordinal in an endpoint's `addresses`. On an overlay the IPv6 address
+ * derives from it; on a bridge it moves to `ipv6Address`. Throws SWM_INVALID_ARGUMENT.
  */
 export function ipv4Only(endpoint: EndpointConfig): EndpointConfig {
   const { network, addresses } = endpoint;
@@ -73,13 +73,10 @@ export function ipv4Only(endpoint: EndpointConfig): EndpointConfig {
   }
   // Managers see to it that the two belong together.
   if (!ipv6 || (ipv4[0] && network.driver === 'overlay')) return own;
-  const meant = numberOf({ subnets }, [ipv6]);
-  const [asked = meant ?? ''] = ipv4;
-  if (meant && ipOf(asked) === ipOf(meant)) return { ...own, addresses: [meant] };
-  const reason = meant
-    ? `is paired with ${ipOf(meant)}, not with ${ipOf(asked)}`
-    : 'is outside the assignable range';
-  throw invalid(`${ipv6} on network ${network.name} ${reason}`);
+  if (network.driver === 'bridge') return { ...own, ipv6Address: ipOf(ipv6) };
+  const ordinal = numberOf({ subnets }, [ipv6]);
+  if (ordinal) return { ...own, addresses: [ordinal] };
+  throw invalid(`${ipv6} on network ${network.name} is outside the assignable range`);
 }
 
 function invalid(message: string): SwarmError {

@@ -1,6 +1,6 @@
 import { encryptionOf, MTU_OPTION } from '../../common/docker/network-options.ts';
 import { outerMtu, overlayMtu } from '../../common/net/overlay-mtu.ts';
-import { ipv4For, ipv6For } from '../base/dual-stack.ts';
+import { endpointIpv6, ipv4For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { overlayNetns } from '../base/names.ts';
 import type { Kernel, LinkOp } from '../kernel/types.ts';
@@ -11,7 +11,7 @@ import { outerPort } from '../overlay/plan.ts';
 import { describeDrift } from '../reconcile/describe-drift.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
-import type { Sandbox, SandboxEndpoint } from '../sandbox/sandbox.ts';
+import { ownAddresses, type Sandbox, type SandboxEndpoint } from '../sandbox/sandbox.ts';
 import type { NetworkConfig } from '../types.ts';
 import { sourceTo } from './connect.ts';
 import type { Candidate, Destination, TracedNetwork, TracedProtocol } from './types.ts';
@@ -93,9 +93,7 @@ export function entryOf(
   for (const sandbox of components.sandboxes()) {
     const { ports, egress } = sandbox;
     if (!egress) continue;
-    const inside = address.includes(':')
-      ? ipv6For(egress, ipOf(egress.address))
-      : ipOf(egress.address);
+    const inside = address.includes(':') ? endpointIpv6(egress, egress) : ipOf(egress.address);
     for (const { containerPort, hostIp } of ports.filter(
       (p) => p.hostPort === port && p.protocol === protocol,
     )) {
@@ -205,8 +203,8 @@ function ipv4Of(network: NetworkConfig, address: string): string {
   return address.includes(':') ? (ipv4For(network, address) ?? '') : address;
 }
 
-function hasAddress({ address, config }: SandboxEndpoint, wanted: string): boolean {
-  return ipOf(address) === ipv4Of(config.network, wanted);
+function hasAddress(endpoint: SandboxEndpoint, wanted: string): boolean {
+  return ownAddresses(endpoint).some((address) => ipOf(address) === wanted);
 }
 
 const isBridge = ({ config }: SandboxEndpoint): boolean => config.network.driver === 'bridge';

@@ -2,7 +2,6 @@ import { promises as dns } from 'node:dns';
 import packet, { type Question } from 'dns-packet';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { type Random, randomInt } from '../../common/random.ts';
-import { ipv6For, primaryAddressOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { isContainerBridge, isOurNetns } from '../base/names.ts';
 import { WATCH_TABLES, WATCHED_PORTS } from '../kernel/nftables/packet-watch.ts';
@@ -14,9 +13,8 @@ import type { Forwarder } from '../resolver/forwarder.ts';
 import type { HostResolvConf } from '../resolver/host-resolv-conf.ts';
 import { isLoopback, RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import type { NameDirectory } from '../sandbox/name-directory.ts';
-import type { Sandbox } from '../sandbox/sandbox.ts';
+import { ownAddresses, type Sandbox, type SandboxEndpoint } from '../sandbox/sandbox.ts';
 import type { Wiring } from '../sandbox/wiring.ts';
-import type { NetworkConfig } from '../types.ts';
 import { attemptConnection, Marks } from './attempts.ts';
 import { type DestinationComponents, destinationOf, entryOf } from './destinations.ts';
 import { suspects } from './drop-suspects.ts';
@@ -78,13 +76,7 @@ export class Tracer implements TracerApi {
     const gone = endpoints.filter(({ ifname }) => ifname && !kernel.hasLink(netns, ifname));
     return {
       netns,
-      endpoints: endpoints.map(({ address, config: { network } }) => ({
-        networkId: network.id,
-        network: network.name,
-        driver: network.driver,
-        address: primaryAddressOf(network, ipOf(address)),
-        ...ipv6Of(network, ipOf(address)),
-      })),
+      endpoints: endpoints.map(tracedEndpoint),
       listeners: kernel.listeners(netns).filter(({ address }) => address !== RESOLVER_ADDRESS),
       ports,
       damage: [
@@ -233,9 +225,11 @@ export class Tracer implements TracerApi {
   }
 }
 
-function ipv6Of(network: NetworkConfig, ipv4: string): { ipv6?: string } {
-  const ipv6 = ipv4 && ipv6For(network, ipv4);
-  return ipv6 ? { ipv6 } : {};
+function tracedEndpoint(endpoint: SandboxEndpoint): InterfaceState['endpoints'][number] {
+  const { driver, id: networkId, name: network } = endpoint.config.network;
+  const addresses = ownAddresses(endpoint).map(ipOf);
+  const ipv6 = addresses.find((address) => address.includes(':'));
+  return { networkId, network, driver, address: addresses[0] ?? '', ...(ipv6 ? { ipv6 } : {}) };
 }
 
 /** Others can reach neither the host's loopback nor what counts on one link alone. */

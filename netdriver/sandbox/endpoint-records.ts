@@ -1,7 +1,7 @@
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
-import { hasIpv6, numberOf } from '../base/dual-stack.ts';
+import { type EndpointAddresses, hasIpv6, numberOf } from '../base/dual-stack.ts';
 import type { LocalEndpoint } from '../overlay/plan.ts';
-import type { SandboxState } from '../types.ts';
+import type { EndpointConfig, SandboxState } from '../types.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 
 /** The row that tells other nodes of an endpoint on an overlay. */
@@ -29,6 +29,14 @@ export function overlayEndpoint(
   return { id, address, mac, grant, netns, ifname, containerName, speaksForOthers };
 }
 
+/** Records an unpaired IPv6 address with its IPv4 address or ordinal, which `endpointsOf` could not derive. */
+export function withAllocation(
+  { ipv6Address: _, ...config }: EndpointConfig,
+  { address, ipv6Address }: EndpointAddresses,
+): EndpointConfig {
+  return ipv6Address ? { ...config, addresses: [address], ipv6Address } : config;
+}
+
 /** The endpoints of a previous run, as it wired them. */
 export function endpointsOf(
   state: SandboxState,
@@ -41,6 +49,11 @@ export function endpointsOf(
     // `leaveSwarm` removes the overlay devices of standalone containers; their stored state still has them.
     const isStandalone = config.network.driver === 'overlay' && !config.service;
     if (isStandalone && !state.config.configuresNetwork && !hasLink(ifname)) return [];
+    const {
+      addresses: [own = ''],
+      ipv6Address,
+    } = config;
+    if (ipv6Address) return [{ config, ifname, mac, gateway, address: own, ipv6Address }];
     const address = numberOf(config.network, info.addresses) ?? '';
     return [{ config, ifname, mac, gateway, address }];
   });

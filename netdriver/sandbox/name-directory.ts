@@ -1,13 +1,9 @@
-import { ipv4For, ipv6For } from '../base/dual-stack.ts';
+import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
+import { endpointIpv6, ipv4For, ipv6For } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
-import {
-  buildNameTable,
-  linkTable,
-  type NamedEndpoint,
-  type NameTable,
-} from '../resolver/name-table.ts';
+import { buildNameTable, linkTable, type NameTable } from '../resolver/name-table.ts';
 import { namedEndpoints } from '../resolver/named-endpoints.ts';
 import type { NetworkConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
@@ -56,28 +52,35 @@ export class NameDirectory {
   #table(network: NetworkConfig): NameTable {
     const known = this.#tables.get(network.id);
     if (known) return known;
-    const endpoints =
-      network.driver === 'overlay' ? this.#overlayEndpoints(network.id) : this.#local(network.id);
-    const table = buildNameTable(network.name, endpoints, {
-      ipv6Of: (ip) => ipv6For(network, ip),
-      ipv4Of: (ip) => ipv4For(network, ip),
-    });
+    const table =
+      network.driver === 'overlay' ? this.#overlayTable(network) : this.#localTable(network);
     this.#tables.set(network.id, table);
     return table;
   }
 
-  #overlayEndpoints(networkId: string): NamedEndpoint[] {
+  #overlayTable(network: NetworkConfig): NameTable {
     const { records, ingressId } = this.#components;
     const ingress = ingressId();
     const ingressRows: EndpointEntry[] = ingress ? records.endpoints(ingress) : [];
-    return namedEndpoints(records.endpoints(networkId), ingressRows);
+    const endpoints = namedEndpoints(records.endpoints(network.id), ingressRows);
+    return buildNameTable(network.name, endpoints, {
+      ipv6Of: (ip) => ipv6For(network, ip),
+      ipv4Of: (ip) => ipv4For(network, ip),
+    });
   }
 
-  #local(networkId: string): NamedEndpoint[] {
-    return [...this.#components.sandboxes()].flatMap((sandbox) => {
-      const endpoint = sandbox.endpoints.get(networkId);
+  #localTable(network: NetworkConfig): NameTable {
+    const endpoints = [...this.#components.sandboxes()].flatMap((sandbox) => {
+      const endpoint = sandbox.endpoints.get(network.id);
       if (!endpoint?.address) return [];
-      return [{ ip: ipOf(endpoint.address), names: sandbox.dnsNames(endpoint.config) }];
+      const ipv6 = endpointIpv6(network, endpoint);
+      return [{ ip: ipOf(endpoint.address), ipv6, names: sandbox.dnsNames(endpoint.config) }];
+    });
+    const ipv6ByIpv4 = new Map(endpoints.map(({ ip, ipv6 }) => [ip, ipv6]));
+    const ipv4ByIpv6 = new Map(endpoints.map(({ ip, ipv6 }) => [ipv6, ip]));
+    return buildNameTable(network.name, endpoints, {
+      ipv6Of: (ip) => ipv6ByIpv4.get(ip),
+      ipv4Of: (ip) => ipv4ByIpv6.get(canonicalIpv6(ip)),
     });
   }
 }

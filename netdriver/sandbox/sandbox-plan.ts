@@ -1,7 +1,12 @@
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
-import { configureOps as bridgeOps, defaultRouteOps, mtuOf } from '../bridge/bridges.ts';
+import {
+  addressOps,
+  configureOps as bridgeOps,
+  defaultRouteOps,
+  mtuOf,
+} from '../bridge/bridges.ts';
 import type { LinkOp } from '../kernel/types.ts';
 import { configureOps as overlayOps } from '../overlay/plan.ts';
 import type { NamespacePlan } from '../reconcile/restore.ts';
@@ -27,7 +32,9 @@ export function sandboxPlan(
           network.driver === 'bridge' ? [bridgeOps, mtuOf] : [overlayOps, overlayMtu];
         // First: a device for small packets takes no address of IPv6.
         const size = { op: 'set-link', name: endpoint.ifname, mtu: sizeOf(network) } as const;
-        return [size, ...opsOf(network, endpoint)];
+        // The namespace state omits IPv6 link-local addresses, so they cannot be reconciled.
+        const linkLocal = (endpoint.config.linkLocal ?? []).filter((one) => !one.includes(':'));
+        return [size, ...opsOf(network, endpoint), ...addressOps(endpoint.ifname, linkLocal)];
       }),
       ...(egress && isThere(egress.ifname)
         ? [
@@ -71,9 +78,9 @@ export function wantedEgress(sandbox: Sandbox): DefaultGateway | 'gateway' | und
     bridges.find(({ address }) => !isOrdinal(address)) ?? (overlay ? undefined : bridges[0]);
   if (overlay && (!bridge || priorityOf(overlay) > priorityOf(bridge))) return 'gateway';
   if (!bridge) return undefined;
-  const { config, ifname, address, mac, gateway } = bridge;
+  const { config, ...device } = bridge;
   const { id: networkId, subnets } = config.network;
-  const egress = { networkId, ifname, address, mac, gateway, subnets };
+  const egress = { networkId, ...device, subnets };
   const beside = hasIpv6(egress) ? undefined : bridges.find((one) => hasIpv6(one.config.network));
   if (!beside) return egress;
   const { config: other, ...ipv6 } = beside;

@@ -1,5 +1,5 @@
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
-import { ipv6For } from '../base/dual-stack.ts';
+import { endpointIpv6, ipv6For } from '../base/dual-stack.ts';
 import { contains, ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
 import {
@@ -51,7 +51,7 @@ export function sandboxRulesets({
   const ipv6Addresses = {
     ip: ipv6For(network, ip) ?? '',
     subnet: ipv6.subnet,
-    outside: (egress && ipv6For(egress, outside)) ?? '',
+    outside: (egress && endpointIpv6(egress, egress)) ?? '',
   };
   return [table, sandboxRuleset({ ingress: { ...common, ...ipv6Addresses } }, 'ip6')];
 }

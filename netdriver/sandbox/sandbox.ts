@@ -30,6 +30,8 @@ export interface SandboxEndpoint {
   readonly ifname: string;
   /** CIDR, '' without a device. */
   readonly address: string;
+  /** As in `EndpointConfig`. */
+  readonly ipv6Address?: string;
   readonly mac: string;
   readonly gateway: string;
 }
@@ -41,6 +43,7 @@ export interface DefaultGateway {
   readonly ifname: string;
   /** CIDR. */
   readonly address: string;
+  readonly ipv6Address?: string;
   readonly mac: string;
   readonly gateway: string;
   /** Of that network or bridge. */
@@ -48,7 +51,7 @@ export interface DefaultGateway {
   /** Of the gateway bridge; a network's is that of its endpoint. */
   readonly mtu?: number;
   /** Another bridge, by which IPv6 leaves where this one has none. */
-  readonly ipv6?: Pick<DefaultGateway, 'ifname' | 'address' | 'subnets'>;
+  readonly ipv6?: Pick<DefaultGateway, 'ifname' | 'address' | 'ipv6Address' | 'subnets'>;
 }
 
 /** One container's place in the network: what is wired, and nothing that wires. */
@@ -189,8 +192,8 @@ function ipv6GatewayOf({ config: { network } }: SandboxEndpoint): Partial<Endpoi
 }
 
 /** CIDR. */
-function ownAddresses({ address, config }: SandboxEndpoint): string[] {
-  return address ? addressesOf(config.network, address) : [];
+export function ownAddresses({ address, config, ipv6Address }: SandboxEndpoint): string[] {
+  return address ? addressesOf(config.network, address, ipv6Address) : [];
 }
 
 /**

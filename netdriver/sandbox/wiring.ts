@@ -2,7 +2,7 @@ import { allOf, type UndoStack, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
+import { endpointIpv6, ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import type { Bridges } from '../bridge/bridges.ts';
@@ -21,10 +21,10 @@ import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import type { EndpointConfig } from '../types.ts';
 import { clientRouteOps, clientRoutesIn } from './client-routes.ts';
 import { freeIfname, refuseUnknownSysctls, setUpDevice } from './devices.ts';
-import { overlayEndpoint } from './endpoint-records.ts';
+import { overlayEndpoint, withAllocation } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
-import type { DefaultGateway, Sandbox, SandboxEndpoint } from './sandbox.ts';
+import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 import { defaultRoutes, ingressSysctls, sandboxPlan, wantedEgress } from './sandbox-plan.ts';
 import { sandboxRulesets } from './sandbox-rules.ts';
 
@@ -202,12 +202,12 @@ export class Wiring {
       sandbox.rules = new TableWriter({ kernel }, { netns: sandbox.netns });
     }
     for (const endpoint of endpoints) {
-      const { network, endpointId } = endpoint.config;
+      const { network, endpointId, linkLocal } = endpoint.config;
       sandbox.endpoints.set(network.id, endpoint);
       if (!endpoint.ifname) continue;
       const name = sandbox.config.containerName;
       if (network.driver === 'bridge') {
-        await bridges.adopt(network, { endpointId, name, netns, ...endpoint });
+        await bridges.adopt(network, { endpointId, name, netns, linkLocal, ...endpoint });
       } else {
         await overlays.adopt(network, overlayEndpoint(sandbox, endpoint));
       }
@@ -270,10 +270,9 @@ export class Wiring {
 
   /** Connections to its published ports come to where its way outside begins. */
   async #publish({ id, egress }: Sandbox): Promise<void> {
-    const ipv6Of = ({ address, subnets }: Pick<DefaultGateway, 'address' | 'subnets'>) =>
-      ipv6For({ subnets }, ipOf(address));
     const ip = isOrdinal(egress?.address ?? '') ? '' : ipOf(egress?.address ?? '');
-    const ipv6 = egress && (ipv6Of(egress) ?? (egress.ipv6 && ipv6Of(egress.ipv6)));
+    const ipv6Egress = egress?.ipv6 ?? egress;
+    const ipv6 = ipv6Egress && endpointIpv6(ipv6Egress, ipv6Egress);
     await this.#components.ports.publish(id, ip, ipv6 ?? '');
   }
 
@@ -316,13 +315,13 @@ export class Wiring {
     undo.push(() => kernel.deleteLinks(netns, [ifname]));
     if (network.driver === 'bridge') {
       const name = sandbox.config.containerName;
-      const mac = config.macAddress ?? '';
-      const request = { endpointId, name, address, mac, netns, ifname };
+      const { macAddress: mac = '', linkLocal, ipv6Address } = config;
+      const request = { endpointId, name, address, ipv6Address, linkLocal, mac, netns, ifname };
       const made = await bridges.attach(network, request);
       undo.push(() => bridges.detach(network, endpointId));
       // One of the swarm has got its subnet on this node.
       const here = networks.get(network.id) ?? network;
-      return { config: { ...config, network: here }, ifname, ...made };
+      return { config: { ...withAllocation(config, made), network: here }, ifname, ...made };
     }
     const endpoint = { config, ifname, address, mac: macOf(ipOf(address)), gateway: '' };
     await overlays.attach(network, overlayEndpoint(sandbox, endpoint));

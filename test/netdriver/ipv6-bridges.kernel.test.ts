@@ -112,9 +112,8 @@ describe('a bridge of both families', { skip: noRoot }, () => {
     };
     const { addresses } = await connect('chosen', 'fd00:2::50');
     assert.equal(addresses[1], 'fd00:2::50/64');
-    await assert.rejects(connect('elsewhere', 'fd00:9::1'), /is outside the assignable range/);
-    const [ipv4 = ''] = addresses;
-    await assert.rejects(connect('torn', ipv4, 'fd00:2::51'), /is paired with .*, not with/);
+    await assert.rejects(connect('elsewhere', 'fd00:9::1'), /no configured subnet/);
+    await assert.rejects(connect('twice', 'fd00:2:0::50'), /already in use: fd00:2::50/);
   });
 
   test('networks choose a prefix of their own, and refuse one that is taken', async () => {
@@ -141,7 +140,7 @@ describe('a bridge of both families', { skip: noRoot }, () => {
     });
     assert.ok(made.subnets[0]?.ipv6);
     await assert.rejects(create('taken', 'fd00:2::/80'), /overlaps with other one/);
-    await assert.rejects(create('narrow', 'fd00:3::/120'), /fewer addresses than/);
+    await assert.rejects(create('narrow', 'fd00:3::/127'), /too small for any endpoint/);
   });
 });
 
@@ -233,16 +232,15 @@ describe('a bridge of IPv6 alone, beside one of IPv4', { skip: noRoot }, () => {
   });
 
   test('networks without room, or with a range too far away, are refused', async () => {
-    const create = (subnet: string, range?: string) =>
+    const create = (subnet: string) =>
       host.driver.createLocalNetwork({
         ...spec,
         name: 'x',
         ipv6: true,
         ipv4Disabled: true,
-        subnets: [{ subnet, ...(range ? { range } : {}) }],
+        subnets: [{ subnet }],
       });
     await assert.rejects(create('fd00:3::/127'), /too small for any endpoint/);
-    await assert.rejects(create('fd00:3::/64', 'fd00:3::1:0:0:0/80'), /too far from the start/);
     await assert.rejects(create('fd00:2::/80'), /overlaps with other one/);
   });
 });
