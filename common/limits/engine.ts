@@ -72,6 +72,7 @@ export const ENGINE_LIMITS = {
   networks: { subject: 'networks of a container', max: 256 },
   aliases: { subject: 'aliases of a container on a local network', max: 1_024 },
   overlayAliases: { subject: 'aliases of a container on an overlay network', max: 63 },
+  linkLocalIps: { subject: 'link-local addresses of a container on a network', max: 64 },
   links: { subject: 'links of a container', max: 1_024 },
   linkVariables: {
     subject: 'environment variables that links add to a container',

@@ -57,6 +57,7 @@ export interface CreateFlags extends HealthFlags {
   interactive?: boolean;
   ip?: string;
   ip6?: string;
+  linkLocalIp?: string[];
   label: string[];
   labelFile: string[];
   logDriver?: string;
@@ -206,6 +207,12 @@ function addNetworkFlags(command: Command): void {
     .option('-h, --hostname <name>', 'container hostname')
     .option('--ip <address>', 'static IPv4 address')
     .option('--ip6 <address>', 'static IPv6 address')
+    .option(
+      '--link-local-ip <address>',
+      'add a link-local address, on a local bridge network',
+      collect,
+      [],
+    )
     .option('--mac-address <address>', 'MAC address')
     .option(
       '--network <network>',

@@ -4,7 +4,7 @@ import { parseFields, splitPair } from './parse.ts';
 
 /** What the API takes for a container's place on a network. */
 export interface EndpointSettings {
-  IPAMConfig?: { IPv4Address?: string; IPv6Address?: string };
+  IPAMConfig?: { IPv4Address?: string; IPv6Address?: string; LinkLocalIPs?: string[] };
   Aliases?: string[];
   MacAddress?: string;
   DriverOpts?: Record<string, string>;
@@ -20,11 +20,12 @@ export interface NetworkOption {
 export interface FirstNetworkFlags {
   readonly ip?: string;
   readonly ip6?: string;
+  readonly linkLocalIp?: readonly string[];
   readonly macAddress?: string;
   readonly networkAlias: readonly string[];
 }
 
-/** `--network` of containers: a name, or name=…,alias=…,ip=…,ip6=…,mac-address=…,driver-opt=k=v,gw-priority=…. */
+/** `--network` of containers: a name, or name=…,alias=…,ip=…,ip6=…,link-local-ip=…,mac-address=…,driver-opt=k=v,gw-priority=…. */
 export function parseContainerNetwork(text: string): NetworkOption {
   if (!text.includes('=')) return { name: text, settings: {} };
   const settings: EndpointSettings = {};
@@ -34,7 +35,10 @@ export function parseContainerNetwork(text: string): NetworkOption {
     else if (key === 'alias') settings.Aliases = [...(settings.Aliases ?? []), value];
     else if (key === 'ip') settings.IPAMConfig = { ...settings.IPAMConfig, IPv4Address: value };
     else if (key === 'ip6') settings.IPAMConfig = { ...settings.IPAMConfig, IPv6Address: value };
-    else if (key === 'mac-address') settings.MacAddress = value;
+    else if (key === 'link-local-ip') {
+      const LinkLocalIPs = [...(settings.IPAMConfig?.LinkLocalIPs ?? []), value];
+      settings.IPAMConfig = { ...settings.IPAMConfig, LinkLocalIPs };
+    } else if (key === 'mac-address') settings.MacAddress = value;
     else if (key === 'gw-priority') settings.GwPriority = parsePriority(value);
     else if (key === 'driver-opt') {
       const [option, setting] = splitPair(value);
@@ -83,12 +87,14 @@ const OPTION_OF: Readonly<Record<keyof EndpointSettings, string>> = {
   GwPriority: 'a priority',
 };
 
-function separateSettings({ ip, ip6, macAddress, networkAlias }: FirstNetworkFlags) {
+function separateSettings(flags: FirstNetworkFlags) {
+  const { ip, ip6, linkLocalIp = [], macAddress, networkAlias } = flags;
   const settings: EndpointSettings = {};
-  if (ip || ip6) {
+  if (ip || ip6 || linkLocalIp.length > 0) {
     settings.IPAMConfig = {
       ...(ip ? { IPv4Address: ip } : {}),
       ...(ip6 ? { IPv6Address: ip6 } : {}),
+      ...(linkLocalIp.length > 0 ? { LinkLocalIPs: [...linkLocalIp] } : {}),
     };
   }
   if (networkAlias.length > 0) settings.Aliases = [...networkAlias];

@@ -131,7 +131,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { dir: join(stateDir, 'build'), runDir: join(runDir, 'build'), platform: runtime.platform },
   );
   const creator = new Creator(
-    { ...base, imageUsage, volumes, files },
+    { ...base, imageUsage, volumes, files, sandboxes },
     { dir: containersDir, cpus, labels },
   );
   return {

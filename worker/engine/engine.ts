@@ -357,12 +357,17 @@ export class Engine implements EngineApi {
     return { warnings: await this.#parts.settings.update(this.#entry(ref), change) };
   }
 
-  async connectNetwork(network: string, ref: string, settings: EndpointSettings): Promise<void> {
-    await this.#parts.networking.connect(this.#entry(ref), network, settings);
+  async connectNetwork(
+    network: string,
+    ref: string,
+    settings: EndpointSettings,
+    name?: string,
+  ): Promise<void> {
+    await this.#parts.networking.connect(this.#entry(ref), network, settings, name);
   }
 
-  async disconnectNetwork(network: string, ref: string): Promise<void> {
-    await this.#parts.networking.disconnect(this.#entry(ref), network);
+  async disconnectNetwork(network: string, ref: string, name?: string): Promise<void> {
+    await this.#parts.networking.disconnect(this.#entry(ref), network, name);
   }
 
   onEvent(listener: (event: EngineEvent) => void): () => void {

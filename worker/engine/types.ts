@@ -358,9 +358,14 @@ export interface EngineApi {
   /** New limits and restart policy, also while it runs. */
   update(ref: string, change: Partial<HostConfig>): Promise<{ warnings: string[] }>;
 
-  /** `network` is a name or id of a local network, or of an attachable swarm network. */
-  connectNetwork(network: string, ref: string, settings: EndpointSettings): Promise<void>;
-  disconnectNetwork(network: string, ref: string): Promise<void>;
+  /** `network` is a name or id of a local network, or of an attachable swarm network; `name` accompanies an id. */
+  connectNetwork(
+    network: string,
+    ref: string,
+    settings: EndpointSettings,
+    name?: string,
+  ): Promise<void>;
+  disconnectNetwork(network: string, ref: string, name?: string): Promise<void>;
 
   /** Health and life of tasks' containers, for the agent; every container event, for the API. */
   onEvent(listener: (event: EngineEvent) => void): () => void;

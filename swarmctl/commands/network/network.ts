@@ -212,6 +212,12 @@ function addConnect(network: Command, context: Context): void {
     )
     .option('--ip <address>', 'static IPv4 address')
     .option('--ip6 <address>', 'static IPv6 address')
+    .option(
+      '--link-local-ip <address>',
+      'add a link-local address, on a local bridge network',
+      collect,
+      [],
+    )
     .action((name: string, container: string, flags) =>
       context.api.post(`/networks/${encodeURIComponent(name)}/connect`, {
         body: {
@@ -220,6 +226,7 @@ function addConnect(network: Command, context: Context): void {
             IPAMConfig: {
               ...(flags.ip ? { IPv4Address: flags.ip } : {}),
               ...(flags.ip6 ? { IPv6Address: flags.ip6 } : {}),
+              ...(flags.linkLocalIp.length > 0 ? { LinkLocalIPs: flags.linkLocalIp } : {}),
             },
             Aliases: flags.alias.length > 0 ? flags.alias : null,
             DriverOpts: toMap(flags.driverOpt),

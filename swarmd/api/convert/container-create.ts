@@ -40,9 +40,7 @@ function withMacAddress(
   if (mode === 'host' || mode === 'none') {
     throw badRequest(`conflicting options: MAC address and the network mode ${mode}`);
   }
-  // The default network has two names.
-  const isBridge = mode === 'default' && 'bridge' in endpoints;
-  const first = isBridge ? 'bridge' : mode;
+  const first = firstNetwork(Object.keys(endpoints), mode);
   const settings = endpoints[first];
   if (settings?.MacAddress && settings.MacAddress !== MacAddress) {
     throw badRequest(
@@ -50,6 +48,17 @@ function withMacAddress(
     );
   }
   return { ...endpoints, [first]: { ...settings, MacAddress } };
+}
+
+/** Never a network beyond those `listed`: the container would join it. */
+function firstNetwork(listed: readonly string[], mode: string): string {
+  const defaults = ['default', 'bridge'];
+  const names = defaults.includes(mode) ? defaults : [mode];
+  const found = listed.find((name) => names.includes(name));
+  if (found || listed.length <= 1) return found ?? listed[0] ?? mode;
+  throw badRequest(
+    `cannot tell which network the container's MAC address is for: EndpointsConfig does not list the network mode ${mode}; set MacAddress on the endpoint`,
+  );
 }
 
 export function hostConfigFromApi(json = new JsonReader({})): HostConfig {

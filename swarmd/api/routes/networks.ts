@@ -43,16 +43,16 @@ export const networkRoutes: RouteGroup = (app, components) => {
   app.post<ById>('/networks/:id/connect', async (request, reply) => {
     const body = await readJson(request);
     const settings = endpointSettingsFromApi(body.object('EndpointConfig'));
-    const network = await localIdOr(node, request.params.id);
-    await node.engine.connectNetwork(network, body.string('Container'), settings);
+    const { id, name } = await identify(node, request.params.id);
+    await node.engine.connectNetwork(id, body.string('Container'), settings, name);
     return reply.send();
   });
 
   app.post<ById>('/networks/:id/disconnect', async (request, reply) => {
     const body = await readJson(request);
-    const network = await localIdOr(node, request.params.id);
+    const { id, name } = await identify(node, request.params.id);
     // `Force` is for containers that are gone and left their endpoint: here they leave none.
-    await node.engine.disconnectNetwork(network, body.string('Container'));
+    await node.engine.disconnectNetwork(id, body.string('Container'), name);
     return reply.send();
   });
 
@@ -86,15 +86,15 @@ async function inspect(node: SwarmNodeApi, request: FastifyRequest<ById>) {
 }
 
 /**
- * The id, where this node can tell it. A worker may be asked for a network of the swarm that it has
+ * The ID and name, if this node knows them. A worker may be asked for a network of the swarm that it has
  * never seen, and leaves the name to the managers.
  */
-async function localIdOr(node: SwarmNodeApi, ref: string): Promise<string> {
+async function identify(node: SwarmNodeApi, ref: string): Promise<{ id: string; name?: string }> {
   const networks = await listNetworks(node);
   const isKnown = networks.some(
     ({ id, name }) => id === ref || name === ref || (ref.length > 3 && id.startsWith(ref)),
   );
-  return isKnown || node.manager ? findNetwork(networks, ref).id : ref;
+  return isKnown || node.manager ? findNetwork(networks, ref) : { id: ref };
 }
 
 function matches(filters: Filters, network: ListedNetwork): boolean {

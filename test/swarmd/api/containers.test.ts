@@ -127,10 +127,13 @@ test('a MAC address for the whole container is that of its first network', async
     front: { Aliases: ['web'], MacAddress },
     back: {},
   });
+  const onlyOne = { NetworkingConfig: { EndpointsConfig: { closed: {} } } };
+  assert.deepEqual(await endpoints(onlyOne), { closed: { MacAddress } });
   const refused = async (body: object) =>
     (await bench.call('POST', '/containers/create', { Image: 'alpine', MacAddress, ...body }))
       .status;
   assert.equal(await refused({ HostConfig: { NetworkMode: 'host' } }), 400);
+  assert.equal(await refused({ NetworkingConfig: { EndpointsConfig } }), 400);
   const other = { EndpointsConfig: { front: { MacAddress: '02:42:ac:11:00:03' } } };
   assert.equal(await refused({ HostConfig, NetworkingConfig: other }), 400);
 });

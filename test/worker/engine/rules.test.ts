@@ -203,6 +203,15 @@ describe('networks and ports', () => {
     });
   });
 
+  it('are only those of EndpointsConfig, if it has any, as in Docker 26.1', () => {
+    for (const NetworkMode of ['', 'default', 'bridge', 'other']) {
+      for (const endpoints of [{ a: {} }, { a: {}, b: {} }] as Record<string, object>[]) {
+        assert.deepEqual(requestedNetworks({ NetworkMode, Links: ['x:y'] }, endpoints), endpoints);
+      }
+    }
+    assert.deepEqual(Object.keys(requestedNetworks({}, { b: {}, default: {} })), ['bridge', 'b']);
+  });
+
   it('are told the names and addresses that an endpoint can have', () => {
     const of = (settings: EndpointSettings) => requestedNetworks({}, { a: settings });
     const right = { Aliases: ['x'], MacAddress: '02:42:AC:11:00:02' };
@@ -216,6 +225,8 @@ describe('networks and ports', () => {
     assert.throws(() => of({ IPAMConfig: { IPv4Address: '10.0.0.1/8' } }), /invalid IP address/);
     const linkLocal = { IPAMConfig: { LinkLocalIPs: ['169.254.8.8'] } };
     assert.deepEqual(of(linkLocal)['a'], linkLocal);
+    const routed = { IPAMConfig: { LinkLocalIPs: ['10.1.1.1'] } };
+    assert.throws(() => of(routed), /invalid link local IP address: 10.1.1.1/);
   });
 
   it('are published as asked', () => {

@@ -21,6 +21,7 @@ import type { ContainerLogs } from '../logs/container-logs.ts';
 import { resolveLogConfig } from '../logs/settings.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
+import type { Sandboxes } from '../network/sandboxes.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig } from '../types.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import { makeMountPoints, populateVolumes } from '../volume/mount-points.ts';
@@ -46,6 +47,7 @@ export interface CreatorComponents {
   readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
   readonly table: ContainerTable;
+  readonly sandboxes: Pick<Sandboxes, 'findLocal'>;
   readonly volumes: Volumes;
   readonly fsHelper: FsHelper;
   readonly files: InjectedFiles;
@@ -139,7 +141,9 @@ export class Creator {
       const record = await this.#prepare({ ...wanted, body: possible, image }, undo);
       await table.add(new ContainerEntry(record, { isUntried: true }));
       events.container('create', record);
-      warnings.push(...ignoredOptionWarnings(possible), ...this.#warnings(image, options.platform));
+      const isLocal = (network: string) => this.#parts.sandboxes.findLocal(network) !== undefined;
+      warnings.push(...ignoredOptionWarnings(possible, isLocal));
+      warnings.push(...this.#warnings(image, options.platform));
       return { id, warnings };
     } catch (error) {
       await undo.unwind();

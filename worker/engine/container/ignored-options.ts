@@ -1,9 +1,11 @@
 import type { ContainerCreateBody } from '../types.ts';
 
 /** Warnings for options that are accepted for compatibility but have no effect on this engine. */
-export function ignoredOptionWarnings(body: ContainerCreateBody): string[] {
+export function ignoredOptionWarnings(
+  body: ContainerCreateBody,
+  isLocalNetwork: (network: string) => boolean,
+): string[] {
   const { CpuRealtimePeriod, CpuRealtimeRuntime, SecurityOpt, StorageOpt } = body.HostConfig ?? {};
-  const endpoints = Object.values(body.NetworkingConfig?.EndpointsConfig ?? {});
   const warnings: string[] = [];
   if (CpuRealtimePeriod || CpuRealtimeRuntime) {
     warnings.push(
@@ -20,8 +22,22 @@ export function ignoredOptionWarnings(body: ContainerCreateBody): string[] {
   if (SecurityOpt?.some((option) => /^label[=:](?!disable$)/.test(option))) {
     warnings.push('--security-opt label is ignored: the container gets no SELinux label.');
   }
-  if (endpoints.some((endpoint) => endpoint?.IPAMConfig?.LinkLocalIPs?.length)) {
-    warnings.push('--link-local-ip is ignored: the container does not get these addresses.');
-  }
-  return warnings;
+  return [...warnings, ...endpointWarnings(body, isLocalNetwork)];
+}
+
+function endpointWarnings(
+  { HostConfig, NetworkingConfig }: ContainerCreateBody,
+  isLocalNetwork: (network: string) => boolean,
+): string[] {
+  const mode = HostConfig?.NetworkMode;
+  return Object.entries(NetworkingConfig?.EndpointsConfig ?? {}).flatMap(([network, endpoint]) => {
+    const isDefault = network === 'default';
+    const hasNoInterface = mode === 'host' || mode === 'none';
+    if (hasNoInterface && network !== mode && !isDefault) {
+      return `Network ${network} is ignored: the network mode is ${mode}.`;
+    }
+    const isOnBridge = !hasNoInterface && (isDefault || isLocalNetwork(network));
+    if (isOnBridge || !endpoint?.IPAMConfig?.LinkLocalIPs?.length) return [];
+    return `--link-local-ip is ignored on network ${network}: only local bridge networks support it.`;
+  });
 }

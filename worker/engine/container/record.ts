@@ -58,6 +58,8 @@ export interface ContainerRecord {
   readonly sandbox?: SandboxState;
   /** Kept across restarts; released when the container stops or leaves the network. */
   readonly attachments: readonly SwarmAttachment[];
+  /** The swarm networks among `networks`, as of the last attachment. A worker cannot look them up later. */
+  readonly swarmNetworks?: Readonly<Record<string, { readonly id: string; readonly name: string }>>;
 }
 
 export const newState: ContainerState = {

@@ -8,7 +8,7 @@ import type { ContainerEntry } from '../container/container.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { EventBus } from '../events.ts';
 import type { ContainerAttachment, EndpointSettings } from '../types.ts';
-import { checkAcceptsContainers, checkEndpoint, sandboxMode } from './plan.ts';
+import { checkAcceptsContainers, checkEndpoint, mergeEndpoint, sandboxMode } from './plan.ts';
 import type { Sandboxes } from './sandboxes.ts';
 import type { SwarmAttachments } from './swarm-attachments.ts';
 
@@ -29,19 +29,30 @@ export class Networking {
     this.#parts = components;
   }
 
-  async connect(entry: ContainerEntry, network: string, settings: EndpointSettings): Promise<void> {
+  async connect(
+    entry: ContainerEntry,
+    network: string,
+    settings: EndpointSettings,
+    networkName?: string,
+  ): Promise<void> {
     const { attachments, events, sandboxes, table } = this.#parts;
     checkConfigSize('EndpointConfig', settings);
     checkEndpoint(settings);
     await entry.lock.run(async () => {
       const local = sandboxes.findLocal(network);
       checkAcceptsContainers(local);
-      const known = [network, local?.id, local?.name];
-      const listed = Object.keys(entry.record.networks).some((name) => known.includes(name));
+      const [listed] = this.#listedAs(entry, network, networkName);
+      if (listed && !entry.active) {
+        const merged = mergeEndpoint(entry.record.networks[listed] ?? {}, settings);
+        checkConfigSize('EndpointConfig', merged);
+        checkEndpoint(merged);
+        await table.update(entry, { networks: { ...entry.record.networks, [listed]: merged } });
+        return;
+      }
       if (listed || this.#endpoint(entry, network)) {
         throw new SwarmError(
           'SWM_PERMISSION_DENIED',
-          `endpoint with name ${entry.record.name} already exists in network ${local?.name ?? network}`,
+          `endpoint with name ${entry.record.name} already exists in network ${local?.name ?? networkName ?? network}`,
           { hint: `container ${entry.id} is already attached to network ${network}` },
         );
       }
@@ -55,7 +66,12 @@ export class Networking {
       const name = local?.name ?? network;
       if (!entry.active) {
         if (!local && !attachments.attacher) throw notFound(network);
-        await table.update(entry, { networks: { ...entry.record.networks, [name]: settings } });
+        const resolved =
+          !local && networkName ? { [name]: { id: network, name: networkName } } : {};
+        await table.update(entry, {
+          networks: { ...entry.record.networks, [name]: settings },
+          swarmNetworks: { ...entry.record.swarmNetworks, ...resolved },
+        });
         return;
       }
       await sandboxes.connect(entry, name, settings);
@@ -70,13 +86,11 @@ export class Networking {
     });
   }
 
-  async disconnect(entry: ContainerEntry, network: string): Promise<void> {
+  async disconnect(entry: ContainerEntry, network: string, name?: string): Promise<void> {
     const { attachments, events, sandboxes, table } = this.#parts;
     await entry.lock.run(async () => {
       const endpoint = this.#endpoint(entry, network);
-      const local = sandboxes.findLocal(network);
-      const names = [network, local?.id, local?.name, endpoint?.networkId, endpoint?.networkName];
-      const listed = Object.keys(entry.record.networks).filter((name) => names.includes(name));
+      const listed = this.#listedAs(entry, network, name);
       if (!endpoint && listed.length === 0) {
         throw new SwarmError(
           'SWM_FAILED_PRECONDITION',
@@ -85,13 +99,16 @@ export class Networking {
       }
       if (endpoint) await sandboxes.disconnect(entry, endpoint.networkId);
       // A container that is about to restart still holds its swarm addresses.
-      for (const { network: name, networkId } of entry.record.attachments) {
-        if (listed.includes(name)) await attachments.release(entry, networkId);
+      for (const { network: key, networkId } of entry.record.attachments) {
+        if (listed.includes(key)) await attachments.release(entry, networkId);
       }
-      const networks = Object.fromEntries(
-        Object.entries(entry.record.networks).filter(([name]) => !listed.includes(name)),
-      );
-      await table.update(entry, { networks, ...this.#sandbox(entry) });
+      const others = <T>(all: Readonly<Record<string, T>> = {}) =>
+        Object.fromEntries(Object.entries(all).filter(([key]) => !listed.includes(key)));
+      await table.update(entry, {
+        networks: others(entry.record.networks),
+        swarmNetworks: others(entry.record.swarmNetworks),
+        ...this.#sandbox(entry),
+      });
       if (!endpoint) return;
       const { networkId, networkName } = endpoint;
       events.emit('network', 'disconnect', networkId, { container: entry.id, name: networkName });
@@ -134,6 +151,21 @@ export class Networking {
   #isUnplugged(entry: ContainerEntry, networkId: string): boolean {
     const sandbox = entry.active ? this.#parts.netdriver.sandbox(entry.id) : undefined;
     return sandbox?.endpoints.every(({ network }) => network.id !== networkId) ?? false;
+  }
+
+  /** The keys of `record.networks` that refer to a network, which may be its name or its ID. */
+  #listedAs(entry: ContainerEntry, network: string, name: string | undefined): string[] {
+    const { sandboxes } = this.#parts;
+    const { networks, swarmNetworks } = entry.record;
+    const local = sandboxes.findLocal(network);
+    const endpoint = this.#endpoint(entry, network);
+    const refs = [network, name, local?.name, endpoint?.networkId, endpoint?.networkName];
+    return Object.keys(networks).filter((key) => {
+      const own = sandboxes.findLocal(key);
+      if (own && local) return own.id === local.id;
+      const swarm = swarmNetworks?.[key];
+      return [key, swarm?.id, swarm?.name].some((ref) => ref && refs.includes(ref));
+    });
   }
 
   /** By name, id or id prefix of the network. */

@@ -5,6 +5,7 @@ import { checkEndpointOptions } from '../../../common/docker/endpoint-options.ts
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { linkLocalCidr } from '../../../common/net/link-local.ts';
 import { canonicalBindTarget } from '../../../common/net/published-ports.ts';
 import type {
   EndpointConfig,
@@ -84,8 +85,8 @@ function isGiven(value: unknown): boolean {
 }
 
 /**
- * A standalone container's networks by name or ID: that of its network mode, then those of its
- * endpoint configuration. Throws SWM_INVALID_ARGUMENT.
+ * A standalone container's networks by name or ID. As in Docker, an endpoint configuration is the
+ * complete list; the network mode applies only without one. Throws SWM_INVALID_ARGUMENT.
  */
 export function requestedNetworks(
   host: HostConfig,
@@ -94,17 +95,41 @@ export function requestedNetworks(
   const mode = sandboxMode(host);
   if (mode === 'joined') checkJoinedEndpoints(endpoints);
   if (mode !== 'container') return {};
-  const first = host.NetworkMode ?? '';
-  const primary = first === '' || first === 'default' ? 'bridge' : first;
-  const networks: Record<string, EndpointSettings> = {};
-  // The CLI calls the default network "default" in both places.
-  for (const [name, settings] of Object.entries({ [primary]: null, ...endpoints })) {
+  const primary = networkName(host.NetworkMode || 'default');
+  const names = Object.keys(endpoints).map(networkName);
+  const joinsPrimary = names.length === 0 || names.includes(primary);
+  // The network mode's network comes first, to be eth0.
+  const networks: Record<string, EndpointSettings> = joinsPrimary ? { [primary]: {} } : {};
+  for (const [name, settings] of Object.entries(endpoints)) {
     checkEndpoint(settings ?? {});
-    networks[name === 'default' ? 'bridge' : name] = settings ?? {};
+    networks[networkName(name)] = settings ?? {};
   }
   const Links = [...new Set([...(host.Links ?? []), ...(networks[primary]?.Links ?? [])])];
-  if (Links.length === 0 || primary === 'bridge') return networks;
+  if (Links.length === 0 || primary === 'bridge' || !joinsPrimary) return networks;
   return { ...networks, [primary]: { ...networks[primary], Links } };
+}
+
+/** The CLI calls the default bridge "default". */
+function networkName(name: string): string {
+  return name === 'default' ? 'bridge' : name;
+}
+
+/** An endpoint's settings after another `network connect`: lists are extended, the rest is replaced. */
+export function mergeEndpoint(old: EndpointSettings, added: EndpointSettings): EndpointSettings {
+  const given = <T extends object>(fields: T) =>
+    Object.fromEntries(Object.entries(fields).filter(([, value]) => isGiven(value))) as Partial<T>;
+  const union = (a?: string[] | null, b?: string[] | null) => [
+    ...new Set([...(a ?? []), ...(b ?? [])]),
+  ];
+  const LinkLocalIPs = union(old.IPAMConfig?.LinkLocalIPs, added.IPAMConfig?.LinkLocalIPs);
+  const merged = {
+    ...added,
+    Aliases: union(old.Aliases, added.Aliases),
+    Links: union(old.Links, added.Links),
+    DriverOpts: { ...old.DriverOpts, ...added.DriverOpts },
+    IPAMConfig: { ...old.IPAMConfig, ...given({ ...added.IPAMConfig, LinkLocalIPs }) },
+  };
+  return { ...old, ...given(merged) };
 }
 
 /** Some clients send an empty endpoint for the network mode itself. */
@@ -122,6 +147,13 @@ export function checkEndpoint(settings: EndpointSettings): void {
   checkEndpointOptions(settings.DriverOpts ?? {});
   checkLimit(ENGINE_LIMITS.aliases, 'Aliases', Aliases?.length ?? 0);
   checkLimit(ENGINE_LIMITS.links, 'Links', Links?.length ?? 0);
+  checkLimit(ENGINE_LIMITS.linkLocalIps, 'LinkLocalIPs', IPAMConfig?.LinkLocalIPs?.length ?? 0);
+  for (const address of IPAMConfig?.LinkLocalIPs ?? []) {
+    if (linkLocalCidr(address)) continue;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid link local IP address: ${address}`, {
+      hint: 'Use an address in 169.254.0.0/16 or fe80::/10, without a prefix length.',
+    });
+  }
   for (const alias of Aliases ?? []) checkAlias(alias);
   for (const link of Links ?? []) parseLink(link);
   if (MacAddress && !MAC_ADDRESS.test(MacAddress)) {

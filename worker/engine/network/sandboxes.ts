@@ -8,6 +8,7 @@ import { newHexId } from '../../../common/ids.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { linkLocalCidr } from '../../../common/net/link-local.ts';
 import type { Random } from '../../../common/random.ts';
 import type {
   EndpointConfig,
@@ -247,7 +248,15 @@ export class Sandboxes {
       return { ...endpoint, endpointId, ...requested };
     }
     const own = macAddress ? { macAddress } : {};
-    return { endpointId, network: local, addresses, aliases, ...own, ...requested };
+    return {
+      endpointId,
+      network: local,
+      addresses,
+      aliases,
+      ...own,
+      ...requested,
+      ...linkLocalOf(settings),
+    };
   }
 
   #config(record: ContainerRecord, mode: SandboxConfig['mode']): SandboxConfig {
@@ -317,6 +326,12 @@ function noMacAddress(network: string, address: string): SwarmError {
       hint: 'On swarm-scoped networks the MAC address is derived from the IP address, which you can set with --ip.',
     },
   );
+}
+
+/** Skips invalid addresses: stored containers may predate the validation. */
+function linkLocalOf({ IPAMConfig }: EndpointSettings): Pick<EndpointConfig, 'linkLocal'> {
+  const addresses = (IPAMConfig?.LinkLocalIPs ?? []).flatMap((one) => linkLocalCidr(one) ?? []);
+  return addresses.length > 0 ? { linkLocal: [...new Set(addresses)] } : {};
 }
 
 function wantedAddresses({ IPAMConfig }: EndpointSettings): string[] {

@@ -1,7 +1,7 @@
 import { SwarmError } from '../../../common/errors.ts';
 import type { EndpointConfig } from '../../../netdriver/index.ts';
 import type { ContainerEntry } from '../container/container.ts';
-import type { SwarmAttachment } from '../container/record.ts';
+import type { ContainerRecord, SwarmAttachment } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { SwarmAttacher } from '../types.ts';
 
@@ -45,7 +45,9 @@ export class SwarmAttachments {
       const networkId = endpoint.network.id;
       // One address is enough to request the same again: the other family's is derived from it.
       const address = endpoint.addresses[0]?.split('/', 1)[0] ?? '';
-      await this.#put(entry, { id, networkId, network, address });
+      const resolved = { [network]: { id: networkId, name: endpoint.network.name } };
+      const swarmNetworks = { ...entry.record.swarmNetworks, ...resolved };
+      await this.#put(entry, { id, networkId, network, address }, { swarmNetworks });
       return endpoint;
     } finally {
       entry.attaching = undefined;
@@ -75,10 +77,14 @@ export class SwarmAttachments {
     await this.#put(entry, lost);
   }
 
-  async #put(entry: ContainerEntry, attachment: SwarmAttachment): Promise<void> {
+  async #put(
+    entry: ContainerEntry,
+    attachment: SwarmAttachment,
+    more: Pick<ContainerRecord, 'swarmNetworks'> = {},
+  ): Promise<void> {
     const { networkId } = attachment;
     const others = entry.record.attachments.filter((one) => one.networkId !== networkId);
-    await this.#table.update(entry, { attachments: [...others, attachment] });
+    await this.#table.update(entry, { ...more, attachments: [...others, attachment] });
   }
 }
 

@@ -40,7 +40,12 @@ export function networksOf(
   }
   for (const [network, settings] of Object.entries(record.networks)) {
     const known = endpoints.some((one) => one.networkName === network || one.networkId === network);
-    if (!known) networks[network] = idleEndpoint(settings, networkIdOf(network));
+    const swarm = record.swarmNetworks?.[network];
+    if (known || endpoints.some((one) => one.networkId === swarm?.id)) continue;
+    networks[swarm?.name ?? network] = idleEndpoint(
+      settings,
+      networkIdOf(network) || (swarm?.id ?? ''),
+    );
   }
   const mode = sandboxMode(record.hostConfig);
   if (mode === 'host' || mode === 'none') networks[mode] = idleEndpoint({}, networkIdOf(mode));

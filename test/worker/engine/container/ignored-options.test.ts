@@ -13,15 +13,26 @@ test('container options without effect are accepted with a warning each', () => 
   checkIsolation(HostConfig);
   assert.deepEqual(parseSecurityOptions(HostConfig.SecurityOpt), parseSecurityOptions([]));
   const EndpointsConfig = { lan: { IPAMConfig: { LinkLocalIPs: ['169.254.8.8'] } } };
-  const warnings = ignoredOptionWarnings({
-    Image: 'app',
-    HostConfig,
-    NetworkingConfig: { EndpointsConfig },
-  });
+  const warnings = ignoredOptionWarnings(
+    { Image: 'app', HostConfig, NetworkingConfig: { EndpointsConfig } },
+    () => false,
+  );
   assert.deepEqual(
     warnings.map((warning) => warning.split(' ')[0]),
     ['--cpu-rt-period', '--storage-opt', '--security-opt', '--link-local-ip'],
   );
   const harmless = { SecurityOpt: ['label=disable'], StorageOpt: {} };
-  assert.deepEqual(ignoredOptionWarnings({ Image: 'app', HostConfig: harmless }), []);
+  assert.deepEqual(
+    ignoredOptionWarnings({ Image: 'app', HostConfig: harmless }, () => false),
+    [],
+  );
+  const onBridge = { Image: 'app', NetworkingConfig: { EndpointsConfig } };
+  assert.deepEqual(
+    ignoredOptionWarnings(onBridge, () => true),
+    [],
+  );
+  assert.deepEqual(
+    ignoredOptionWarnings({ ...onBridge, HostConfig: { NetworkMode: 'none' } }, () => true),
+    ['Network lan is ignored: the network mode is none.'],
+  );
 });

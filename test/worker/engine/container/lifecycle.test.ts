@@ -282,6 +282,32 @@ describe('the life of a container', { skip: skipReason }, () => {
     await engine.remove(id, { force: true, volumes: false });
   });
 
+  it('changes its swarm networks while stopped, by name or ID', async () => {
+    const { engine } = lab;
+    const overlayId = 'o'.repeat(25);
+    engine.setSwarmAttacher(new FakeAttacher());
+    const NetworkingConfig = { EndpointsConfig: { overlay: { Aliases: ['one'] } } };
+    const body = { Image: 'busybox', Cmd: ['sleep', '600'], StopTimeout: 0, NetworkingConfig };
+    const { id } = await engine.create(body, {});
+    const networks = () => engine.get(id).networks;
+    // A manager resolves the name to the ID.
+    await engine.connectNetwork(overlayId, id, { Aliases: ['two'] }, 'overlay');
+    await engine.startContainer(id);
+    assert.deepEqual(Object.keys(networks()), ['overlay']);
+    assert.deepEqual(networks()['overlay']?.Aliases?.slice(0, 2), ['one', 'two']);
+    await engine.stopContainer(id);
+    assert.equal(networks()['overlay']?.NetworkID, overlayId);
+    // A worker no longer has the overlay, and passes the ID on.
+    await engine.disconnectNetwork(overlayId, id);
+    assert.deepEqual(networks(), {});
+    await engine.connectNetwork(overlayId, id, {}, 'overlay');
+    assert.deepEqual(Object.keys(networks()), ['overlay']);
+    await engine.disconnectNetwork('overlay', id);
+    assert.deepEqual(networks(), {});
+    await engine.remove(id, { force: true, volumes: false });
+    engine.setSwarmAttacher(undefined);
+  });
+
   it('takes an address on a swarm network and gives it back', async () => {
     const { engine } = lab;
     const attacher = new FakeAttacher();
