@@ -70,7 +70,10 @@ function parseRule(line: string): Rule {
   const isException = line.startsWith('!');
   const written = isException ? line.slice(1).trim() : line;
   if (written === '') throw new Error('an exception needs a path');
-  const pattern = posix.normalize(written).replace(/^\/(?=.)|(?<=.)\/$/gs, '').trim();
+  const pattern = posix
+    .normalize(written)
+    .replace(/^\/(?=.)|(?<=.)\/$/gs, '')
+    .trim();
   return { isException, pattern, matcher: new RegExp(`^${sourceOf(pattern)}$`, 'su') };
 }
 
