@@ -8,11 +8,12 @@ import { newerGrant } from './base/newer-grant.ts';
 import { compose, type NetDriverComponents, type NetDriverInit, type Parts } from './compose.ts';
 import { localView, overlayView } from './description/inspect.ts';
 import { ipv4Only, networkConfigOf } from './description/network-config.ts';
-import { exhaustionsIn, exhaustionWarning, isHostConntrackFull } from './diagnostics/exhaustion.ts';
+import { isHostConntrackFull } from './diagnostics/exhaustion.ts';
 import { checkPaths } from './diagnostics/path-checks.ts';
 import type { TracerApi } from './diagnostics/types.ts';
 import { removeLeftovers } from './drift/leftovers.ts';
-import { HOST, type Listener } from './kernel/types.ts';
+import { hostWarnings } from './host-warnings.ts';
+import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
@@ -131,8 +132,13 @@ export class NetDriver implements NetDriverApi {
     return this.#parts.routeReport.routes;
   }
 
-  onHostRoutes(listener: () => void): void {
+  get portsInUse(): readonly string[] {
+    return this.#parts.gate.portsInUse;
+  }
+
+  onHostChange(listener: () => void): void {
     this.#parts.routeReport.onChange(listener);
+    this.#parts.gate.onPortsInUse(listener);
   }
 
   /** Resolves when encrypted networks have the keys. */
@@ -306,13 +312,7 @@ export class NetDriver implements NetDriverApi {
   }
 
   warnings(): readonly string[] {
-    const { firewallWatch, overlays, pathWatch } = this.#parts;
-    const balancers = overlays.list().flatMap(({ balancer }) => balancer?.sandbox.netns ?? []);
-    const own = [...this.#sandboxes.values()].map(({ netns }) => netns);
-    const namespaces = new Set([HOST, ...balancers, ...own]);
-    const full = exhaustionsIn(this.#components.kernel, [...namespaces]);
-    const paths = [...this.#components.gossip.warnings(), ...pathWatch.warnings()];
-    return [...firewallWatch.warnings, ...paths, ...full.map(exhaustionWarning)];
+    return hostWarnings({ ...this.#components, ...this.#parts }, this.#sandboxes.values());
   }
 
   isConntrackFull(): boolean {

@@ -266,8 +266,10 @@ export interface NetDriverApi {
   onEspNonce(listener: () => void): void;
   /** The host's route destinations (CIDR), reported to the managers. Excludes default routes and our bridges. */
   readonly hostRoutes: readonly string[];
-  /** Calls `listener` when `hostRoutes` changes, at most every 10 seconds. */
-  onHostRoutes(listener: () => void): void;
+  /** Ingress ports that something else on the host has bound, as `8080/tcp`. */
+  readonly portsInUse: readonly string[];
+  /** Calls `listener` when `portsInUse` changes, or `hostRoutes` (at most every 10 seconds). */
+  onHostChange(listener: () => void): void;
   /**
    * This node's own attachments: the load balancer's address on each overlay that the manager
    * allocated for it. The ingress network is present on the node while it is in the list.

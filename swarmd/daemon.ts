@@ -132,7 +132,13 @@ export class Daemon implements Startable {
     );
     const staleMounts = new StaleMounts(engine);
     const api = createApiServer(
-      { ...base, logger: log('api'), node, warnings: () => staleMounts.warnings() },
+      {
+        ...base,
+        logger: log('api'),
+        node,
+        warnings: () => staleMounts.warnings(),
+        findHostListeners: (request, ports) => this.#clusterApi?.findHostListeners(request, ports),
+      },
       { listen, extend: metricsRoute(this.#metrics, this.#watch) },
     );
     this.#node = node;

@@ -72,3 +72,8 @@ export function mayConflict(one: PortConfig, other: PortConfig): boolean {
 export function isAddress(target: string): boolean {
   return isIP(target) !== 0;
 }
+
+/** The warning for an ingress port, as `8080/tcp`, that something else has bound on `where`. */
+export function portInUseWarning(port: string, where: string): string {
+  return `Published port ${port} is already in use on ${where}: a host process that listens on it gets none of its traffic. Publish another port, or stop the process.`;
+}

@@ -27,6 +27,8 @@ const OWNER = 'ingress';
 const DEVICE = 'eth1';
 /** Ports of a range that are held by sockets. */
 const HELD_RANGE_MAX = 16;
+/** Bounds the node description, which is replicated. */
+const REPORTED_PORTS_MAX = 32;
 
 interface Components {
   readonly kernel: Kernel;
@@ -42,14 +44,25 @@ interface Components {
 export class IngressGate {
   readonly #components: Components;
   readonly #reservations = new Map<string, PortReservation>();
-  /** Ports that others have, said once. */
-  readonly #taken = new Set<string>();
+  /** Ports that could not be reserved, by key: `8080/tcp` if in use, '' after another error. */
+  readonly #taken = new Map<string, string>();
+  #portsInUse: readonly string[] = [];
+  #listener: () => void = () => {};
   /** Undefined while the gate is closed. */
   #endpoint: GatewayEndpoint | undefined;
   #ports: readonly HostPort[] = [];
 
   constructor(components: Components) {
     this.#components = components;
+  }
+
+  /** Published ports that something else on the host has bound, as `8080/tcp`. */
+  get portsInUse(): readonly string[] {
+    return this.#portsInUse;
+  }
+
+  onPortsInUse(listener: () => void): void {
+    this.#listener = listener;
   }
 
   /** What makes the gate of the device in the sandbox. */
@@ -195,6 +208,8 @@ export class IngressGate {
 
   /** Only keeps others away; the rules work without, so a port that is taken is a warning. */
   #reserve(ports: readonly HostPort[]): void {
+    const wanted = new Set(ports.map(keyOf));
+    for (const key of this.#taken.keys()) if (!wanted.has(key)) this.#taken.delete(key);
     for (const port of ports) {
       const { protocol, hostIp, hostPort } = port;
       const key = keyOf(port);
@@ -206,13 +221,17 @@ export class IngressGate {
       } catch (error) {
         // Not an address of this node, or not now.
         if (this.#taken.has(key) || isKernelError(error, 'EADDRNOTAVAIL')) continue;
-        this.#taken.add(key);
+        this.#taken.set(key, isKernelError(error, 'EADDRINUSE') ? `${hostPort}/${protocol}` : '');
         this.#components.logger.warn(
           { port: key, error: errorMessage(error) },
           'a host process listens on a port that the swarm publishes, and will not receive its traffic',
         );
       }
     }
+    const inUse = [...new Set(this.#taken.values())].filter(Boolean).slice(0, REPORTED_PORTS_MAX);
+    if (inUse.join() === this.#portsInUse.join()) return;
+    this.#portsInUse = inUse;
+    this.#listener();
   }
 }
 

@@ -1,10 +1,12 @@
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { SwarmNodeApi } from './node-api.ts';
+import type { PortsInUse } from './ports-in-use.ts';
 
 /** What the routes work on. */
 export interface ApiComponents extends Pacing {
@@ -15,6 +17,10 @@ export interface ApiComponents extends Pacing {
   readonly events: EventHub;
   /** The daemon's own warnings, for `info`. */
   readonly warnings?: (() => readonly string[]) | undefined;
+  /** Asks the nodes which of the ports host processes listen on; undefined without the cluster API. */
+  readonly findHostListeners?:
+    | ((request: FastifyRequest, ports: readonly PortConfig[]) => Promise<PortsInUse> | undefined)
+    | undefined;
 }
 
 /** Adds one group of routes. */

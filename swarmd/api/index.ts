@@ -13,12 +13,14 @@ import type { SwarmNodeApi } from './node-api.ts';
 
 export { type ListenAddress, Listener, type RequestListener } from './listener.ts';
 export type * from './node-api.ts';
+export { type PortsInUse, portKey } from './ports-in-use.ts';
 
 export interface ApiServerComponents extends Pacing {
   readonly node: SwarmNodeApi;
   readonly logger?: Logger;
   readonly random?: Random;
   readonly warnings?: ApiComponents['warnings'];
+  readonly findHostListeners?: ApiComponents['findHostListeners'];
 }
 
 export interface ApiServerInit {
@@ -37,10 +39,13 @@ export interface ApiServer extends Startable {
 /** The Docker Engine API of one node, on all the sockets of `init.listen`. */
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
   const { node, logger = silentLogger } = components;
-  const { clock, random = systemRandom, yieldTurn, warnings } = components;
+  const { clock, random = systemRandom, yieldTurn, warnings, findHostListeners } = components;
   const events = new EventHub();
   const sources = new EventSources({ node, events, clock });
-  const app = createApp({ node, logger, clock, yieldTurn, random, events, warnings }, init.extend);
+  const app = createApp(
+    { node, logger, clock, yieldTurn, random, events, warnings, findHostListeners },
+    init.extend,
+  );
   const route: RequestListener = (request, response) => app.routing(request, response);
   const listeners = init.listen.map(
     (address) => new Listener(rejectBrowserRequests(route, address), address),

@@ -1,18 +1,23 @@
+import type { FastifyRequest } from 'fastify';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { MemberLinks } from '../../netdriver/index.ts';
+import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import { emptyApp } from '../api/app.ts';
 import { rejectBrowserRequests } from '../api/http/browser-guard.ts';
 import {
   type ListenAddress,
   Listener,
+  type PortsInUse,
   type RequestListener,
   type SwarmNodeApi,
 } from '../api/index.ts';
 import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
+import { findHostListeners } from '../diagnostics/host-listeners.ts';
 import { networkTraceRoutes } from '../diagnostics/trace/route.ts';
 import { NodeApiClient } from '../node-rpc/client.ts';
+import { ClusterCall } from '../node-rpc/cluster-call.ts';
 import { requestCopy } from '../node-rpc/image-copy.ts';
 import { Locator } from '../node-rpc/locator.ts';
 import { type KeepImage, LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
@@ -52,6 +57,7 @@ export interface ClusterApiComponents {
 export interface ClusterApi extends Startable {
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
+  findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
 }
 
 /** Exposes this node's engine to the managers and, on a manager, serves all engines as one. */
@@ -76,6 +82,8 @@ export function createClusterApi(
   );
   return {
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
+    findHostListeners: (request, ports) =>
+      findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),
     async start() {
       await app.ready();
       links.serve(LINK_PROTOCOL, server.accept);

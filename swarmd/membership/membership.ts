@@ -143,7 +143,7 @@ export class Membership {
     if (err) logger.error({ err }, 'invalid node certificate: cannot connect to other nodes');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
     this.#components.netdriver.onEspNonce(() => this.refreshDescription());
-    this.#components.netdriver.onHostRoutes(() => this.refreshDescription());
+    this.#components.netdriver.onHostChange(() => this.refreshDescription());
     this.#components.tunnels?.dialWith((nodeId, signal) => this.#dialTunnel(nodeId, signal));
     await this.#joinGossip();
     this.#recalling = clock.setTimer(RECALL_AFTER_MS, () => this.#queue.add(() => this.#recall()));
@@ -270,6 +270,7 @@ export class Membership {
       dataPathAddr: this.#record.dataPathAddr,
       espNonce: this.#components.netdriver.espNonce,
       routes: this.#components.netdriver.hostRoutes,
+      portsInUse: this.#components.netdriver.portsInUse,
       wireguardKey: this.#components.netdriver.wireguardKey,
     };
     return describeNode(this.#components.systemInfo(), gossip, this.securityConfig);

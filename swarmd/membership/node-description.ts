@@ -24,10 +24,15 @@ export interface GossipAddresses {
   readonly wireguardKey: Buffer;
 }
 
+interface HostNetwork {
+  readonly routes: readonly string[];
+  readonly portsInUse: readonly string[];
+}
+
 /** What a node tells the managers of itself. */
 export function describeNode(
   system: SystemInfo,
-  { routes, ...gossip }: GossipAddresses & { readonly routes: readonly string[] },
+  { routes, portsInUse, ...gossip }: GossipAddresses & HostNetwork,
   tls: Pick<SecurityConfig, 'rootCaPem' | 'issuer'>,
 ): NodeDescription {
   return {
@@ -52,6 +57,7 @@ export function describeNode(
     gossipProof: gossip.proof,
     espNonce: gossip.espNonce,
     routes,
+    portsInUse: [...portsInUse],
     wireguardKey: gossip.wireguardKey,
     featureLevel: FEATURE_LEVEL,
   };

@@ -1,10 +1,10 @@
 import type { FastifyRequest } from 'fastify';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import type { Random } from '../../../common/random.ts';
+import { isIngressPort } from '../../../common/net/published-ports.ts';
 import { isFrozen, type ManagerApi, type ReadTx, serviceWarnings } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { PullOptions, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { RouteGroup } from '../components.ts';
+import type { ApiComponents, RouteGroup } from '../components.ts';
 import { mountWarnings } from '../convert/mount.ts';
 import { serviceToApi } from '../convert/service.ts';
 import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
@@ -19,6 +19,13 @@ import { Query } from '../http/query.ts';
 import { registryAuthHeader } from '../http/registry-auth.ts';
 import { lookUp } from '../lookup.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
+import {
+  ofService,
+  type PortsInUse,
+  portKey,
+  portWarnings,
+  reportedPortsInUse,
+} from '../ports-in-use.ts';
 import { countTasks } from '../service-counts.ts';
 import { resolveNetworks } from '../service-networks.ts';
 
@@ -30,7 +37,7 @@ interface ById {
 }
 
 export const serviceRoutes: RouteGroup = (app, components) => {
-  const { node, random } = components;
+  const { node } = components;
 
   app.get('/services', async (request, reply) => {
     const filters = new Filters(request, FILTERS, WORDS);
@@ -39,13 +46,17 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const withStatus = query.flag('status');
     const manager = requireManager(node);
     const services = await manager.read((tx) => [...tx.all('service')]);
+    const inUse = manager.readLocal((tx) => reportedPortsInUse(tx));
     return sendList(reply, components, services, (service) => {
       if (!matches(filters, service)) return undefined;
       const count = (tx: ReadTx) => countTasks(tx, service);
       const counts = withStatus ? manager.readLocal(count) : undefined;
       // Validating every spec is too much for a list: it explains only why a service lacks tasks.
       const lacksTasks = manager.readLocal((tx) => isFrozen(tx, service.spec));
-      const warnings = lacksTasks ? warningsOf(manager, service) : [];
+      const warnings = [
+        ...(lacksTasks ? specWarnings(manager, service) : []),
+        ...portWarnings(ofService(inUse, service)),
+      ];
       return serviceToApi(service, { insertDefaults, counts, warnings });
     });
   });
@@ -60,12 +71,14 @@ export const serviceRoutes: RouteGroup = (app, components) => {
   app.post('/services/create', async (request, reply) => {
     const manager = requireManager(node);
     const json = await readJson(request);
-    const service = await create(node, manager, random, request, json);
-    return reply.code(201).send({ ID: service.id, Warnings: answered(manager, service, json) });
+    const { service, inUse } = await create(components, manager, request, json);
+    return reply
+      .code(201)
+      .send({ ID: service.id, Warnings: answered(manager, service, json, inUse) });
   });
 
   app.post<ById>('/services/:id/update', async (request) => {
-    return { Warnings: await update(node, requireManager(node), request) };
+    return { Warnings: await update(components, requireManager(node), request) };
   });
 
   app.delete<ById>('/services/:id', async (request, reply) => {
@@ -77,12 +90,12 @@ export const serviceRoutes: RouteGroup = (app, components) => {
 };
 
 async function create(
-  node: SwarmNodeApi,
+  components: ApiComponents,
   manager: ManagerApi,
-  random: Random,
   request: FastifyRequest,
   json: JsonReader,
-): Promise<Service> {
+): Promise<{ service: Service; inUse: PortsInUse }> {
+  const { node, random } = components;
   checkPortCount(json);
   const spec = await resolve(node, manager, serviceSpecFromApi(json));
   const { annotations } = spec;
@@ -91,15 +104,17 @@ async function create(
     : { ...spec, annotations: { ...annotations!, name: generatedName(random) } };
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withPullOptions(named, { registryAuth }) : named;
-  return fromManager(manager.control.createService(complete));
+  const inUse = await hostListeners(components, request, spec);
+  return { service: await fromManager(manager.control.createService(complete)), inUse };
 }
 
 /** Resolves with the warnings. */
 async function update(
-  node: SwarmNodeApi,
+  components: ApiComponents,
   manager: ManagerApi,
   request: FastifyRequest<ById>,
 ): Promise<string[] | null> {
+  const { node } = components;
   const query = new Query(request);
   const version = query.version('service');
   const rollback = rollbackOf(query.string('rollback'));
@@ -112,18 +127,47 @@ async function update(
     ? { registryAuth }
     : pullOptionsOf(current, query.string('registryAuthFrom'));
   const complete = withPullOptions(spec, pullOptions);
+  const inUse = await hostListeners(components, request, spec, current);
   const updated = manager.control.updateService(current.id, version, complete, rollback);
-  return answered(manager, await fromManager(updated), json);
+  return answered(manager, await fromManager(updated), json, inUse);
 }
 
-function warningsOf(manager: ManagerApi, { spec }: Service): string[] {
+/** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */
+async function hostListeners(
+  { findHostListeners }: ApiComponents,
+  request: FastifyRequest,
+  spec: ServiceSpec,
+  current?: Service,
+): Promise<PortsInUse> {
+  const published = new Set(current?.endpoint?.ports.map(portKey));
+  const added = (spec.endpoint?.ports ?? []).filter(
+    (port) => isIngressPort(port) && port.publishedPort > 0 && !published.has(portKey(port)),
+  );
+  return (added.length > 0 && (await findHostListeners?.(request, added))) || new Map();
+}
+
+function warningsOf(
+  manager: ManagerApi,
+  service: Service,
+  found: PortsInUse = new Map(),
+): string[] {
+  const reported = manager.readLocal((tx) => ofService(reportedPortsInUse(tx), service));
+  return [...specWarnings(manager, service), ...portWarnings(new Map([...reported, ...found]))];
+}
+
+function specWarnings(manager: ManagerApi, { spec }: Service): string[] {
   return manager.readLocal((tx) => serviceWarnings(tx, spec));
 }
 
 /** `Warnings` of the answer to the request `json`: null for none, as in Docker. */
-function answered(manager: ManagerApi, service: Service, json: JsonReader): string[] | null {
+function answered(
+  manager: ManagerApi,
+  service: Service,
+  json: JsonReader,
+  inUse: PortsInUse,
+): string[] | null {
   const mounts = json.object('TaskTemplate')?.object('ContainerSpec')?.objects('Mounts') ?? [];
-  const warnings = [...warningsOf(manager, service), ...mountWarnings(mounts)];
+  const warnings = [...warningsOf(manager, service, inUse), ...mountWarnings(mounts)];
   return warnings.length > 0 ? warnings : null;
 }
 

@@ -18,6 +18,7 @@ import {
 import { clusterVersionWarnings } from '../convert/version-warnings.ts';
 import { readJson } from '../http/json-body.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
+import { portWarnings, reportedPortsInUse } from '../ports-in-use.ts';
 
 const SHOWN_WARNINGS = 5;
 
@@ -42,6 +43,8 @@ export const systemRoutes: RouteGroup = (app, components) => {
       : [];
     const facts = manager && swarmFacts(manager);
     const state = node.state();
+    // This node's own are among the network driver's warnings.
+    const inUse = manager?.readLocal((tx) => reportedPortsInUse(tx, state.nodeId));
     const versionWarnings =
       manager?.readLocal((tx) => clusterVersionWarnings(tx, state.nodeId)) ??
       state.versionWarnings ??
@@ -57,6 +60,7 @@ export const systemRoutes: RouteGroup = (app, components) => {
         ...node.netdriver.warnings(),
         ...shortened(node.engine.logWarnings(), 'problems with logs'),
         ...(components.warnings?.() ?? []),
+        ...shortened(portWarnings(inUse ?? new Map()), 'published ports are in use'),
         ...shortened(conflicts, 'subnets overlap routes of nodes'),
         ...shortened(overLimits, 'stored objects are over a limit'),
       ],

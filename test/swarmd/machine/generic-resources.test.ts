@@ -30,6 +30,7 @@ test('managers are told what a node offers', () => {
     dataPathAddr: '',
     espNonce: none,
     routes: [],
+    portsInUse: [],
     wireguardKey: none,
   };
   const tls = { rootCaPem: '', issuer: undefined };

@@ -1,0 +1,41 @@
+import { isIngressPort, portInUseWarning } from '../../common/net/published-ports.ts';
+import type { ReadTx } from '../../manager/index.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { NodeState, type PortConfig, PortConfig_Protocol } from '../../proto/gen/swarm/types.ts';
+
+/** The names of nodes, by an ingress port (`8080/tcp`) that something else has bound there. */
+export type PortsInUse = ReadonlyMap<string, readonly string[]>;
+
+const NAMED_NODES_MAX = 5;
+
+/** What the ready nodes have reported. */
+export function reportedPortsInUse(tx: ReadTx, exceptNodeId = ''): PortsInUse {
+  const found = new Map<string, string[]>();
+  for (const { id, description, status } of tx.all('node')) {
+    if (id === exceptNodeId || status?.state !== NodeState.READY) continue;
+    for (const port of description?.portsInUse ?? []) {
+      found.set(port, [...(found.get(port) ?? []), description?.hostname || id]);
+    }
+  }
+  return found;
+}
+
+export function portKey({ protocol, publishedPort }: PortConfig): string {
+  return `${publishedPort}/${PortConfig_Protocol[protocol]?.toLowerCase()}`;
+}
+
+/** Narrows `inUse` to the ingress ports of a service. */
+export function ofService(inUse: PortsInUse, { endpoint }: Service): PortsInUse {
+  if (inUse.size === 0) return inUse;
+  const own = new Set(endpoint?.ports.filter(isIngressPort).map(portKey));
+  return new Map([...inUse].filter(([port]) => own.has(port)));
+}
+
+export function portWarnings(inUse: PortsInUse): string[] {
+  return [...inUse].map(([port, nodes]) => {
+    const names = [...nodes].sort().slice(0, NAMED_NODES_MAX).join(', ');
+    const more =
+      nodes.length > NAMED_NODES_MAX ? ` and ${nodes.length - NAMED_NODES_MAX} more` : '';
+    return portInUseWarning(port, `${nodes.length > 1 ? 'nodes' : 'node'} ${names}${more}`);
+  });
+}
