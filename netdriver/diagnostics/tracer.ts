@@ -4,6 +4,7 @@ import { type Clock, sleep } from '../../common/async/clock.ts';
 import { type Random, randomInt } from '../../common/random.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { isContainerBridge, isOurNetns } from '../base/names.ts';
+import type { LocalNetworks } from '../bridge/local-networks.ts';
 import { WATCH_TABLES, WATCHED_PORTS } from '../kernel/nftables/packet-watch.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
 import { describeDrift } from '../reconcile/describe-drift.ts';
@@ -21,6 +22,7 @@ import { suspects } from './drop-suspects.ts';
 import { type Exhaustion, exhaustionsIn } from './exhaustion.ts';
 import { misroutesIn } from './misroutes.ts';
 import { foreignNameserver, hostsFileAddress, resolverFilesIn } from './resolver-files.ts';
+import { routeOverlaps } from './route-overlaps.ts';
 import type {
   Attempt,
   Destination,
@@ -39,6 +41,7 @@ interface Components extends DestinationComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly names: NameDirectory;
+  readonly networks: Pick<LocalNetworks, 'routesElsewhere'>;
   readonly wiring: Wiring;
   readonly forwarder: Forwarder;
   readonly hostResolvConf: HostResolvConf;
@@ -84,6 +87,8 @@ export class Tracer implements TracerApi {
         ...wiring.differences(sandbox).map(describeDrift),
       ],
       isLeftAlone: sandbox.config.configuresNetwork ?? false,
+      isInternal: sandbox.isInternal,
+      overlaps: routeOverlaps(sandbox, this.#components.networks.routesElsewhere()),
     };
   }
 

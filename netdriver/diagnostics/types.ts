@@ -22,6 +22,9 @@ export interface InterfaceState {
     /** Set on dual-stack networks. */
     readonly ipv6?: string;
   }[];
+  /** The container is attached only to internal networks. */
+  readonly isInternal?: boolean;
+  readonly overlaps?: readonly RouteOverlap[];
   /** For a host: its externally reachable addresses. */
   readonly addresses?: readonly string[];
   readonly listeners: readonly Listener[];
@@ -31,6 +34,16 @@ export interface InterfaceState {
   readonly damage: readonly string[];
   /** The container may configure its own network, so drift is not repaired. */
   readonly isLeftAlone: boolean;
+}
+
+/** A subnet of a container that overlaps a route of its host. */
+export interface RouteOverlap {
+  readonly network: string;
+  /** This and `route` are CIDR. */
+  readonly subnet: string;
+  readonly route: string;
+  /** The route competes with the bridge's own for the replies to the container's egress traffic. */
+  readonly divertsReplies: boolean;
 }
 
 export interface NameResolution {

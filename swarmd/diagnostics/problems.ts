@@ -99,11 +99,21 @@ export function findingsOf(reports: readonly NodeReport[]): Finding[] {
     ...alone([
       ...reports.flatMap(clockSkewProblems),
       ...reports.flatMap(({ name, repairs = [] }) => recurrences(name, repairs)),
-      ...reports.flatMap(({ name, warnings = [] }) =>
-        warnings.map((warning) => ({ what: `${name}: ${warning}`, advice: '' })),
-      ),
+      ...hostWarnings(reports),
     ]),
   ];
+}
+
+/** Each distinct warning once, with the nodes that report it. */
+function hostWarnings(reports: readonly NodeReport[]): Problem[] {
+  const nodesOf = new Map<string, string[]>();
+  for (const { name, warnings = [] } of reports) {
+    for (const warning of warnings) nodesOf.set(warning, [...(nodesOf.get(warning) ?? []), name]);
+  }
+  return [...nodesOf].map(([text, names]) => ({
+    what: `${names.join(', ')}: ${text}`,
+    advice: '',
+  }));
 }
 
 /** Appends the diagnosis of the unreachable node, if there is one. */

@@ -231,7 +231,7 @@ describe('a bridge of IPv6 alone, beside one of IPv4', { skip: noRoot }, () => {
     });
   });
 
-  test('networks without room, or with a range too far away, are refused', async () => {
+  test('networks that are too small or overlap are refused', async () => {
     const create = (subnet: string) =>
       host.driver.createLocalNetwork({
         ...spec,

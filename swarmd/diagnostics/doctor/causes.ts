@@ -33,21 +33,45 @@ export async function withCauses(
   return groupedByCause(all);
 }
 
-/** Merges problems that have the same cause. */
+export interface Symptom {
+  readonly problem: Problem;
+  /** Problems of one `kind` differ only in `where` they were observed. */
+  readonly repeat?: { readonly kind: string; readonly where: string };
+}
+
+interface Group {
+  readonly cause: Problem;
+  readonly effects: Set<string>;
+  readonly places: Set<string>;
+}
+
+/** Merges problems that have the same cause, and repeats of a problem whose cause is unknown. */
 export function groupedByCause(
-  all: readonly { readonly problem: Problem; readonly causes: readonly Problem[] }[],
+  all: readonly (Symptom & { readonly causes: readonly Problem[] })[],
 ): Problem[] {
-  const found = new Map<string, { readonly cause: Problem; readonly effects: string[] }>();
-  for (const { causes, problem } of all) {
-    for (const [index, cause] of (causes.length > 0 ? causes : [problem]).entries()) {
-      const one = found.get(cause.what) ?? { cause, effects: [] };
-      found.set(cause.what, one);
-      if (index === 0 && cause !== problem) one.effects.push(problem.what);
-    }
+  const groups = new Map<string, Group>();
+  const groupOf = (key: string, cause: Problem): Group => {
+    const group = groups.get(key) ?? { cause, effects: new Set(), places: new Set() };
+    groups.set(key, group);
+    return group;
+  };
+  for (const { causes, problem, repeat } of all) {
+    const [first] = causes.map((cause) => groupOf(causeKey(cause), cause));
+    if (first) first.effects.add(problem.what);
+    else groupOf(repeat?.kind ?? problem.what, problem).places.add(repeat?.where ?? '');
   }
-  return [...found.values()].map(({ cause, effects }) => {
-    return { ...cause, what: [...effects, cause.what].join(' ') };
+  return [...groups.values()].map(({ cause, effects, places }) => {
+    const [, ...others] = places;
+    const same = others.length > 0 ? [`The same applies to ${others.join(', ')}.`] : [];
+    return { ...cause, what: [...effects, cause.what, ...same].join(' ') };
   });
+}
+
+/** One rule or route is one cause, whichever probe's addresses revealed it. */
+function causeKey({ what }: Problem): string {
+  return what
+    .replace(/, from \S+ to \S+$/, '.')
+    .replace(/(cannot send to|sends packets for|on the route to) \S+/, '$1');
 }
 
 /** Finds nodes with IPv6 disabled, whose published ports fail over IPv6 while those of others work. */

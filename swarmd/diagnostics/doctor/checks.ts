@@ -1,14 +1,13 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import type { Problem } from '../problems.ts';
-import { CAUSES_MAX, groupedByCause } from './causes.ts';
+import { CAUSES_MAX, groupedByCause, type Symptom } from './causes.ts';
 
 const CONCURRENCY = 8;
 /** Time for a task change to reach all nodes. */
 const SETTLING_MS = 2_000;
 
-export interface Failure {
-  readonly problem: Problem;
+export interface Failure extends Symptom {
   /** Traces packets, which takes seconds. Resolves with undefined if there is no problem after all. */
   readonly causes?: () => Promise<readonly Problem[] | undefined>;
 }
@@ -28,9 +27,9 @@ export async function problemsOf(clock: Clock, checks: readonly Check[]): Promis
   };
   // A check rejects if its container or node has disappeared meanwhile.
   await Promise.allSettled(checks.map((check) => limit.run(() => tryTwice(check))));
-  const explained = failures.slice(0, CAUSES_MAX).map(async ({ causes, problem }) => {
+  const explained = failures.slice(0, CAUSES_MAX).map(async ({ causes, ...symptom }) => {
     const found = causes ? await causes().catch(() => []) : [];
-    return found ? [{ problem, causes: found }] : [];
+    return found ? [{ ...symptom, causes: found }] : [];
   });
   return groupedByCause((await Promise.all(explained)).flat());
 }

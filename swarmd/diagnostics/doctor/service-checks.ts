@@ -69,15 +69,17 @@ async function tryPort(
   if (target.family === 4 && isIP(resolved.node?.ip ?? '') === 6) return undefined;
   const besides = (node: ClusterNode | undefined) =>
     sourceOn(call.nodes.find(({ id, isUp }) => isUp && id !== node?.id) ?? call.own);
-  const entry = await tracing.worstEntry(resolved, besides);
+  const entry = await tracing.worstEntry(resolved, besides, { minEntries: 1 });
   const { answering = [], silent = [] } = entry.tried ?? {};
-  // A port that responds on no node may be closed on purpose, by its server or the administrator.
-  if (answering.length === 0 || silent.length === 0) return undefined;
+  if (silent.length === 0) return undefined;
   const { family, name, port } = target;
+  // Many servers listen only on IPv4, so IPv6 failing everywhere matters only without IPv4.
+  if (answering.length === 0 && family === 6 && isIP(call.own.ip) === 4) return undefined;
+  const nodes = answering.length === 0 ? 'any node' : silent.join(', ');
   const [by, flag] = family === 6 ? [' over IPv6', '-6 '] : ['', ''];
   return {
     problem: {
-      what: `Port ${port}/tcp of ${name} does not respond${by} through ${silent.join(', ')}.`,
+      what: `Port ${port}/tcp of ${name} does not respond${by} through ${nodes}.`,
       advice: `For details, run: swarmctl network trace ${flag}outside ${name}:${port}`,
     },
     causes: async () => {
@@ -114,7 +116,8 @@ async function tryService(
   if (addresses.length === 0) {
     const isSilent = meanings.some((meaning) => meaning.isSilent);
     const fault = isSilent ? 'does not respond' : `has no address for ${name}`;
-    return { problem: { what: `The embedded DNS server of ${label} ${fault}.`, advice } };
+    const what = `The embedded DNS server of ${label} ${fault}.`;
+    return { problem: { what, advice }, repeat: { kind: `DNS ${fault}`, where: label } };
   }
   const from = { nodeId: node.id, netns: netState.netns, containerId, label, netState };
   const failures = addresses.map((address) =>
@@ -147,12 +150,13 @@ async function tryAddress(
   const missing = balancer && tasks.find((task) => !known.has(containerOf(task)));
   if (missing) {
     const what = `On ${node.name}, running task ${nameOf(missing)} is not a backend of ${name} (${address}).`;
-    return { problem: { what, advice } };
+    return { problem: { what, advice }, repeat: { kind: missing.id, where: node.name } };
   }
   if (outcome?.kind === 'refused' || outcome?.kind === 'answered') return undefined;
   const target = { ...to, name, family: isIP(address) === 6 ? 6 : 4 } as const;
   return {
     problem: { what: `${from.label} gets no response from ${name} (${address}).`, advice },
+    repeat: { kind: `no response from ${name}`, where: from.label },
     causes: async () => {
       const facts = await tracing.run(from, { target, addresses: [address], meaning: [] });
       const hasOwnFirewall = facts.legs.some(

@@ -46,6 +46,15 @@ export function sourceCauses(facts: TraceFacts): Problem[] {
 export function causesOf(facts: TraceFacts, leg: Leg, { isExplained }: CausesInit): Problem[] {
   const { candidate, from, outcome, netState } = leg;
   const { name, nodeId } = candidate;
+  if (leg.isStale) {
+    const [own, node] = [nodeName(facts, from.nodeId), nodeName(facts, nodeId)];
+    return [
+      {
+        what: `${own} has a stale endpoint for ${name}: node ${node} is up, but no longer runs that container.`,
+        advice: `Gossip normally removes it within seconds. If it persists, allow 7946/tcp between all nodes, and run swarmctl network doctor.`,
+      },
+    ];
+  }
   if (!netState) {
     const node = nodeName(facts, nodeId);
     const failure = leg.failure?.replaceAll(nodeId, node) ?? 'the node is not responding';

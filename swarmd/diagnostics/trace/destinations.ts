@@ -14,6 +14,7 @@ import {
 } from './endpoints.ts';
 import type { Source } from './facts.ts';
 import { HOST } from './labels.ts';
+import { dnsTimeoutProblem, foreignNameserverProblem, missingEndpoints } from './name-problems.ts';
 import { publishingNode } from './publishing-node.ts';
 import {
   noBackendProblem,
@@ -24,6 +25,7 @@ import {
   whyNotFound,
 } from './services.ts';
 import { portText, type Target } from './target.ts';
+import { internalProblem } from './topology.ts';
 import type { TraceDestination, Tracing } from './tracing.ts';
 
 export const OUTSIDE = 'outside';
@@ -319,6 +321,9 @@ export class DestinationResolver {
       isForeign: true,
     });
     if (resolution.addresses.length > 0) return named(target, resolution.addresses);
+    if (from.netState?.isInternal && name.includes('.')) {
+      return { problem: internalProblem(from, `resolve the external name ${name}`) };
+    }
     const servers = resolution.isSilent
       ? 'no upstream DNS server responds'
       : 'upstream DNS has no record of it';
@@ -377,26 +382,4 @@ function fixed({ label }: Source, target: Target, addresses: readonly string[]):
   const advice = "Check that entry: /etc/hosts takes precedence over the swarm's DNS.";
   const meaning = [`${target.name} resolves to ${addresses} through /etc/hosts`];
   return { target, addresses, meaning, suspicion: { what, advice } };
-}
-
-function foreignNameserverProblem({ label }: Source, name: string, server: string): Problem {
-  return {
-    what: `${label} cannot resolve ${name} through the swarm's DNS: its /etc/resolv.conf has nameserver ${server} instead of 127.0.0.11.`,
-    advice: 'Restore the line "nameserver 127.0.0.11", or restart the container.',
-  };
-}
-
-function dnsTimeoutProblem(from: Source, name: string): Problem {
-  return {
-    what: `The embedded DNS server in ${from.label} does not respond to queries for ${name}.`,
-    advice:
-      'swarmd restores its rules within a second. Check what modifies nftables in the container.',
-  };
-}
-
-function missingEndpoints({ name }: ClusterNode, service: TracedService): Problem {
-  return {
-    what: `${name} has no endpoints for service ${service.name}, although tasks are running.`,
-    advice: 'Allow 7946/tcp between all nodes, and run swarmctl network doctor.',
-  };
 }

@@ -36,6 +36,8 @@ export interface Leg {
   /** Undefined if the backend's node does not respond; `failure` says why. */
   readonly netState?: InterfaceState | undefined;
   readonly failure?: string;
+  /** The backend's node responds, but no longer runs the container. */
+  readonly isStale?: boolean;
   /** Why that node is unreachable. */
   readonly absence?: Problem;
   /** The kernel still accepts connections for a paused container. */

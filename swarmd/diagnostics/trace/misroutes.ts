@@ -49,6 +49,12 @@ export function misrouteProblem(where: string, misroute: Misroute): Problem {
   const advice =
     `Run ip${inside} route get ${address}${kind} there, and remove the conflicting route or rule ` +
     `(ip${inside} route, ip${inside} rule).`;
+  if (failure === 'ENETUNREACH') {
+    return {
+      what: `${where} cannot send to ${address}: ${FAILURES[failure]}.`,
+      advice: `Check for a missing route or an unreachable rule there: ip${inside} route, ip${inside} rule`,
+    };
+  }
   if (failure) {
     // This was a route lookup, without neighbour resolution.
     const why = failure === 'EHOSTUNREACH' ? 'an unreachable route matches' : FAILURES[failure];

@@ -78,10 +78,11 @@ export class Tracing {
   async worstEntry(
     resolved: TraceDestination,
     from: (entry: ClusterNode) => Source,
+    { minEntries = 2 } = {},
   ): Promise<TraceDestination> {
     const { entries = [], target } = resolved;
     const { port, protocol } = target;
-    if (entries.length < 2) return resolved;
+    if (entries.length < minEntries) return resolved;
     const outcomes = await Promise.all(
       entries.slice(0, ENTRIES_MAX).map(async (node) => {
         const attempt = { address: node.ip, port, protocol, timeoutMs: FIRST_TIMEOUT_MS };
@@ -268,16 +269,16 @@ export class Tracing {
 
   async #stateOf(
     candidate: Candidate,
-  ): Promise<Pick<Leg, 'absence' | 'failure' | 'isPaused' | 'netState'>> {
+  ): Promise<Pick<Leg, 'absence' | 'failure' | 'isPaused' | 'isStale' | 'netState'>> {
     const { containerId, nodeId } = candidate;
     const node = this.node(nodeId);
     try {
-      const [netState, { State }] = await Promise.all([
-        this.ask(node, 'station', containerId),
-        inspect(this.#call, node, containerId),
-      ]);
+      const netState = await this.ask(node, 'station', containerId);
+      if (!netState) return { isStale: true };
+      const { State } = await inspect(this.#call, node, containerId);
       return { netState, isPaused: State.Paused };
     } catch (error) {
+      if ((error as { statusCode?: number }).statusCode === 404) return { isStale: true };
       return { failure: errorMessage(error), absence: await this.#unreachabilityOf(node) };
     }
   }

@@ -6,6 +6,7 @@ import type { Hop, Leg, TraceFacts, TraceVerdict } from './facts.ts';
 import { labelOf, namespaceOf, networkOf, nodeName } from './labels.ts';
 import { exhaustionCauses, misrouteCauses, notesOf, repairCauses } from './repairs.ts';
 import { portText } from './target.ts';
+import { topologyCause } from './topology.ts';
 
 /** Decides where packets go, whether they arrive, and why not. */
 export function verdictOf(facts: TraceFacts): TraceVerdict {
@@ -29,6 +30,8 @@ function outcomeOf(facts: TraceFacts): Pick<TraceVerdict, 'causes' | 'reached'> 
   const isFirstOk = isFirstReached(facts);
   const isNone = failed.length > 0 ? failed.length === legs.length : !isFirstOk;
   const isBad = failed.length > 0 || !isFirstOk;
+  const topology = isFirstOk ? undefined : topologyCause(facts);
+  if (topology) return { causes: [topology], reached: 'no' };
   const again = [
     ...misrouteCauses(facts),
     ...(isBad ? [...exhaustionCauses(facts), ...repairCauses(facts)] : []),

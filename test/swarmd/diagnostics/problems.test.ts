@@ -140,3 +140,11 @@ test('TCP loss is a problem, and is traced in its direction', () => {
   assert.match(found?.problem.what ?? '', /between node-c and node-a, but TCP fails/);
   assert.deepEqual([found?.path?.from.id, found?.path?.flaw], ['c', 'tcp']);
 });
+
+test('a warning of several nodes is reported once', () => {
+  const warned = reports().map((report) => ({ ...report, warnings: ['A chain drops packets.'] }));
+  assert.deepEqual(
+    problemsOf(warned).map(({ what }) => what),
+    ['node-a, node-b, node-c, node-d: A chain drops packets.'],
+  );
+});

@@ -31,3 +31,23 @@ test('the rule that drops large packets alone, or TCP, is named', async () => {
     assert.match(found?.what ?? '', /^Lost\. The rule "drop" in chain c on b/);
   }
 });
+
+test('one cause is stated once, whichever probe or node met it', () => {
+  const dropped = (n: number) => ({
+    problem: problem(`Probe ${n} failed.`),
+    causes: [problem(`The rule on b drops the packets, from 10.0.1.${n} to 10.0.1.9.`)],
+  });
+  const missing = (where: string) => ({
+    ...{ problem: problem(`${where} lacks web.1.`), causes: [] },
+    repeat: { kind: 'web.1', where },
+  });
+  assert.deepEqual(
+    groupedByCause([...[1, 2].map(dropped), ...['a', 'b', 'c'].map(missing)]).map(
+      ({ what }) => what,
+    ),
+    [
+      'Probe 1 failed. Probe 2 failed. The rule on b drops the packets, from 10.0.1.1 to 10.0.1.9.',
+      'a lacks web.1. The same applies to b, c.',
+    ],
+  );
+});
