@@ -7,13 +7,17 @@ import { NodeState, type PortConfig, PortConfig_Protocol } from '../../proto/gen
 export type PortsInUse = ReadonlyMap<string, readonly string[]>;
 
 const NAMED_NODES_MAX = 5;
+/** A worker's description is untrusted. */
+const PORTS_PER_NODE_MAX = 32;
+const PORT_KEY = /^\d{1,5}\/(tcp|udp|sctp)$/;
 
 /** What the ready nodes have reported. */
 export function reportedPortsInUse(tx: ReadTx, exceptNodeId = ''): PortsInUse {
   const found = new Map<string, string[]>();
   for (const { id, description, status } of tx.all('node')) {
     if (id === exceptNodeId || status?.state !== NodeState.READY) continue;
-    for (const port of description?.portsInUse ?? []) {
+    for (const port of description?.portsInUse.slice(0, PORTS_PER_NODE_MAX) ?? []) {
+      if (!PORT_KEY.test(port)) continue;
       found.set(port, [...(found.get(port) ?? []), description?.hostname || id]);
     }
   }

@@ -87,6 +87,55 @@ test('wrong names, networks and ports are diagnosed', { skip }, async () => {
   await mustFail(['outside', 'worker-1:9'], /- Port 9\/tcp is not published on worker-1/);
 });
 
+test('a port that answers nowhere, and one that a host process holds, are reported', {
+  skip,
+}, async () => {
+  const publish = (...args: string[]) =>
+    lab.trySwarmctl(lab.manager, 'service', 'update', '-d', ...args, 'web');
+  await publish('--publish-add', '8083:81');
+  const closed =
+    /8083\/tcp of web does not respond through any node\. web\.1 is not listening on 81\/tcp; it listens on 80\/tcp/;
+  await converges(async () => told(await doctor(), closed, 1));
+  const script = `require('net').createServer().listen(8084); setTimeout(process.exit, 120000)`;
+  const pid = await lab.exec(
+    'worker-1',
+    'sh',
+    '-c',
+    `"$0" -e "$1" >/dev/null 2>&1 & echo $!`,
+    process.execPath,
+    script,
+  );
+  try {
+    await converges(async () => assert.match(await lab.exec('worker-1', 'ss', '-ltn'), /:8084/));
+    const warning = /Published port 8084\/tcp is already in use on node worker-1:/;
+    assert.match((await publish('--publish-add', '8084:80')).stderr, warning);
+    for (const command of [['service', 'ls'], ['service', 'ps', 'web'], ['info']]) {
+      await converges(async () =>
+        assert.match((await lab.trySwarmctl(lab.manager, ...command)).stderr, warning),
+      );
+    }
+    told(await doctor(), /worker-1: Published port 8084\/tcp is already in use/, 1);
+    await publish('--publish-rm', '81', '--publish-rm', 'published=8084,target=80');
+    await converges(async () =>
+      assert.doesNotMatch((await lab.trySwarmctl(lab.manager, 'info')).stderr, warning),
+    );
+  } finally {
+    await lab.exec('worker-1', 'sh', '-c', `kill ${pid.trim()}`);
+  }
+});
+
+test('an internal network and an overlapping host route are named', { skip }, async () => {
+  await lab.swarmctl(lab.manager, 'network', 'create', '--internal', 'closed');
+  const sleeper = [image('busybox'), 'sleep', '1000'];
+  await lab.swarmctl(lab.manager, 'run', '-d', '--name', 'shut', '--network', 'closed', ...sleeper);
+  await lab.exec(lab.manager, 'ip', 'route', 'add', '10.0.1.192/26', 'via', '192.168.77.1');
+  await Promise.all([
+    mustFail(['shut', '192.168.77.1:5000'], /only to --internal networks \(closed\)/),
+    mustFail(['client', '10.0.1.200:80'], /network app overlaps the route to 10\.0\.1\.192\/26/),
+  ]);
+  await lab.exec(lab.manager, 'ip', 'route', 'del', '10.0.1.192/26');
+});
+
 test('the host firewall rule that drops packets is named', { skip }, async () => {
   const rule = ['INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP'];
   await lab.exec('worker-1', 'iptables', '-I', ...rule);
@@ -331,52 +380,4 @@ test('recurring drift and a missing return route are causes', {
 test('a VIP without backends is diagnosed', { skip }, async () => {
   await lab.swarmctl('manager', 'service', 'scale', '-d', 'web=0');
   await converges(() => mustFail(['client', 'web:80'], /- Service web has no tasks\./));
-});
-
-test('a port that answers nowhere, and one that a host process holds, are reported', {
-  skip,
-}, async () => {
-  const publish = (...args: string[]) =>
-    lab.trySwarmctl(lab.manager, 'service', 'update', '-d', ...args, 'web');
-  await publish('--publish-add', '8083:81');
-  const closed =
-    /8083\/tcp of web does not respond through any node\. web\.1 is not listening on 81\/tcp; it listens on 80\/tcp/;
-  await converges(async () => told(await doctor(), closed, 1));
-  const script = `require('net').createServer().listen(8084); setTimeout(process.exit, 120000)`;
-  const pid = await lab.exec(
-    'worker-1',
-    'sh',
-    '-c',
-    `"$0" -e "$1" >/dev/null 2>&1 & echo $!`,
-    process.execPath,
-    script,
-  );
-  try {
-    await converges(async () => assert.match(await lab.exec('worker-1', 'ss', '-ltn'), /:8084/));
-    const warning = /Published port 8084\/tcp is already in use on node worker-1:/;
-    assert.match((await publish('--publish-add', '8084:80')).stderr, warning);
-    for (const command of [['service', 'ls'], ['service', 'ps', 'web'], ['info']]) {
-      await converges(async () =>
-        assert.match((await lab.trySwarmctl(lab.manager, ...command)).stderr, warning),
-      );
-    }
-    told(await doctor(), /worker-1: Published port 8084\/tcp is already in use/, 1);
-    await publish('--publish-rm', '81', '--publish-rm', 'published=8084,target=80');
-    await converges(async () =>
-      assert.doesNotMatch((await lab.trySwarmctl(lab.manager, 'info')).stderr, warning),
-    );
-  } finally {
-    await lab.exec('worker-1', 'sh', '-c', `kill ${pid.trim()}`);
-  }
-});
-
-test('an internal network and an overlapping host route are named', { skip }, async () => {
-  await lab.swarmctl(lab.manager, 'network', 'create', '--internal', 'closed');
-  const sleeper = [image('busybox'), 'sleep', '1000'];
-  await lab.swarmctl(lab.manager, 'run', '-d', '--name', 'shut', '--network', 'closed', ...sleeper);
-  await lab.exec(lab.manager, 'ip', 'route', 'add', '10.0.1.192/26', 'via', '192.168.77.1');
-  await Promise.all([
-    mustFail(['shut', '192.168.77.1:5000'], /only to --internal networks \(closed\)/),
-    mustFail(['client', '10.0.1.200:80'], /network app overlaps the route to 10\.0\.1\.192\/26/),
-  ]);
 });

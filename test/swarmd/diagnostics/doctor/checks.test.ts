@@ -55,3 +55,20 @@ test('on IPv6-only nodes a failing port is reported once', async () => {
   const failures = await Promise.all(checks.map((check) => check()));
   assert.equal(failures.filter(Boolean).length, 1);
 });
+
+test('a port that answers through no node is reported, but not again for IPv6', async () => {
+  const ports = [{ publishedPort: 8083, targetPort: 81 }];
+  const service = Service.fromPartial({ id: 'web', endpoint: { ports } });
+  const tx = { all: () => [service], find: () => [] };
+  const node = { ip: '192.0.2.1' };
+  const checks = portChecks({
+    call: { own: node, manager: { readLocal: (read: (its: object) => unknown) => read(tx) } },
+    resolver: { fromHost: async () => ({ node }) },
+    tracing: { worstEntry: async () => ({ tried: { answering: [], silent: ['a'] } }) },
+  } as never);
+  const failures = await Promise.all(checks.map((check) => check()));
+  assert.deepEqual(
+    failures.map((failure) => failure?.problem.what),
+    ['Port 8083/tcp of web does not respond through any node.', undefined],
+  );
+});
