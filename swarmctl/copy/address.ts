@@ -13,7 +13,7 @@ export function parseAddress(text: string): Address {
 
 /** The content of a directory is meant, not the directory: /etc/. */
 export function meansContent(path: string): boolean {
-  return path === '.' || path.endsWith('/.');
+  return /(^|\/)\.\/*$/.test(path);
 }
 
 /** Only a directory can have this name. */

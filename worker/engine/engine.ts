@@ -323,7 +323,7 @@ export class Engine implements EngineApi {
   }
 
   async archiveStat(ref: string, path: string, signal?: AbortSignal): Promise<PathStat> {
-    return this.#parts.archives.stat(this.#entry(ref), path, signal);
+    return this.#parts.archives.stat(this.#entry(ref), { ref, path }, signal);
   }
 
   async archiveGet(
@@ -331,7 +331,7 @@ export class Engine implements EngineApi {
     path: string,
     signal?: AbortSignal,
   ): Promise<AsyncIterable<Buffer>> {
-    return this.#parts.archives.read(this.#entry(ref), path, signal);
+    return this.#parts.archives.read(this.#entry(ref), { ref, path }, signal);
   }
 
   async archivePut(
@@ -340,7 +340,7 @@ export class Engine implements EngineApi {
     tar: AsyncIterable<Buffer>,
     options: Parameters<EngineApi['archivePut']>[3],
   ): Promise<void> {
-    await this.#parts.archives.write(this.#entry(ref), path, tar, options);
+    await this.#parts.archives.write(this.#entry(ref), { ref, path }, tar, options);
   }
 
   async *export(ref: string): AsyncGenerator<Buffer> {

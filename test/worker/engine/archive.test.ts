@@ -140,6 +140,25 @@ describe('files in and out of containers', { skip: skipReason }, () => {
     await engine.remove(id, { force: true, volumes: true });
   });
 
+  it('names entries as the Docker CLI expects for each spelling of a path', async () => {
+    const { engine } = lab;
+    const { id } = await engine.create({ Image: 'busybox', Cmd: ['true'] }, {});
+    const cases = {
+      '/': '/bin/',
+      '.': './bin/',
+      '/./': './bin/',
+      'bin/./': './sh',
+      'bin/': 'bin/sh',
+    };
+    for (const [path, name] of Object.entries(cases)) {
+      assert.ok(name in (await unpacked(await engine.archiveGet(id, path))), `${path} has ${name}`);
+    }
+    await assert.rejects(engine.archiveStat(id, '/bin/busybox/'), {
+      message: `Could not find the file /bin/busybox/ in container ${id}: not a directory`,
+    });
+    await engine.remove(id, { force: true, volumes: true });
+  });
+
   it('never leaves the container, whatever its links say', async () => {
     const { engine } = lab;
     const { id } = await engine.create({ Image: 'busybox', Cmd: ['sleep', '600'] }, {});

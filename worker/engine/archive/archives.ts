@@ -32,6 +32,12 @@ export interface ArchivesComponents {
   readonly fsHelper: FsHelper;
 }
 
+/** A path in a container. Errors repeat `ref`, the name or ID that the client used. */
+interface ContainerPath {
+  readonly ref: string;
+  readonly path: string;
+}
+
 /** Copies files into and out of containers, running or not. */
 export class Archives {
   readonly #parts: ArchivesComponents;
@@ -42,23 +48,23 @@ export class Archives {
     this.#dir = init.dir;
   }
 
-  async stat(entry: ContainerEntry, path: string, cancel?: AbortSignal): Promise<PathStat> {
-    return this.#use(entry, path, cancel, (root, options) =>
-      this.#parts.fsHelper.run('statPath', { root, path }, options),
+  async stat(entry: ContainerEntry, at: ContainerPath, cancel?: AbortSignal): Promise<PathStat> {
+    return this.#use(entry, at, cancel, (root, options) =>
+      this.#parts.fsHelper.run('statPath', { root, path: at.path }, options),
     );
   }
 
-  /** Fails before the first byte if `path` does not exist. The caller must consume the result. */
+  /** Fails before the first byte if the path does not exist. The caller must consume the result. */
   async read(
     entry: ContainerEntry,
-    path: string,
+    at: ContainerPath,
     cancel?: AbortSignal,
   ): Promise<AsyncIterable<Buffer>> {
-    const tar = Readable.from(this.#read(entry, path, cancel), { objectMode: false });
+    const tar = Readable.from(this.#read(entry, at.path, cancel), { objectMode: false });
     // The reader gets the error too; without a reader, the error only says that it has closed.
     tar.on('error', () => {});
     await once(tar, 'readable').catch((error) => {
-      throw pathError(error, entry, path);
+      throw pathError(error, entry, at);
     });
     this.#parts.events.container('archive-path', entry.record);
     return tar;
@@ -66,18 +72,18 @@ export class Archives {
 
   async write(
     entry: ContainerEntry,
-    path: string,
+    at: ContainerPath,
     tar: AsyncIterable<Buffer>,
     { copyUidGid, noOverwriteDirNonDir, signal }: Parameters<EngineApi['archivePut']>[3],
   ): Promise<void> {
     const { fsHelper } = this.#parts;
     // As in Docker, the archive's owners stay if the container has no user.
     const user = copyUidGid && entry.record.config.User;
-    await this.#use(entry, path, signal, async (root, options) => {
+    await this.#use(entry, at, signal, async (root, options) => {
       const owner = user
         ? resolveUser(user, [], await fsHelper.run('readAccounts', { root }, options))
         : undefined;
-      const args = { root, path, noOverwriteDirNonDir, owner };
+      const args = { root, path: at.path, noOverwriteDirNonDir, owner };
       await fsHelper.run('writeTree', args, { ...options, input: tar });
     });
     this.#parts.events.container('extract-to-dir', entry.record);
@@ -112,7 +118,7 @@ export class Archives {
 
   #use<T>(
     entry: ContainerEntry,
-    path: string,
+    at: ContainerPath,
     cancel: AbortSignal | undefined,
     action: (root: string, options: RunOptions) => Promise<T>,
   ): Promise<T> {
@@ -121,7 +127,7 @@ export class Archives {
       try {
         return await action(root, { remote, signal });
       } catch (error) {
-        throw pathError(error, entry, path);
+        throw pathError(error, entry, at);
       } finally {
         await close();
       }
@@ -197,10 +203,11 @@ function readOnlyPart({ record }: ContainerEntry, path: string): string {
   return hostConfig.ReadonlyRootfs && !isInVolume ? 'container rootfs' : 'mounted volume';
 }
 
-function pathError(error: unknown, entry: ContainerEntry, path: string): unknown {
+function pathError(error: unknown, entry: ContainerEntry, { path, ref }: ContainerPath): unknown {
   const code = errorCode(error);
   if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(code)) {
-    const message = `Could not find the file ${path} in container ${entry.record.name}`;
+    const reason = code === 'ENOTDIR' ? ': not a directory' : '';
+    const message = `Could not find the file ${path} in container ${ref}${reason}`;
     return new SwarmError('SWM_NOT_FOUND', message, { cause: error });
   }
   if (code === 'EEXIST') {

@@ -50,8 +50,13 @@ export function statPath(root: RootedFs, path: string): PathStat {
 /** A recursive tar of `path`, with entry names as `docker cp` expects. */
 export async function* readTree(root: RootedFs, path: string): AsyncGenerator<Buffer> {
   const file = root.hold(path);
-  const name = path.endsWith('/.') ? '.' : posix.basename(posix.normalize(`/${path}`)) || '.';
-  yield* written(file, (tar) => writeEntry(tar, file, name, new Map()));
+  yield* written(file, (tar) => writeEntry(tar, file, topName(path), new Map()));
+}
+
+/** The Docker CLI replaces this prefix with the destination's name, so it must be exact. */
+function topName(path: string): string {
+  if (/(^|\/)\.\/*$/.test(path)) return '.';
+  return posix.basename(posix.normalize(`/${path}`));
 }
 
 /** A tar of the whole filesystem, with names relative to the root. */
@@ -89,7 +94,7 @@ async function writeEntry(
   const header = headerOf(file, name);
   if (header?.type === 'directory') {
     await add(tar, { ...header, name: `${name}/` });
-    return writeChildren(tar, file, name, seen);
+    return writeChildren(tar, file, `${name}/`, seen);
   }
   if (header?.type !== 'file') return header && add(tar, header);
   const { dev, ino, nlink } = file.stats();
@@ -102,13 +107,13 @@ async function writeEntry(
 async function writeChildren(
   tar: Pack,
   dir: HeldFile,
-  name: string,
+  prefix: string,
   seen: Map<string, string>,
 ): Promise<void> {
   for (const child of await dir.names()) {
     const file = unlessMissing(() => dir.hold(child));
     try {
-      if (file) await writeEntry(tar, file, name ? `${name}/${child}` : `${child}`, seen);
+      if (file) await writeEntry(tar, file, `${prefix}${child}`, seen);
     } finally {
       file?.close();
     }
