@@ -33,6 +33,15 @@ const UNIT_NS: Readonly<Record<string, number>> = {
   h: 3600e9,
 };
 
+/** Milliseconds as Go prints a duration of at least 1 ms: 50ms, 1.5s, 1m30s. */
+export function formatDuration(ms: number): string {
+  if (ms < 1_000) return `${ms}ms`;
+  const seconds = `${(ms % 60_000) / 1_000}s`;
+  if (ms < 60_000) return seconds;
+  const hours = Math.floor(ms / 3_600_000);
+  return `${hours > 0 ? `${hours}h` : ''}${Math.floor(ms / 60_000) % 60}m${seconds}`;
+}
+
 /** Go's notation (300ms, 1.5h, 2h45m) in nanoseconds; undefined when `text` is none. */
 export function parseDurationNs(text: string): number | undefined {
   if (!/^(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;

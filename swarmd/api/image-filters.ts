@@ -3,7 +3,7 @@ import { checkLimit } from '../../common/limits/limit.ts';
 import type { ImageSummary } from '../../worker/index.ts';
 import { notFound } from './http/errors.ts';
 import type { Filters } from './http/filters.ts';
-import { untilOf } from './networks/prune.ts';
+import { parseTime } from './http/time.ts';
 
 export const FILTERS = ['before', 'dangling', 'label', 'reference', 'since', 'until'];
 
@@ -13,13 +13,13 @@ export function selectImages(
   filters: Filters,
   now: number,
 ): ImageSummary[] {
-  const until = untilOf(filters, now) ?? Number.POSITIVE_INFINITY;
+  const untils = filters.values('until').flatMap((text) => parseTime(text, now) ?? []);
   const timesOf = (key: string) => filters.values(key).map((ref) => find(images, ref).createdAt);
   const after = Math.max(...timesOf('since'), Number.NEGATIVE_INFINITY);
-  const before = Math.min(...timesOf('before'), Number.POSITIVE_INFINITY);
+  const before = Math.min(...timesOf('before'), ...untils, Number.POSITIVE_INFINITY);
   return filters
     .select(images, (image) => matches(filters, image))
-    .filter(({ createdAt }) => createdAt > after && createdAt < before && createdAt <= until)
+    .filter(({ createdAt }) => createdAt > after && createdAt < before)
     .map((image) => withMatchingTags(filters, image))
     .sort((a, b) => b.createdAt - a.createdAt);
 }

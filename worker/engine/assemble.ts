@@ -127,7 +127,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { dir: join(stateDir, 'buildkit'), runDir },
   );
   const builder = new Builder(
-    { ...components, images, networks },
+    { ...components, events, images, networks },
     { dir: join(stateDir, 'build'), runDir: join(runDir, 'build'), platform: runtime.platform },
   );
   const creator = new Creator(

@@ -13,6 +13,7 @@ export { OciRuntimes } from '../runtime/oci/runtimes.ts';
 export type { EngineComponents, EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';
 export { endContainers } from './container/end-containers.ts';
+export { linkNames } from './container/links.ts';
 export { Engine } from './engine.ts';
 export type { ImageGcPolicy } from './image/gc-policy.ts';
 export type * from './types.ts';

@@ -7,6 +7,7 @@ import type {
   EndpointSettings,
   HostConfig,
 } from '../runtime/config-types.ts';
+import type { Descriptor } from '../runtime/image/types.ts';
 import type { LogLine } from '../runtime/io/log-format.ts';
 import type { LogOptions } from '../runtime/io/log-reader.ts';
 import type { BuilderApi, BuildKitApi } from './build/types.ts';
@@ -117,6 +118,8 @@ export interface Container {
   readonly config: ContainerConfig; // merged with the image's
   readonly hostConfig: HostConfig;
   readonly imageId: string;
+  /** Missing in containers that 0.1.0 created. */
+  readonly imageManifest?: Descriptor;
   readonly state: ContainerState;
   readonly restartCount: number;
   readonly mounts: readonly MountPoint[];

@@ -3,22 +3,37 @@ import type { PortBinding } from '../../../netdriver/index.ts';
 import type { Container, ContainerState } from '../../../worker/index.ts';
 import { nonEmpty } from './common.ts';
 
+export interface SummaryOptions {
+  /** From `linkNames`. */
+  readonly links?: ReadonlyMap<string, readonly string[]>;
+  /** Whether the client's API version is at least the given one. */
+  readonly speaks?: (version: string) => boolean;
+}
+
 /** One element of GET /containers/json. `now` is milliseconds since the epoch. */
-export function containerSummary(container: Container, now: number) {
-  const { config, hostConfig, mounts, networks } = container;
-  const { NetworkMode = '' } = hostConfig;
+export function containerSummary(
+  container: Container,
+  now: number,
+  { links, speaks = () => false }: SummaryOptions = {},
+) {
+  const { config, hostConfig, imageManifest, mounts, networks } = container;
+  const { Annotations, NetworkMode = '' } = hostConfig;
   return {
     Id: container.id,
-    Names: [`/${container.name}`],
+    Names: [`/${container.name}`, ...(links?.get(container.id) ?? [])],
     Image: config.Image,
     ImageID: container.imageId,
+    ...(imageManifest && speaks('1.48') ? { ImageManifestDescriptor: imageManifest } : {}),
     Command: commandOf(container),
     Created: Math.floor(container.createdAt / 1_000),
     Ports: portsOf(container),
     Labels: config.Labels ?? {},
     State: container.state.status,
     Status: statusText(container.state, now),
-    HostConfig: { NetworkMode: ['', 'default'].includes(NetworkMode) ? 'bridge' : NetworkMode },
+    HostConfig: {
+      NetworkMode: ['', 'default'].includes(NetworkMode) ? 'bridge' : NetworkMode,
+      ...(Annotations && speaks('1.46') ? { Annotations } : {}),
+    },
     NetworkSettings: { Networks: networks },
     Mounts: mounts.map(mountOf),
   };

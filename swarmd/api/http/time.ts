@@ -10,7 +10,8 @@ import { badRequest } from './errors.ts';
 export function parseTime(text: string, now: number): number | undefined {
   if (text === '' || text === '0') return undefined;
   checkLimit(REQUEST_LIMITS.time, 'since or until', text.length);
-  if (/^-?\d+(\.\d+)?$/.test(text)) return clamped(Number(text) * 1_000);
+  // Multiplying by 1000 can miss the exact millisecond, which filters compare with.
+  if (/^-?\d+(\.\d+)?$/.test(text)) return clamped(Number(`${text}e3`));
   const duration = parseDurationNs(text);
   if (duration !== undefined) return clamped(now - duration / 1e6);
   const date = /^\d{4}-\d{2}-\d{2}/.test(text) ? Date.parse(text) : Number.NaN;

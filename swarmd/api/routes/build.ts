@@ -66,5 +66,7 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
 
 function checkUpgrade({ headers, raw }: FastifyRequest): void {
   if (headers.upgrade === 'h2c' && upgradeBody(raw)) return;
-  throw badRequest('this route needs the headers "Connection: Upgrade" and "Upgrade: h2c"');
+  const { upgrade = 'h2c' } = headers;
+  const fault = upgrade === 'h2c' ? 'no upgrade in request' : `protocol ${upgrade} not supported`;
+  throw badRequest(`${fault}: send the headers "Connection: Upgrade" and "Upgrade: h2c"`);
 }

@@ -1,6 +1,7 @@
 import { isSwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { linkNames } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { CONTAINER_FILTERS, CONTAINER_WORDS, selectContainers } from '../container-filters.ts';
 import { containerCreateFromApi, hostConfigFromApi } from '../convert/container-create.ts';
@@ -23,7 +24,8 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.get('/containers/json', async (request) => {
     const query = new Query(request);
-    const containers = selectContainers(engine.list(), {
+    const all = engine.list();
+    const containers = selectContainers(all, {
       all: query.flag('all'),
       limit: Math.max(query.integer('limit') ?? 0, 0),
       filters: new Filters(request, CONTAINER_FILTERS, CONTAINER_WORDS),
@@ -31,9 +33,13 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
     });
     const now = clock.now();
     const withSize = query.flag('size');
+    const options = {
+      links: linkNames(all),
+      speaks: (version: string) => !isOlderThan(version, request),
+    };
     return Promise.all(
       containers.map(async (container) => ({
-        ...containerSummary(container, now),
+        ...containerSummary(container, now, options),
         ...(withSize ? await engine.sizes(container.id) : {}),
       })),
     );
@@ -41,7 +47,12 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.post('/containers/create', async (request, reply) => {
     const query = new Query(request);
-    const body = containerCreateFromApi(await readJson(request));
+    const given = containerCreateFromApi(await readJson(request));
+    // These clients expect `--ipc container:X` to work with any X.
+    const isShareable = isOlderThan('1.40', request) && !given.HostConfig?.IpcMode;
+    const body = isShareable
+      ? { ...given, HostConfig: { ...given.HostConfig, IpcMode: 'shareable' } }
+      : given;
     const name = query.string('name').replace(/^\//, '');
     const platform = query.string('platform');
     const { id, warnings } = await engine.create(body, {
@@ -178,5 +189,13 @@ function stopOptions(request: ConstructorParameters<typeof Query>[0]) {
 
 export function sizeOf(request: ConstructorParameters<typeof Query>[0]) {
   const query = new Query(request);
-  return { height: query.integer('h') ?? 0, width: query.integer('w') ?? 0 };
+  return { height: sideOf('height', query.string('h')), width: sideOf('width', query.string('w')) };
+}
+
+/** A missing side is an error: as 0 it would collapse the terminal. */
+function sideOf(name: string, text: string): number {
+  const isNumber = /^-?\d+$/.test(text);
+  if (isNumber && Number(text) >= 0 && Number(text) < 2 ** 32) return Number(text);
+  const reason = isNumber ? 'value out of range' : 'invalid syntax';
+  throw badRequest(`invalid resize ${name} "${text}": ${reason}`);
 }

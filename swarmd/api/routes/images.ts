@@ -73,9 +73,9 @@ export const imageRoutes: RouteGroup = (app, components) => {
 
   app.post('/commit', async (request, reply) => {
     const query = new Query(request);
+    const body = await readOptionalJson(request);
     const container = query.string('container');
     if (container === '') throw badRequest('container must name a container, found ""');
-    const body = await readOptionalJson(request);
     const id = await images.commit(container, {
       ...givenStrings(query, ['repo', 'tag', 'comment', 'author']),
       pause: query.string('pause') === '' || query.flag('pause'),

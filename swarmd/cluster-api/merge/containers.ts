@@ -13,7 +13,8 @@ export interface ContainerSummary {
 export function summaryInCluster(container: ContainerSummary, { name, ip }: ClusterNode) {
   return {
     ...container,
-    Names: container.Names.map((one) => `/${name}${one}`),
+    // The other names are link aliases, which the cluster API does not resolve.
+    Names: container.Names.slice(0, 1).map((one) => `/${name}${one}`),
     Ports: container.Ports.map((port) => (port.IP === '0.0.0.0' ? { ...port, IP: ip } : port)),
   };
 }

@@ -295,3 +295,37 @@ test('exec: created, started detached, inspected', async () => {
   assert.deepEqual([empty.status, empty.json.message], [400, 'No exec command specified']);
   assert.equal((await bench.call('GET', '/exec/nope/json')).status, 404);
 });
+
+test('a resize needs both sides of the terminal', async () => {
+  const bench = await apiBench({ swarm: false });
+  await create(bench, 'c1');
+  const refusal = async (query: string) =>
+    (await bench.call('POST', `/containers/c1/resize?${query}`)).json?.message;
+  assert.equal(await refusal('w=80'), 'invalid resize height "": invalid syntax');
+  assert.equal(await refusal('h=24&w=-1'), 'invalid resize width "-1": value out of range');
+});
+
+test('the list has link names, and annotations from API 1.46', async () => {
+  const bench = await apiBench({ swarm: false });
+  const Annotations = { team: 'storage' };
+  const id = await create(bench, 'db', { HostConfig: { Annotations } });
+  await create(bench, 'app', { HostConfig: { Links: [`${id}:sql`] } });
+  const listed = async (version: string) => {
+    const { json } = await bench.call('GET', `/v${version}/containers/json?all=1`);
+    return json.find(({ Id }: { Id: string }) => Id === id);
+  };
+  assert.deepEqual((await listed('1.46')).Names, ['/db', '/app/sql']);
+  assert.deepEqual((await listed('1.46')).HostConfig.Annotations, Annotations);
+  assert.equal((await listed('1.45')).HostConfig.Annotations, undefined);
+});
+
+test('IPC is shareable by default before API 1.40', async () => {
+  const { call, node } = await apiBench({ swarm: false });
+  const modeAt = async (version: string) => {
+    const { json } = await call('POST', `/v${version}/containers/create?name=at${version}`, {
+      Image: 'alpine',
+    });
+    return node.engine.get(json.Id).hostConfig.IpcMode;
+  };
+  assert.deepEqual([await modeAt('1.39'), await modeAt('1.40')], ['shareable', undefined]);
+});

@@ -48,6 +48,8 @@ test('the list and its filters', async () => {
   assert.deepEqual(await tags({ reference: { 'alpine:3': true } }), []);
   assert.deepEqual(await tags({ dangling: { true: true } }), []);
   assert.deepEqual(await tags({ label: { of: true } }), ['alpine:latest']);
+  assert.deepEqual(await tags({ until: ['2026-01-01T00:00:00Z', '2027-01-01'] }), []);
+  assert.deepEqual(await tags({ until: ['2026-01-01T00:00:01Z'] }), ['alpine:latest']);
   const { json } = await call('GET', '/images/json');
   assert.equal(json[0].Created, Date.UTC(2026, 0, 1) / 1_000);
 });

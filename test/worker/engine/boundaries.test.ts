@@ -111,7 +111,7 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     });
     await assert.rejects(create(of('../parts')), /must be a relative path within the volume/);
     await refusesStart(of('outer'), /escapes the base directory/);
-    await refusesStart(of('none'), /cannot access path: .*none does not exist/);
+    await refusesStart(of('none'), /cannot access path .*none: the volume has no such/);
     assert.equal(await output('cat /part/file', of('inner')), 'of the volume');
     assert.equal(await output('cat /part', of('real/file')), 'of the volume');
 
@@ -154,13 +154,13 @@ describe('between images, containers and the host', { skip: skipReason }, () => 
     const other = await create();
     await engine.archivePut(other, '/', replaced(), OVERWRITE);
     await engine.startContainer(other);
-    assert.match(await sh(other, 'id', 'canary'), /unable to find user canary/);
+    await assert.rejects(sh(other, 'id', 'canary'), /unable to find user canary/);
     // Changes are told by what the image has there, not the host.
     await sh(other, '/bin/busybox mkdir /out/sub; touch /out/sub/canary');
     const changes = await engine.changes(other);
     assert.deepEqual(changes.at(-1), { Path: '/out/sub/canary', Kind: 1 });
     await sh(other, '/bin/busybox rm /etc/passwd; /bin/busybox mkfifo /etc/passwd');
-    assert.match(await sh(other, 'id', 'canary'), /unable to find user canary/);
+    await assert.rejects(sh(other, 'id', 'canary'), /unable to find user canary/);
     await remove(other);
   });
 

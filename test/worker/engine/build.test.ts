@@ -224,6 +224,10 @@ echo "$@" >> ${dir}/calls
       tag: async (id, repo) => void calls.push(`${id} is ${repo}`),
       save: async () => Readable.from([Buffer.from('saved')]),
     };
+    const emitted: string[] = [];
+    const events = {
+      emit: (...words: unknown[]) => void emitted.push(words.slice(0, 3).join(' ')),
+    };
     const networks = { open: async () => ({ arguments: [], close: async () => {} }) };
     const init = {
       dir: join(dir, 'state'),
@@ -233,7 +237,11 @@ echo "$@" >> ${dir}/calls
     };
     return {
       calls,
-      builder: new Builder({ clock: systemClock, images: images as ImagesApi, networks }, init),
+      emitted,
+      builder: new Builder(
+        { clock: systemClock, events, images: images as ImagesApi, networks },
+        init,
+      ),
     };
   };
 
@@ -305,6 +313,19 @@ echo "$@" >> ${dir}/calls
     const mount = 'FROM base\nRUN --mount=target=/in true';
     await assert.rejects(printedBy(mount), /line 2: RUN --mount .* this node has 1\.28\.2/);
     await assert.rejects(printedBy('FROM triggers'), /ONBUILD trigger of triggers: RUN --mount/);
+  });
+
+  it('emits one create event for the image', async () => {
+    const { builder: one, emitted } = builder();
+    const { id } = await one.build(context({ Dockerfile: 'FROM scratch' }), OPTIONS, {
+      progress() {},
+    });
+    assert.deepEqual(emitted, [`image create ${id}`]);
+  });
+
+  it('says that a Dockerfile is empty, or has only comments', async () => {
+    await assert.rejects(printedBy(''), /the Dockerfile \(Dockerfile\) cannot be empty/);
+    await assert.rejects(printedBy('\n# later\n'), /file with no instructions/);
   });
 
   it('reads no file of the host for a Dockerfile', async () => {

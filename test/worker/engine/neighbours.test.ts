@@ -25,6 +25,11 @@ describe('options that concern other containers', () => {
     assert.throws(() => check({ Sysctls }), /conflicting options: --sysctl net/);
   });
 
+  it('refuse an annotation without a key, which runc would refuse at the start', () => {
+    const host = { Annotations: { '': 'x' } };
+    assert.throws(() => validate({ Image: 'x' }, host, { cpus: 1 }), /invalid Annotations/);
+  });
+
   it('name links in three ways', () => {
     const links = ['web:www', 'web', '/web:/own/www'].map(parseLink);
     assert.deepEqual(
@@ -117,6 +122,10 @@ describe('containers side by side', { skip: skipReason }, () => {
       code: 'SWM_INVALID_ARGUMENT',
       message: 'No such container: nobody',
     });
+    await assert.rejects(
+      create('lonely', { Links: ['nobody'] }),
+      /could not get container for nobody/,
+    );
     const idle = await create('idle', {});
     const joiner = await create('joins-idle', { NetworkMode: 'container:idle' });
     const message = `cannot join network of a non running container: ${idle}`;

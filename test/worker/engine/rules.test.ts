@@ -155,6 +155,10 @@ describe('a container’s configuration', () => {
     assert.deepEqual([merged.Entrypoint, merged.Cmd], [['entry'], ['default']]);
     assert.deepEqual(merged.Env, ['A=9', 'B=2']);
     assert.equal(merged.User, 'app');
+    assert.equal(
+      mergeConfig({ Image: 'x', WorkingDir: '/srv//app/' }, image).WorkingDir,
+      '/srv/app',
+    );
     assert.deepEqual(mergeConfig({ Image: 'x', Cmd: ['own'] }, image).Entrypoint, ['entry']);
   });
 

@@ -32,6 +32,7 @@ test('platforms are read in every spelling, with the host’s for a missing part
   for (const text of ['a/b/c/d', 'linux/', 'linux/*', 'linux/amd64,linux/arm64']) {
     assert.throws(() => parsePlatform(text, AMD64), /invalid platform/);
   }
+  assert.throws(() => parsePlatform('amd46', AMD64), /unknown operating system or architecture/);
 });
 
 test('index entries are ranked as containerd ranks them', () => {

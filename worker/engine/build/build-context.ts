@@ -5,6 +5,7 @@ import { Dockerignore } from '../../../common/dockerfile/dockerignore.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { decodeText, LINE_COMMENTS } from '../../../common/text-file.ts';
+import { unlessMissing } from '../../runtime/held-file.ts';
 import { RootedFs } from '../../runtime/rooted-fs.ts';
 import { writeTree } from '../archive/write.ts';
 
@@ -25,15 +26,27 @@ export async function unpackContext(
     await writeTree(root, '/', tar, { noOverwriteDirNonDir: false });
     // Docker also accepts the default name in lower case.
     for (const name of path === 'Dockerfile' ? [path, 'dockerfile'] : [path]) {
+      if (!isFile(root, name)) continue;
       const dockerfile = await read(root, name, (text) => text);
-      if (dockerfile.trim() === '') continue;
+      if (dockerfile === '') {
+        throw new SwarmError('SWM_INVALID_ARGUMENT', `the Dockerfile (${name}) cannot be empty`);
+      }
       await removeIgnored(root, [IGNORE_FILE, name]);
       return dockerfile;
     }
-    const message = `Dockerfile "${path}" is missing from the build context or is empty`;
+    const message = `Dockerfile "${path}" is missing from the build context`;
     throw new SwarmError('SWM_INVALID_ARGUMENT', message);
   } finally {
     root.close();
+  }
+}
+
+function isFile(root: RootedFs, path: string): boolean {
+  const file = unlessMissing(() => root.follow(path));
+  try {
+    return file?.stats().isFile() ?? false;
+  } finally {
+    file?.close();
   }
 }
 

@@ -15,6 +15,7 @@ import { parseReference } from '../../runtime/image/reference.ts';
 import type { Platform } from '../../runtime/image/types.ts';
 import { unmountBelow } from '../../runtime/rootfs.ts';
 import { diskUsage } from '../disk-usage.ts';
+import type { EventBus } from '../events.ts';
 import type {
   BuildCache,
   BuilderApi,
@@ -37,6 +38,7 @@ import { ToolVersion } from './tool-version.ts';
 
 export interface BuilderComponents {
   readonly clock: Clock;
+  readonly events: Pick<EventBus, 'emit'>;
   readonly images: ImagesApi;
   readonly networks: Pick<StepNetworks, 'open'>;
 }
@@ -81,6 +83,7 @@ const STORAGE = 'storage';
  */
 export class Builder implements BuilderApi {
   readonly #clock: Clock;
+  readonly #events: Pick<EventBus, 'emit'>;
   readonly #images: ImagesApi;
   readonly #networks: Pick<StepNetworks, 'open'>;
   readonly #buildah: Buildah;
@@ -91,6 +94,7 @@ export class Builder implements BuilderApi {
   constructor(components: BuilderComponents, init: BuilderInit) {
     const { dir, program = 'buildah', runDir } = init;
     this.#clock = components.clock;
+    this.#events = components.events;
     this.#images = components.images;
     this.#networks = components.networks;
     this.#init = init;
@@ -120,11 +124,18 @@ export class Builder implements BuilderApi {
       const version = new ToolVersion(await this.#buildah.run(['--version'], { ...init, tmpDir }));
       const text = await unpackContext(context, pathsIn(tmpDir).context, options.dockerfile);
       const dockerfile = parseDockerfile(text);
+      if (dockerfile.instructions.length === 0) {
+        throw new SwarmError(
+          'SWM_INVALID_ARGUMENT',
+          `${options.dockerfile}: file with no instructions`,
+        );
+      }
       checkDockerfile(version, dockerfile, { ...options, text });
       const received = { ...init, dockerfile, text, tmpDir, version };
       return await this.#turns.run(async () => {
         init.signal?.throwIfAborted();
         const id = await this.#build(options, received).finally(() => this.#markUsed());
+        this.#events.emit('image', 'create', id, { name: id });
         for (const name of names) await this.#images.tag(id, name, '');
         return { id, names };
       });

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -34,12 +35,15 @@ export function mergeConfig(
     Cmd: command,
     Entrypoint: entrypoint.length > 0 ? [...entrypoint] : null,
     Volumes: { ...image.Volumes, ...own.Volumes },
-    WorkingDir: own.WorkingDir || image.WorkingDir || '',
+    WorkingDir: cleanDirectory(own.WorkingDir ?? '') || image.WorkingDir || '',
     Labels: { ...image.Labels, ...own.Labels },
     ...(stopSignal ? { StopSignal: stopSignal } : {}),
     ...(healthcheck ? { Healthcheck: healthcheck } : {}),
   };
 }
+
+/** A relative path stays as given, for the error that `validate` reports. */
+const cleanDirectory = (path: string) => (posix.isAbsolute(path) ? posix.resolve(path) : path);
 
 /** Expands ranges: images not built by Docker may expose `7000-7002/tcp` as one entry. */
 function eachPort(exposed: Record<string, object>): Record<string, object> {

@@ -138,6 +138,7 @@ export class ContainerEntry {
       config: record.config,
       hostConfig: record.hostConfig,
       imageId: record.imageId,
+      ...(record.imageManifest ? { imageManifest: record.imageManifest } : {}),
       state: record.state,
       restartCount: record.restartCount,
       mounts: shownMounts(record),

@@ -165,7 +165,10 @@ export class Creator {
         : {}),
       ...this.#runtimeOf(givenHost),
       ...withIds(givenHost ?? {}, (other) => this.#other(other).id),
-      ...withLinkedIds(givenHost ?? {}, (other) => this.#other(other).id),
+      ...withLinkedIds(
+        givenHost ?? {},
+        (other) => this.#other(other, `could not get container for ${other}: `).id,
+      ),
     };
     // Docker shows null for a container without a limit, and 0 once an update has lifted one.
     if ((hostConfig.PidsLimit ?? 0) <= 0) delete hostConfig.PidsLimit;
@@ -236,12 +239,12 @@ export class Creator {
   }
 
   /** Avoids SWM_NOT_FOUND, which makes the Docker CLI pull the image and retry. */
-  #other(name: string): ContainerRecord {
+  #other(name: string, prefix = ''): ContainerRecord {
     try {
       return this.#parts.table.get(name).record;
     } catch (error) {
       if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', error.message);
+      throw new SwarmError('SWM_INVALID_ARGUMENT', `${prefix}${error.message}`);
     }
   }
 

@@ -1,5 +1,6 @@
 import { onAbort } from '../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { formatDuration } from '../../../common/docker/duration.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { EventBus } from '../events.ts';
@@ -156,7 +157,7 @@ export class HealthChecks {
         maxBytes: OUTPUT_BYTES_MAX,
         signal,
       });
-      const late = `Health check exceeded timeout (${plan.timeoutMs / 1000}s)`;
+      const late = `Health check exceeded timeout (${formatDuration(plan.timeoutMs)})`;
       const text = timedOut ? `${late}${output ? `: ${output}` : ''}` : output;
       result = { start, end: clock.now(), exitCode: timedOut ? -1 : exitCode, output: text };
     } catch (error) {

@@ -95,6 +95,21 @@ export function isLinkedTo(record: ContainerRecord, id: string): boolean {
   return linksOf(record.hostConfig).some(({ container }) => container === id);
 }
 
+/** The extra names that links give to containers, `/linker/alias`, by container ID. */
+export function linkNames(
+  containers: readonly Pick<ContainerRecord, 'hostConfig' | 'name'>[],
+): Map<string, string[]> {
+  const names = new Map<string, string[]>();
+  for (const { hostConfig, name } of containers) {
+    for (const { alias, container } of linksOf(hostConfig)) {
+      const known = names.get(container) ?? [];
+      known.push(`/${name}/${alias}`);
+      names.set(container, known);
+    }
+  }
+  return names;
+}
+
 /** The links that remain after removing one. Throws SWM_NOT_FOUND. */
 export function withoutLink({ hostConfig, name }: ContainerRecord, alias: string): string[] {
   const links = linksOf(hostConfig);

@@ -44,6 +44,12 @@ export function planUpdate(
   const change: HostConfig = Object.fromEntries(
     entries.filter(([key, value]) => UPDATABLE.has(key) && isChange(key, value)),
   );
+  if (current.AutoRemove && (change.RestartPolicy?.Name ?? 'no') !== 'no') {
+    throw new SwarmError(
+      'SWM_CONFLICT',
+      'Restart policy cannot be updated because AutoRemove is enabled for the container',
+    );
+  }
   const hostConfig = { ...current, ...change, ...replacedCpuLimit(current, change) };
   const liftsPids = change.PidsLimit !== undefined && !isSet('PidsLimit', change.PidsLimit);
   if (liftsPids) hostConfig.PidsLimit = 0;

@@ -38,6 +38,9 @@ export function validate(config: ContainerConfig, host: HostConfig, machine: Mac
       `error looking up volume plugin ${VolumeDriver}: only the "local" driver is supported`,
     );
   }
+  if (Object.hasOwn(host.Annotations ?? {}, '')) {
+    throw invalid('invalid Annotations: the empty string is not permitted as an annotation key');
+  }
   checkNames(config, host);
   checkHealth(config);
   checkRestartPolicy(host);

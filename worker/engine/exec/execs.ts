@@ -8,7 +8,7 @@ import type { Random } from '../../../common/random.ts';
 import { callMessage } from '../../runtime/containerd/errors.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
 import { buildExecProcess } from '../../runtime/oci/spec.ts';
-import type { OciProcess } from '../../runtime/oci/types.ts';
+import type { OciProcess, OciUser } from '../../runtime/oci/types.ts';
 import { resolveUser } from '../../runtime/oci/user.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { checkConsoleSize, checkExecLimits, checkTerminalSize } from '../container/check-limits.ts';
@@ -35,6 +35,8 @@ interface Exec {
   readonly id: string;
   readonly containerId: string;
   config: ExecConfig;
+  /** Undefined for the container's own user. */
+  readonly user: OciUser | undefined;
   readonly detachKeys: readonly number[];
   readonly stdin: StdinGate;
   readonly output: OutputHub;
@@ -65,14 +67,17 @@ export class Execs {
     this.#ioDir = init.ioDir;
   }
 
-  create(entry: ContainerEntry, config: ExecConfig): string {
+  /** An unknown user fails here, with a status, instead of on the output stream. */
+  async create(entry: ContainerEntry, config: ExecConfig): Promise<string> {
     checkExecLimits(config);
     mustRun(entry);
     if (!config.Cmd || config.Cmd.length === 0) {
       throw new SwarmError('SWM_INVALID_ARGUMENT', 'No exec command specified');
     }
     const detachKeys = parseDetachKeys(config.DetachKeys);
-    const exec = this.#add(entry, config, detachKeys);
+    const user = config.User ? await this.#user(entry, config.User) : undefined;
+    mustRun(entry);
+    const exec = this.#add(entry, config, detachKeys, user);
     this.#event(entry, exec, 'exec_create');
     return exec.id;
   }
@@ -197,7 +202,7 @@ export class Execs {
       await io.create();
       exec.output.setFlow(io);
       io.open((stream, chunk) => exec.output.push(stream, chunk), { fresh: true });
-      const process = await this.#process(entry, run, exec.config);
+      const process = this.#process(run, exec);
       await entry.execStarts.run(async () => {
         mustRun(entry);
         await tasks.exec(entry.id, id, { process, fifos: io.paths, terminal });
@@ -239,13 +244,13 @@ export class Execs {
     this.#parts.clock.setTimer(KEEP_MS, () => this.#execs.delete(exec.id));
   }
 
-  async #process(entry: ContainerEntry, run: Run, config: ExecConfig): Promise<OciProcess> {
+  #process(run: Run, { config, user }: Exec): OciProcess {
     const { runtime } = this.#parts;
     return buildExecProcess(run.spec, {
       args: config.Cmd,
       env: config.Env ?? [],
       cwd: config.WorkingDir ?? '',
-      user: config.User ? await this.#user(entry, config.User) : run.spec.process.user,
+      user: user ?? run.spec.process.user,
       terminal: config.Tty ?? false,
       consoleSize: config.ConsoleSize,
       privileged: config.Privileged ?? false,
@@ -261,11 +266,17 @@ export class Execs {
     return resolveUser(user, record.hostConfig.GroupAdd ?? [], accounts);
   }
 
-  #add(entry: ContainerEntry, config: ExecConfig, detachKeys: readonly number[]): Exec {
+  #add(
+    entry: ContainerEntry,
+    config: ExecConfig,
+    detachKeys: readonly number[],
+    user?: OciUser,
+  ): Exec {
     const exec: Exec = {
       id: newHexId(this.#parts.random),
       containerId: entry.id,
       config,
+      user,
       detachKeys,
       stdin: new StdinGate(),
       output: new OutputHub(),

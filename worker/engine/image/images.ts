@@ -162,6 +162,7 @@ export class Images implements ImagesApi {
     const name = options.repo ? nameFor(options.repo, options.tag) : undefined;
     const image = await commitContainer(this.#parts, entry, options);
     await runtime.images.setParent(image, entry.record.imageId);
+    this.#event('create', image.id);
     const imageRef = name ? familiarReference(parseReference(name)) : '';
     const attributes = { comment: options.comment ?? '', imageID: image.id, imageRef };
     events.container('commit', entry.record, attributes);

@@ -1,11 +1,15 @@
 import { canonicalName } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { isDigest, parseReference } from '../../runtime/image/reference.ts';
+import { isDigest, isIdAsName, parseReference } from '../../runtime/image/reference.ts';
 import type { ImageName } from '../../runtime/image/store.ts';
 
 /** Builds an image name from a user's repository and tag. Throws SWM_INVALID_ARGUMENT. */
 export function nameFor(repo: string, tag: string | undefined): string {
   const reference = parseReference(tag ? `${repo}:${tag}` : repo);
+  if (isIdAsName(reference)) {
+    const message = 'refusing to create an ambiguous tag using digest algorithm as name';
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  }
   if (!reference.digest) return canonicalName(reference);
   throw new SwarmError('SWM_INVALID_ARGUMENT', 'refusing to create a tag with a digest reference');
 }

@@ -65,10 +65,9 @@ export class HeldSources {
     const options = { remote: remoteMountOf(source, remotes), signal };
     const found = await this.#fsHelper.run('probeSource', source, options);
     if (!found) {
-      const what = source.isSubpath
-        ? 'cannot access path'
-        : 'error while creating mount source path';
-      const message = `${what}: ${point.type} source ${source.path} does not exist`;
+      const message = source.isSubpath
+        ? `cannot access path ${source.path}: the ${point.type} has no such subpath`
+        : `error while creating mount source path: ${point.type} source ${source.path} does not exist`;
       throw new SwarmError('SWM_INVALID_ARGUMENT', message);
     }
     if (source.base === undefined) return { ...point, sourceFlags: found.flags };

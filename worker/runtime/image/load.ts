@@ -97,7 +97,9 @@ class Loader {
       const image = await this.#parts.assembler.finish(target, this.#lease);
       const own = NAME_ANNOTATIONS.map((key) => descriptor.annotations?.[key]).find(isReference);
       const same = byId.get(image.id);
-      loaded.push(await this.#name(image, same?.RepoTags ?? (own ? [own] : [])));
+      const names = same?.RepoTags ?? (own ? [own] : []);
+      // RepoTags cannot hold a digest reference.
+      loaded.push(await this.#name(image, own?.includes('@') ? [...names, own] : names));
     }
     return [...new Set(loaded.flat())];
   }

@@ -17,6 +17,8 @@ const ALIASES: Readonly<Record<string, readonly [architecture: string, variant?:
 const DEFAULT_VARIANTS: Readonly<Record<string, string>> = { amd64: 'v1', arm: 'v7', arm64: 'v8' };
 
 const ARCHITECTURES = /^(386|amd64|arm|arm64|loong64|mips(64)?(le)?|ppc64(le)?|riscv64|s390x)$/;
+const SYSTEMS =
+  /^(aix|android|darwin|(free|net|open)bsd|illumos|linux|macos|solaris|wasi(p1)?|windows)$/;
 
 /** The flags in /proc/cpuinfo that x86-64 levels 2, 3 and 4 add. */
 const AMD64_LEVELS = [
@@ -53,13 +55,19 @@ export function parsePlatform(text: string, host: Platform): Platform {
   const parts = text.toLowerCase().split('/');
   const [first = '', architecture, variant] = parts;
   if (parts.length > 3 || !parts.every((part) => /^[\w.-]+$/.test(part))) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `"${text}" is an invalid platform`, {
-      hint: 'Use the format os/arch[/variant], as in linux/arm64.',
-    });
+    throw invalidPlatform(`"${text}" is an invalid platform`);
   }
   if (architecture) return canonical({ os: first, architecture, variant });
   const alone = canonical({ os: host.os, architecture: first });
-  return ARCHITECTURES.test(alone.architecture) ? alone : { ...host, os: first };
+  if (ARCHITECTURES.test(alone.architecture)) return alone;
+  if (SYSTEMS.test(first)) return { ...host, os: first };
+  throw invalidPlatform(`"${text}": unknown operating system or architecture`);
+}
+
+function invalidPlatform(message: string): SwarmError {
+  return new SwarmError('SWM_INVALID_ARGUMENT', message, {
+    hint: 'Use the format os/arch[/variant], as in linux/arm64.',
+  });
 }
 
 /** The index entries that run on `wanted`, best first. Entries without a platform come last. */

@@ -36,7 +36,7 @@ async function writeAll(
     for (const blob of [...manifest.layers, manifest.config, manifestDescriptor]) {
       if (written.has(blob.digest)) continue;
       written.add(blob.digest);
-      await writeBlob(content, blob, tar);
+      await writeBlob(content, blob, createdAt(image), tar);
     }
   }
   document(tar, 'oci-layout', { imageLayoutVersion: '1.0.0' });
@@ -49,9 +49,19 @@ async function writeAll(
   tar.finalize();
 }
 
-async function writeBlob(content: ContentStore, blob: Descriptor, tar: Pack): Promise<void> {
+/** Fixed times make two saves of the same images identical, so that checksums and caches match. */
+function createdAt({ config }: StoredImage): Date {
+  return new Date(Math.max(Date.parse(config.created ?? '') || 0, 0));
+}
+
+async function writeBlob(
+  content: ContentStore,
+  blob: Descriptor,
+  mtime: Date,
+  tar: Pack,
+): Promise<void> {
   await new Promise<void>((resolve, reject) => {
-    const header = { name: blobPath(blob), size: blob.size, mode: 0o644 };
+    const header = { name: blobPath(blob), size: blob.size, mode: 0o644, mtime };
     const done = (error?: Error | null) => (error ? reject(error) : resolve());
     const entry = tar.entry(header, done) as unknown as Writable;
     copy(content.stream(blob.digest), entry).catch((error: Error) => entry.destroy(error));
@@ -66,7 +76,7 @@ async function copy(source: AsyncIterable<Buffer>, entry: Writable): Promise<voi
 }
 
 function document(tar: Pack, name: string, value: unknown): void {
-  tar.entry({ name, mode: 0o644 }, JSON.stringify(value));
+  tar.entry({ name, mode: 0o644, mtime: new Date(0) }, JSON.stringify(value));
 }
 
 function indexEntries({ image, names }: SavedImage): Descriptor[] {
@@ -83,7 +93,11 @@ function indexEntries({ image, names }: SavedImage): Descriptor[] {
 function dockerEntry({ image, names }: SavedImage): Record<string, unknown> {
   return {
     Config: blobPath(image.manifest.config),
-    RepoTags: names.map((name) => familiarReference(parseReference(name))),
+    // Docker refuses to load an archive that has a digest reference here.
+    RepoTags: names
+      .map((name) => parseReference(name))
+      .filter(({ digest }) => !digest)
+      .map(familiarReference),
     Layers: image.manifest.layers.map(blobPath),
   };
 }

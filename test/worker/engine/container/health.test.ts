@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { describe, test } from 'node:test';
+import { formatDuration } from '../../../../common/docker/duration.ts';
 import { silentLogger } from '../../../../common/logger.ts';
 import type { ContainerEntry } from '../../../../worker/engine/container/container.ts';
 import {
@@ -10,6 +11,15 @@ import {
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
 const INTERVAL_MS = 1_000;
+
+test('a timeout is reported in the notation of its flag', () => {
+  assert.deepEqual([50, 1_500, 90_000, 3_600_000].map(formatDuration), [
+    '50ms',
+    '1.5s',
+    '1m30s',
+    '1h0m0s',
+  ]);
+});
 
 test('probes leave nothing behind, however long a container runs', async () => {
   const clock = new VirtualClock();

@@ -15,6 +15,13 @@ const V1: LimitFeatures = {
 const V2: LimitFeatures = { ...V1, cgroupVersion: 2 };
 const RATE = { BlkioDeviceReadBps: [{ Path: '/dev/x', Rate: 1 }] };
 
+it('a container with AutoRemove cannot get a restart policy', () => {
+  const update = (Name: string) =>
+    planUpdate({ AutoRemove: true }, { RestartPolicy: { Name } } as never, V2);
+  assert.throws(() => update('always'), { code: 'SWM_CONFLICT', message: /AutoRemove is enabled/ });
+  assert.equal(update('no').hostConfig.RestartPolicy?.Name, 'no');
+});
+
 describe('limits that the kernel lacks', () => {
   const discarded = (...args: Parameters<typeof withoutUnsupported>) =>
     withoutUnsupported(...args).warnings.map((text) => /(\w+): it was discarded/.exec(text)?.[1]);

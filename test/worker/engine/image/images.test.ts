@@ -157,6 +157,13 @@ describe('images', { skip }, () => {
     assert.deepEqual(image.repoTags, []);
     assert.deepEqual(image.repoDigests, [`${name}@${digest}`]);
     assert.equal(await run(`${name}:latest@${digest}`), 'pinned');
+    const parts: Buffer[] = [];
+    for await (const part of await engine.images.save(image.repoDigests)) parts.push(part);
+    const archive = Buffer.concat(parts);
+    assert.ok(archive.includes('"RepoTags":[]'), 'Docker loads only tags');
+    const firstMtime = Number.parseInt(archive.toString('latin1', 136, 147), 8);
+    assert.equal(firstMtime, Math.floor(image.createdAt / 1_000), 'a save is reproducible');
+    assert.deepEqual(await engine.images.load(once(archive)), image.repoDigests);
     const found = await engine.images.distribution(name);
     assert.equal(found.digest, digest);
     assert.equal(found.platforms[0]!.os, 'linux');

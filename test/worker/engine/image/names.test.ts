@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { isAmbiguous, namesToRemove, namesToSave } from '../../../../worker/engine/image/names.ts';
+import {
+  isAmbiguous,
+  nameFor,
+  namesToRemove,
+  namesToSave,
+} from '../../../../worker/engine/image/names.ts';
 import type { ImageName } from '../../../../worker/runtime/image/store.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;
@@ -9,6 +14,11 @@ const named = (...names: string[]) =>
 const box = named('docker.io/library/box:1', 'docker.io/library/box:2', 'host:5000/box:1');
 
 describe('the names of an image', () => {
+  it('cannot look like an image ID', () => {
+    assert.throws(() => nameFor('sha256', 'abc123'), /ambiguous tag/);
+    assert.equal(nameFor('team/sha256', '1'), 'docker.io/team/sha256:1');
+  });
+
   it('that are saved are one tag, or all of a repository', () => {
     assert.deepEqual(namesToSave(box, 'box:2'), ['docker.io/library/box:2']);
     assert.deepEqual(namesToSave(box, 'box'), [
