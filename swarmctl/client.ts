@@ -22,6 +22,8 @@ interface RequestOptions {
 interface ApiOptions extends TlsFlags {
   /** The host serves the engines of all nodes as one. */
   readonly isCluster?: boolean;
+  /** Gets the text of each `Warning` header of a successful response. */
+  readonly onWarning?: (text: string) => void;
 }
 
 /** The error body of the API, with its status. */
@@ -183,8 +185,14 @@ export class ApiClient {
       );
       request.once('response', (answer) => {
         const { statusCode = 0 } = answer;
-        if (statusCode < 300 || statusCode === 304) resolve(answer);
-        else readApiError(answer).then(reject, reject);
+        if (statusCode >= 300 && statusCode !== 304) {
+          readApiError(answer).then(reject, reject);
+          return;
+        }
+        for (const [, text = ''] of (answer.headers.warning ?? '').matchAll(/299 - "([^"]*)"/g)) {
+          this.#options.onWarning?.(text);
+        }
+        resolve(answer);
       });
     });
   }

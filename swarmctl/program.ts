@@ -30,7 +30,10 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
   const err = new TextOutput(() => init.err);
   try {
     const { target, rest } = await findTarget(argv, { env: init.env, err });
-    const node = new ApiClient(target.host, target);
+    const node = new ApiClient(target.host, {
+      ...target,
+      onWarning: (text) => err.write(`WARNING: ${text}\n`),
+    });
     const own = {
       api: target.ofCluster ? await node.ofCluster() : node,
       exit: { code: 0 },

@@ -34,7 +34,7 @@ export function addSpecOptions(command: Command): Command {
       parseDuration,
     )
     .addOption(externalCaOption())
-    .option('--max-snapshots <n>', 'number of old Raft snapshots to keep (initially 0)', parseCount)
+    .option('--max-snapshots <n>', 'no effect: only the newest Raft snapshot is kept', parseCount)
     .option(
       '--snapshot-interval <n>',
       'number of log entries between Raft snapshots (initially 10000)',

@@ -5,6 +5,7 @@ import type { Filters } from './http/filters.ts';
 
 export const CONTAINER_FILTERS = [
   'ancestor',
+  'annotation',
   'before',
   'exited',
   'expose',
@@ -73,6 +74,7 @@ function matches(filters: Filters, container: Container): boolean {
     filters.prefix('id', container.id) &&
     filters.pattern('name', [container.name, `/${container.name}`]) &&
     filters.labels('label', config.Labels ?? {}) &&
+    filters.labels('annotation', container.hostConfig.Annotations ?? {}) &&
     filters.is('status', state.status) &&
     filters.is('health', state.health) &&
     filters.anyOf('network', networks) &&

@@ -6,7 +6,9 @@ const RATES = [{ Path: '/dev/null', Rate: 1000 }];
 
 export function configSamples({ image }: Fixtures): Sample[] {
   return each({
-    ...FALSE('ArgsEscaped AttachStderr AttachStdin AttachStdout OpenStdin StdinOnce Tty'),
+    ...FALSE(
+      'ArgsEscaped AttachStderr AttachStdin AttachStdout NetworkDisabled OpenStdin StdinOnce Tty',
+    ),
     Cmd: ['1000'],
     Domainname: 'domain.test',
     Entrypoint: ['sleep'],
@@ -91,6 +93,7 @@ export function hostSamples(
     StorageOpt: LABELS,
     Tmpfs: { '/tmpfs1000': 'size=1m' },
     Ulimits: ULIMITS,
+    Umask: 0o022,
     UsernsMode: 'host',
     UTSMode: '',
     VolumeDriver: 'local',

@@ -36,6 +36,8 @@ export interface ContainerConfig {
   Labels?: Record<string, string> | null;
   StopSignal?: string;
   StopTimeout?: number | null; // seconds
+  /** The API turns it into the network mode `none`. */
+  NetworkDisabled?: boolean;
   /** Only shown again, as the two below. */
   ArgsEscaped?: boolean;
   OnBuild?: string[] | null;
@@ -154,6 +156,7 @@ export interface HostConfig {
   /** `NAME:ALIAS` of other containers, on the default bridge `ID:ALIAS` once it is created. */
   Links?: string[] | null;
   VolumeDriver?: string;
+  Umask?: number | null;
   /** For the runtime, which finds them in the container's specification. */
   Annotations?: Record<string, string> | null;
   /** Only shown again, as the engine does on Linux with all below. */

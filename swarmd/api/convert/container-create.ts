@@ -14,11 +14,18 @@ export function containerCreateFromApi(json: JsonReader): ContainerCreateBody {
   const EndpointsConfig = Object.fromEntries(
     names.map((name) => [name, endpointSettingsFromApi(endpoints?.object(name))]),
   );
-  return {
+  const config = {
     Cmd: null,
     Entrypoint: null,
     ...readFields(json, containerFields),
     Image: image,
+  };
+  // As in Docker, it overrides every other network setting.
+  if (config.NetworkDisabled) {
+    return { ...config, HostConfig: { ...HostConfig, NetworkMode: 'none' } };
+  }
+  return {
+    ...config,
     HostConfig,
     NetworkingConfig: {
       EndpointsConfig: withMacAddress(

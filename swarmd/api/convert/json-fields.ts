@@ -18,8 +18,8 @@ export function readFields<T extends object>(
 export const text: Field<string> = (json, name) => json.string(name);
 export const flag: Field<boolean> = (json, name) => json.boolean(name);
 export const integer: Field<number> = (json, name) => json.integer(name);
-/** Of a field whose type in Docker's API has `bits` bits and no sign. */
-export function unsigned(bits: 16 | 32): Field<number> {
+/** An unsigned integer of `bits` bits. */
+export function unsigned(bits: 9 | 16 | 32): Field<number> {
   const max = 2 ** bits - 1;
   return (json, name) => {
     const value = json.integer(name);

@@ -45,7 +45,7 @@ export function mountToApi(mount: Mount): Api.Mount {
 }
 
 export function mountFromApi(json: JsonReader): Complete<Mount> {
-  if (json.string('Type').toLowerCase() === 'image') {
+  if (json.string('Type').toLowerCase() === 'image' || json.has('ImageOptions')) {
     throw badRequest(
       'services cannot have mounts of type image: nodes pull and pin only the image of the service. Copy the files into that image, or use a volume',
     );

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { API_VERSION, MIN_API_VERSION } from '../versions.ts';
+import { API_VERSION, MAX_API_VERSION, MIN_API_VERSION } from '../versions.ts';
 import { badRequest } from './errors.ts';
 
 const PREFIX = /^\/v(\d+)\.(\d+)(?=\/|\?|$)/;
@@ -18,9 +18,9 @@ export function checkVersion(request: FastifyRequest): void {
       `client version ${asked} is too old. Minimum supported API version is ${MIN_API_VERSION}, please upgrade your client to a newer version`,
     );
   }
-  if (compare(asked, API_VERSION) > 0) {
+  if (compare(asked, MAX_API_VERSION) > 0) {
     throw badRequest(
-      `client version ${asked} is too new. Maximum supported API version is ${API_VERSION}`,
+      `client version ${asked} is too new. Maximum supported API version is ${MAX_API_VERSION}`,
     );
   }
 }

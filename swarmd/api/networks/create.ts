@@ -16,6 +16,7 @@ import { nonEmpty, nonEmptyMap, onlyTrue } from '../convert/common.ts';
 import { familiesFromApi, ipamConfigFromApi, networkSpecFromApi } from '../convert/network.ts';
 import { requireManager } from '../guards.ts';
 import { badRequest, conflict, forbidden, fromManager, notFound } from '../http/errors.ts';
+import { ignoredFieldWarnings } from '../ignored-fields.ts';
 import { checkIpam } from './check-ipam.ts';
 import { listNetworks } from './directory.ts';
 
@@ -47,6 +48,7 @@ export async function createNetwork(
       `unknown scope "${scope}" is ignored: the scope is ${isSwarm ? 'swarm' : 'local'}`,
     );
   }
+  warnings.push(...ignoredFieldWarnings('POST /networks/create', json));
   return { id, warning: warnings.join('; ') };
 }
 

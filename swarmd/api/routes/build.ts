@@ -7,6 +7,7 @@ import { Query } from '../http/query.ts';
 import { registryConfig } from '../http/registry-auth.ts';
 import { clientSignal, progressReply } from '../http/stream-reply.ts';
 import { hijack, splice, upgradeBody } from '../http/upgrade.ts';
+import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { keepsLabels, PRUNE_FILTERS, untilOf } from '../networks/prune.ts';
 
 const KEPT_SPACE = ['keep-storage', 'reserved-space', 'max-used-space', 'min-free-space'];
@@ -19,13 +20,17 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
 
   app.post('/build', async (request, reply) => {
     const query = new Query(request);
+    warnOfIgnoredFields(reply, 'POST /build');
     const quiet = query.flag('q');
     const options = { ...buildOptionsFromApi(query), auth: registryConfig(request) };
     const signal = clientSignal(reply);
     return progressReply(reply, async (emit) => {
       const progress = quiet ? () => {} : emit;
       if (options.cacheFrom.length > 0) {
-        progress({ stream: 'cachefrom: using the local build cache of this node\n' });
+        progress({ stream: 'cachefrom is ignored: builds use the local cache of this node\n' });
+      }
+      if (options.network === 'none' && options.extraHosts.length > 0) {
+        progress({ stream: 'extrahosts is ignored: steps without a network get no /etc/hosts\n' });
       }
       const { id, names } = await builder.build(request.raw, options, { progress, signal });
       if (quiet) return emit({ stream: `${id}\n` });
@@ -48,12 +53,13 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
     await splice(hijack(request, reply, GRPC, 'h2c'), session);
   });
 
-  app.post('/build/prune', async (request) => {
+  app.post('/build/prune', async (request, reply) => {
+    warnOfIgnoredFields(reply, 'POST /build/prune');
     const query = new Query(request);
     const kept = KEPT_SPACE.find((key) => query.integer(key));
     if (kept)
       throw notImplemented(`${kept} is not supported: the build cache can only be pruned entirely`);
-    // Whether `all` is asked for or not: nothing refers to a part of the cache. It has no labels.
+    // The cache has no labels.
     const filters = new Filters(request, PRUNE_FILTERS);
     const until = untilOf(filters, clock.now()) ?? Number.POSITIVE_INFINITY;
     let SpaceReclaimed = 0;

@@ -3,6 +3,7 @@ import { sleep } from '../../../common/async/clock.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import type { AttachOptions, LogLine, LogOptions } from '../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
+import { isOlderThan } from '../http/api-version.ts';
 import { badRequest } from '../http/errors.ts';
 import { type LogQuery, logLine, readLogQuery, STDERR, STDOUT } from '../http/log-format.ts';
 import { frame } from '../http/multiplex.ts';
@@ -120,20 +121,22 @@ async function stats(
 ): Promise<unknown> {
   const query = new Query(request);
   const { id } = node.engine.get(request.params.name);
-  const first = await node.engine.stats(id);
+  const osType = isOlderThan('1.52', request) ? {} : { os_type: 'linux' };
+  const read = async () => ({ ...(await node.engine.stats(id)), ...osType });
+  const first = await read();
   const streams = !query.has('stream') || query.flag('stream');
   if (!streams && query.flag('one-shot')) return reply.send(withPrevious(first, {}));
   const signal = clientSignal(reply);
   if (!streams) {
     // Rates need two samples.
     await sleep(clock, STATS_INTERVAL_MS, signal);
-    return reply.send(withPrevious(await node.engine.stats(id), first));
+    return reply.send(withPrevious(await read(), first));
   }
   async function* samples() {
     yield `${JSON.stringify(withPrevious(first, {}))}\n`;
     for (let previous = first; !signal.aborted; ) {
       await sleep(clock, STATS_INTERVAL_MS, signal);
-      const sample = await node.engine.stats(id);
+      const sample = await read();
       yield `${JSON.stringify(withPrevious(sample, previous))}\n`;
       previous = sample;
     }

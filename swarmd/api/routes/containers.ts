@@ -7,11 +7,12 @@ import { CONTAINER_FILTERS, CONTAINER_WORDS, selectContainers } from '../contain
 import { containerCreateFromApi, hostConfigFromApi } from '../convert/container-create.ts';
 import { containerSummary } from '../convert/container-summary.ts';
 import { isOlderThan } from '../http/api-version.ts';
-import { badRequest, notFound } from '../http/errors.ts';
+import { badRequest, notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, streamReply, TAR } from '../http/stream-reply.ts';
+import { ignoredFieldWarnings, warnOfIgnoredFields } from '../ignored-fields.ts';
 import { keepsLabels, PRUNE_FILTERS, untilOf } from '../networks/prune.ts';
 
 export interface ByName {
@@ -47,7 +48,8 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.post('/containers/create', async (request, reply) => {
     const query = new Query(request);
-    const given = containerCreateFromApi(await readJson(request));
+    const json = await readJson(request);
+    const given = containerCreateFromApi(json);
     // These clients expect `--ipc container:X` to work with any X.
     const isShareable = isOlderThan('1.40', request) && !given.HostConfig?.IpcMode;
     const body = isShareable
@@ -60,7 +62,8 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
       ...(platform ? { platform } : {}),
       signal: clientSignal(reply),
     });
-    return reply.code(201).send({ Id: id, Warnings: warnings });
+    const ignored = ignoredFieldWarnings('POST /containers/create', json);
+    return reply.code(201).send({ Id: id, Warnings: [...warnings, ...ignored] });
   });
 
   app.post('/containers/prune', async (request) => {
@@ -103,8 +106,11 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
     return engine.top(request.params.name, new Query(request).string('ps_args'));
   });
 
-  app.post<ByName>('/containers/:name/start', async ({ params }, reply) => {
-    const started = await engine.startContainer(params.name);
+  app.post<ByName>('/containers/:name/start', async (request, reply) => {
+    if (new Query(request).flag('checkpoint'))
+      throw notImplemented('checkpoints are not supported');
+    warnOfIgnoredFields(reply, 'POST /containers/{id}/start');
+    const started = await engine.startContainer(request.params.name);
     return reply.code(started ? 204 : 304).send();
   });
 
@@ -164,11 +170,14 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
   );
 
   app.post<ByName>('/containers/:name/update', async (request) => {
-    const change = hostConfigFromApi(await readJson(request));
+    const json = await readJson(request);
+    const change = hostConfigFromApi(json);
     // These clients send 0 for a limit that the user did not give.
     if (isOlderThan('1.40', request) && change.PidsLimit === 0) delete change.PidsLimit;
     const { warnings } = await engine.update(request.params.name, change);
-    return { Warnings: warnings };
+    return {
+      Warnings: [...warnings, ...ignoredFieldWarnings('POST /containers/{id}/update', json)],
+    };
   });
 
   app.get<ByName>('/containers/:name/changes', async ({ params }) => engine.changes(params.name));

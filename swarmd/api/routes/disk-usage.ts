@@ -3,6 +3,7 @@ import type { BuildCache, EngineApi } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { containerSummary } from '../convert/container-summary.ts';
 import { imageSummary, legacyImageSize } from '../convert/image.ts';
+import { usageByType } from '../convert/usage-by-type.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { badRequest } from '../http/errors.ts';
 import { Query } from '../http/query.ts';
@@ -16,7 +17,8 @@ export const diskUsageRoutes: RouteGroup = (app, { node, clock }) => {
   const { engine } = node;
 
   app.get('/system/df', async (request) => {
-    const types = new Query(request).strings('type');
+    const query = new Query(request);
+    const types = query.strings('type');
     const unknown = types.find((type) => !TYPES.includes(type));
     if (unknown !== undefined) throw badRequest(`unknown object type: ${unknown}`);
     const wants = (type: string) => types.length === 0 || types.includes(type);
@@ -33,7 +35,12 @@ export const diskUsageRoutes: RouteGroup = (app, { node, clock }) => {
           ],
         }
       : {};
-    return { ...images, ...containers, ...volumes, ...cache };
+    const lists = { ...images, ...containers, ...volumes, ...cache };
+    if (isOlderThan('1.52', request)) return lists;
+    const isVerbose = query.flag('verbose');
+    // Only 1.52 has both forms.
+    const hasLists = !isVerbose && isOlderThan('1.53', request);
+    return { ...(hasLists ? lists : {}), ...usageByType(lists, isVerbose) };
   });
 };
 

@@ -25,6 +25,7 @@ import { platformsOf } from '../http/platform-query.ts';
 import { Query } from '../http/query.ts';
 import { registryAuth } from '../http/registry-auth.ts';
 import { clientSignal, openStream, progressReply, streamReply, TAR } from '../http/stream-reply.ts';
+import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { FILTERS, selectImages } from '../image-filters.ts';
 import { keepsLabels, untilOf } from '../networks/prune.ts';
 import { notFoundHandler } from '../not-found.ts';
@@ -37,17 +38,20 @@ interface ByWildcard {
 export const imageRoutes: RouteGroup = (app, components) => {
   const { images } = components.node.engine;
 
-  app.get('/images/json', async (request) => {
+  app.get('/images/json', async (request, reply) => {
+    warnOfIgnoredFields(reply, 'GET /images/json');
     const filters = new Filters(request, FILTERS);
     const chosen = selectImages(await images.list(), filters, components.clock.now());
     const query = new Query(request);
     const isShared = query.flag('shared-size');
     const shared = isShared ? (await images.diskUsage()).shared : undefined;
-    const containers = query.flag('manifests') ? components.node.engine.list() : undefined;
+    const containers = components.node.engine.list();
+    const counted = isOlderThan('1.51', request) ? {} : { containers };
+    const hasManifests = query.flag('manifests') || query.flag('identity');
     return chosen.map((image) => ({
-      ...imageSummary(image, { sharedSize: shared?.get(image.id) }),
+      ...imageSummary(image, { ...counted, sharedSize: shared?.get(image.id) }),
       ...(isOlderThan('1.48', request) ? {} : { Descriptor: image.manifest }),
-      ...(containers ? imageManifests(image, containers) : {}),
+      ...(hasManifests ? imageManifests(image, containers) : {}),
       ...(isOlderThan('1.44', request) ? legacyImageSize(image) : {}),
     }));
   });
@@ -60,6 +64,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
 
   app.post('/images/load', (request, reply) => {
     const platforms = platformsOf(request, 'platform');
+    warnOfIgnoredFields(reply, 'POST /images/load');
     // Docker has all failures of it in the stream, where its clients look for them.
     openStream(reply, 'application/json');
     return progressReply(reply, async (emit) => {
@@ -76,6 +81,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
     const body = await readOptionalJson(request);
     const container = query.string('container');
     if (container === '') throw badRequest('container must name a container, found ""');
+    warnOfIgnoredFields(reply, 'POST /commit', body);
     const id = await images.commit(container, {
       ...givenStrings(query, ['repo', 'tag', 'comment', 'author']),
       pause: query.string('pause') === '' || query.flag('pause'),
@@ -112,6 +118,8 @@ export const imageRoutes: RouteGroup = (app, components) => {
     const { name, action } = split(request.params['*']);
     if (action === 'json')
       return inspect(components, request, await find(components, name, request));
+    if (action === 'attestations')
+      throw notImplemented('a node does not store attestations: read them from the registry');
     if (action === 'history') return imageHistory(await find(components, name, request));
     if (action === 'get') return streamReply(reply, TAR, await save(components, [name], request));
     return notFoundHandler(request, reply);
@@ -128,7 +136,8 @@ export const imageRoutes: RouteGroup = (app, components) => {
     return reply.code(201).send();
   });
 
-  app.delete<ByWildcard>('/images/*', async (request) => {
+  app.delete<ByWildcard>('/images/*', async (request, reply) => {
+    warnOfIgnoredFields(reply, 'DELETE /images/{name}');
     const query = new Query(request);
     const options = { force: query.flag('force'), noprune: query.flag('noprune') };
     const name = request.params['*'];

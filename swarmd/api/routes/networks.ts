@@ -5,6 +5,7 @@ import { networkViewToApi } from '../convert/local-network.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
+import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { createNetwork } from '../networks/create.ts';
 import {
   findNetwork,
@@ -42,6 +43,7 @@ export const networkRoutes: RouteGroup = (app, components) => {
 
   app.post<ById>('/networks/:id/connect', async (request, reply) => {
     const body = await readJson(request);
+    warnOfIgnoredFields(reply, 'POST /networks/{id}/connect', body);
     const settings = endpointSettingsFromApi(body.object('EndpointConfig'));
     const { id, name } = await identify(node, request.params.id);
     await node.engine.connectNetwork(id, body.string('Container'), settings, name);
@@ -50,8 +52,8 @@ export const networkRoutes: RouteGroup = (app, components) => {
 
   app.post<ById>('/networks/:id/disconnect', async (request, reply) => {
     const body = await readJson(request);
+    warnOfIgnoredFields(reply, 'POST /networks/{id}/disconnect', body);
     const { id, name } = await identify(node, request.params.id);
-    // `Force` is for containers that are gone and left their endpoint: here they leave none.
     await node.engine.disconnectNetwork(id, body.string('Container'), name);
     return reply.send();
   });

@@ -15,6 +15,7 @@ import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
 import { Query } from '../http/query.ts';
+import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { lookUp } from '../lookup.ts';
 
 interface ById {
@@ -72,7 +73,9 @@ function routesOf<K extends 'secret' | 'config', Spec>(
 
     app.post(`/${kind}s/create`, async (request, reply) => {
       const { control } = requireManager(node);
-      const spec = parts.specFromApi(await readJson(request));
+      const json = await readJson(request);
+      warnOfIgnoredFields(reply, `POST /${kind}s/create`, json);
+      const spec = parts.specFromApi(json);
       const { id } = await fromManager(parts.create(control, spec));
       return reply.code(201).send({ ID: id });
     });
@@ -85,7 +88,9 @@ function routesOf<K extends 'secret' | 'config', Spec>(
     app.post<ById>(`/${kind}s/:id/update`, async (request, reply) => {
       const manager = requireManager(node);
       const version = new Query(request).version(kind);
-      const spec = parts.specFromApi(await readJson(request));
+      const json = await readJson(request);
+      warnOfIgnoredFields(reply, `POST /${kind}s/{id}/update`, json);
+      const spec = parts.specFromApi(json);
       const id = await idOf(manager, request);
       await fromManager(parts.update(manager.control, id, version, spec));
       return reply.send();

@@ -17,6 +17,7 @@ import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
 import { Query } from '../http/query.ts';
 import { registryAuthHeader } from '../http/registry-auth.ts';
+import { ignoredFieldWarnings } from '../ignored-fields.ts';
 import { lookUp } from '../lookup.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import {
@@ -74,7 +75,10 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const { service, inUse } = await create(components, manager, request, json);
     return reply
       .code(201)
-      .send({ ID: service.id, Warnings: answered(manager, service, json, inUse) });
+      .send({
+        ID: service.id,
+        Warnings: answered('POST /services/create', manager, service, json, inUse),
+      });
   });
 
   app.post<ById>('/services/:id/update', async (request) => {
@@ -129,7 +133,7 @@ async function update(
   const complete = withPullOptions(spec, pullOptions);
   const inUse = await hostListeners(components, request, spec, current);
   const updated = manager.control.updateService(current.id, version, complete, rollback);
-  return answered(manager, await fromManager(updated), json, inUse);
+  return answered('POST /services/{id}/update', manager, await fromManager(updated), json, inUse);
 }
 
 /** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */
@@ -161,13 +165,18 @@ function specWarnings(manager: ManagerApi, { spec }: Service): string[] {
 
 /** `Warnings` of the answer to the request `json`: null for none, as in Docker. */
 function answered(
+  route: string,
   manager: ManagerApi,
   service: Service,
   json: JsonReader,
   inUse: PortsInUse,
 ): string[] | null {
   const mounts = json.object('TaskTemplate')?.object('ContainerSpec')?.objects('Mounts') ?? [];
-  const warnings = [...warningsOf(manager, service, inUse), ...mountWarnings(mounts)];
+  const warnings = [
+    ...warningsOf(manager, service, inUse),
+    ...mountWarnings(mounts),
+    ...ignoredFieldWarnings(route, json),
+  ];
   return warnings.length > 0 ? warnings : null;
 }
 

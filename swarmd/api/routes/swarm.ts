@@ -12,14 +12,17 @@ import { alreadyInSwarm, noSwarm, requireManager } from '../guards.ts';
 import { badRequest, conflict, fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
+import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { leaveWarning } from '../leave-warning.ts';
 import { clusterOf } from '../lookup.ts';
 import type { InitRequest, JoinRequest, SwarmNodeApi } from '../node-api.ts';
 
 /** The swarm as a whole: making, joining, leaving, unlocking and configuring it. */
 export const swarmRoutes: RouteGroup = (app, { node }) => {
-  app.post('/swarm/init', async (request) => {
-    const init = initFromApi(await readJson(request));
+  app.post('/swarm/init', async (request, reply) => {
+    const json = await readJson(request);
+    warnOfIgnoredFields(reply, 'POST /swarm/init', json);
+    const init = initFromApi(json);
     if (!init.forceNewCluster && node.state().localNodeState !== 'inactive') throw alreadyInSwarm();
     checkInit(init);
     // The body is a JSON string, which fastify would send without its quotes.
@@ -55,7 +58,9 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
     const manager = requireManager(node);
     const query = new Query(request);
     const version = query.version('swarm');
-    const spec = clusterSpecFromApi(await readJson(request), { isUpdate: true });
+    const json = await readJson(request);
+    warnOfIgnoredFields(reply, 'POST /swarm/update', json);
+    const spec = clusterSpecFromApi(json, { isUpdate: true });
     if (spec.annotations?.name !== 'default') {
       throw badRequest('swarm spec must be named "default"');
     }

@@ -17,6 +17,7 @@ import {
 } from '../convert/system.ts';
 import { clusterVersionWarnings } from '../convert/version-warnings.ts';
 import { readJson } from '../http/json-body.ts';
+import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { portWarnings, reportedPortsInUse } from '../ports-in-use.ts';
 
@@ -68,8 +69,9 @@ export const systemRoutes: RouteGroup = (app, components) => {
     });
   });
 
-  app.post('/auth', async (request) => {
+  app.post('/auth', async (request, reply) => {
     const body = await readJson(request);
+    warnOfIgnoredFields(reply, 'POST /auth', body);
     await node.engine.images.login({
       username: body.string('username'),
       password: body.string('password'),

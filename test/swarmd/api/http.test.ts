@@ -120,9 +120,9 @@ test('ping tells the place in the swarm, to GET and to HEAD', async () => {
   assert.equal(get.headers['cache-control'], 'no-cache, no-store, must-revalidate');
 });
 
-test('versions from 1.24 to 1.50 are served, also without a prefix', async () => {
+test('versions from 1.24 to 1.57 are served, also without a prefix', async () => {
   const { call } = await apiBench();
-  for (const prefix of ['', '/v1.24', '/v1.43', '/v1.50']) {
+  for (const prefix of ['', '/v1.24', '/v1.43', '/v1.50', '/v1.57']) {
     assert.equal((await call('GET', `${prefix}/version`)).status, 200);
   }
   const old = await call('GET', '/v1.23/version');
@@ -136,7 +136,7 @@ test('versions from 1.24 to 1.50 are served, also without a prefix', async () =>
   const fresh = await call('GET', '/v1.99/version');
   assert.deepEqual(
     [fresh.status, fresh.json.message],
-    [400, 'client version 1.99 is too new. Maximum supported API version is 1.50'],
+    [400, 'client version 1.99 is too new. Maximum supported API version is 1.57'],
   );
 });
 

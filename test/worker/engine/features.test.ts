@@ -71,6 +71,12 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.match(text, /\nbox$/);
   });
 
+  it('has /.dockerenv, and cannot write to /etc/hosts with a read-only root', async () => {
+    const script = 'ls /.dockerenv; (echo >>/etc/hosts) 2>/dev/null || echo refused';
+    const text = await output(script, { HostConfig: { ReadonlyRootfs: true } });
+    assert.equal(text, '/.dockerenv\nrefused');
+  });
+
   it("has the host's /etc/hosts on the host's network", async () => {
     const text = await output('cat /etc/hosts', { HostConfig: { NetworkMode: 'host' } });
     assert.ok(text.startsWith(readFileSync('/etc/hosts', 'utf8').trimEnd()), text);

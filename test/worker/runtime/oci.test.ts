@@ -165,6 +165,32 @@ describe('the runtime specification', () => {
     assert.deepEqual(spec.process.args, [INIT_PATH, '--', 'run', '-v']);
   });
 
+  it('applies the umask to the container and to its execs', () => {
+    const container = buildSpec(input({ Umask: 0 }));
+    const user = { uid: 5, gid: 5, additionalGids: [] };
+    const exec = {
+      args: [],
+      env: [],
+      cwd: '',
+      user,
+      terminal: false,
+      privileged: false,
+      capabilities: [],
+    };
+    assert.equal(container.process.user.umask, 0);
+    assert.equal(buildExecProcess(container, exec).user.umask, 0);
+    assert.equal(buildSpec(input()).process.user.umask, undefined);
+  });
+
+  it('gives a shared bind mount a shared root', () => {
+    const mounts = [bindMount('/a', '/b', { readOnly: false, propagation: 'rshared' })];
+    const spec = buildSpec(input({}, { mounts }));
+    assert.ok(
+      spec.mounts.find(({ destination }) => destination === '/b')?.options.includes('rshared'),
+    );
+    assert.equal(spec.linux.rootfsPropagation, 'shared');
+  });
+
   it('makes further processes like the first, with their own user and variables', () => {
     const container = buildSpec(input({}, { config: { Image: 'x', Cmd: ['sh'], Env: ['A=1'] } }));
     const exec = {

@@ -4,6 +4,7 @@ import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
 import { openRootfs, parentMounts, readOnlyMounts, upperLayer } from '../../runtime/rootfs.ts';
+import { MARKER_FILE } from '../container/marker-file.ts';
 import type { ContainerRecord } from '../container/record.ts';
 import { etcFiles } from '../network/etc-files.ts';
 
@@ -97,6 +98,7 @@ function isSameDirectory(now: Stats, before: Stats = now): boolean {
 function mountedIn(whole: RootedFs, { injected, mounts }: ContainerRecord): Mounted {
   const paths = [
     ...SYSTEM_MOUNTS,
+    MARKER_FILE,
     ...etcFiles('').map(({ destination }) => destination),
     ...mounts.map(({ destination }) => destination),
     ...injected.map(({ target }) => target),

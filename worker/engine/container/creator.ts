@@ -32,6 +32,7 @@ import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
 import { ignoredOptionWarnings } from './ignored-options.ts';
 import { withLinkedIds } from './links.ts';
+import { writeMarkerFile } from './marker-file.ts';
 import { type ContainerRecord, newState } from './record.ts';
 import { withIds } from './shared-namespaces.ts';
 import type { ContainerTable } from './table.ts';
@@ -193,6 +194,7 @@ export class Creator {
     const snapshot = { now: clock.now(), labels: this.#labels };
     const rootfs = await runtime.snapshots.prepare(id, parent, snapshot);
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
+    await writeMarkerFile(rootfs);
     const mounts = await makeMountPoints(requests, context, undo);
     await populateVolumes(requests, mounts, { ...context, rootfs });
     undo.push(() => files.remove(id));

@@ -3,7 +3,7 @@ import type { HostFeatures } from '../../runtime/oci/spec.ts';
 import type { HostConfig } from '../types.ts';
 
 /** Fields that are omitted unless set. */
-type Optional = 'Annotations' | 'Init' | 'Mounts' | 'StorageOpt' | 'Sysctls' | 'Tmpfs';
+type Optional = 'Umask' | 'Annotations' | 'Init' | 'Mounts' | 'StorageOpt' | 'Sysctls' | 'Tmpfs';
 
 /** Defaults for unset fields: users' format templates expect every field to exist. */
 const DEFAULTS: Required<Omit<HostConfig, Optional>> = {

@@ -87,7 +87,7 @@ function configView(record: ContainerRecord, hostname: string): Record<string, u
   const { config, networks } = record;
   const noPorts = Object.keys(config.ExposedPorts ?? {}).length === 0;
   const noVolumes = Object.keys(config.Volumes ?? {}).length === 0;
-  const { ArgsEscaped, ExposedPorts, Healthcheck, StopSignal, ...rest } = config;
+  const { ArgsEscaped, ExposedPorts, Healthcheck, NetworkDisabled, StopSignal, ...rest } = config;
   // The first network's MAC address, for clients that read only this field.
   const [{ MacAddress } = {}] = Object.values(networks);
   return {
@@ -104,6 +104,7 @@ function configView(record: ContainerRecord, hostname: string): Record<string, u
     ...withoutEmpty({
       ArgsEscaped: ArgsEscaped ?? false,
       MacAddress: MacAddress ?? '',
+      NetworkDisabled: NetworkDisabled ?? false,
       StopSignal: StopSignal ?? '',
     }),
     ...(Healthcheck ? { Healthcheck: withoutEmpty(Healthcheck) } : {}),

@@ -58,7 +58,7 @@ export async function specInput(
 
 async function mountsOf(record: CheckedRecord, filesDir: string): Promise<OciMount[]> {
   const etc = etcFiles(filesDir).map(({ source, destination }) =>
-    bindMount(source, destination, { readOnly: false }),
+    bindMount(source, destination, { readOnly: record.hostConfig.ReadonlyRootfs ?? false }),
   );
   const user = record.mounts.map(mountOf);
   const injected = record.injected.map(({ source, target }) =>

@@ -115,7 +115,7 @@ export function buildExecProcess(
     args: [...exec.args],
     env: mergeEnv(base ?? container.process.env, exec.env),
     cwd: exec.cwd || container.process.cwd,
-    user: exec.user,
+    user: withUmask(exec.user, container.process.user.umask),
     capabilities: capabilitySets(granted, exec.user),
     noNewPrivileges: !privileged && container.process.noNewPrivileges,
     ...(privileged && container.process.apparmorProfile ? { apparmorProfile: 'unconfined' } : {}),
@@ -149,7 +149,7 @@ function buildProcess(input: SpecInput, security: ContainerSecurity): OciSpec['p
   const { apparmorProfile } = security;
   return {
     ...terminalOf(config.Tty ?? false, hostConfig.ConsoleSize),
-    user,
+    user: withUmask(user, hostConfig.Umask),
     args: hostConfig.Init ? [INIT_PATH, '--', ...command] : command,
     env: environment(config, input.hostname),
     cwd: config.WorkingDir || '/',
@@ -163,6 +163,10 @@ function buildProcess(input: SpecInput, security: ContainerSecurity): OciSpec['p
     ...(apparmorProfile ? { apparmorProfile } : {}),
     oomScoreAdj: hostConfig.OomScoreAdj ?? 0,
   };
+}
+
+function withUmask(user: OciUser, umask: number | null | undefined): OciUser {
+  return typeof umask === 'number' ? { ...user, umask } : user;
 }
 
 function environment(config: ContainerConfig, hostname: string): string[] {

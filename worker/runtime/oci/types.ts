@@ -61,6 +61,7 @@ export interface OciUser {
   uid: number;
   gid: number;
   additionalGids: number[];
+  umask?: number;
 }
 
 export interface OciCapabilities {
