@@ -7,25 +7,29 @@ export interface Found extends Difference {
   readonly request: string;
 }
 
-/** A difference that is known. A pattern that is left out fits everything. */
-export interface Known {
-  readonly request?: RegExp;
-  readonly path?: RegExp;
-  /** Fits the JSON text of the value, or `undefined`. */
-  readonly theirs?: RegExp;
-  readonly ours?: RegExp;
+/** An intended difference. It fits only these values at this path; an absent value is `undefined`. */
+export interface Known extends Difference {
   readonly reason: string;
+  /** Each as in `Found`, or a step alone for a field that differs in many cases: `GET /swarm`. */
+  readonly requests: readonly string[];
 }
+
+/** From this many cases on, a new entry names their common step. */
+const MANY_CASES = 20;
 
 /**
  * Where two engines answered a case differently. Of answers with different statuses only these are
  * compared, each with its message, and nothing that follows.
  */
-export function compareAnswers({ name, steps }: Case, theirs: Answers, ours: Answers): Found[] {
+export function compareAnswers(
+  { isProbe, name, steps }: Case,
+  theirs: Answers,
+  ours: Answers,
+): Found[] {
   const found: Found[] = [];
   for (const [index, { method, path }] of steps.entries()) {
     const [a = {}, b = {}] = [theirs[index], ours[index]];
-    const request = `${name} > ${method} ${path}`;
+    const request = `${name} > ${isProbe ? `${index + 1}. ` : ''}${method} ${path}`;
     if (a['status'] !== b['status']) {
       return [...found, { request, path: 'status', theirs: verdictOf(a), ours: verdictOf(b) }];
     }
@@ -34,38 +38,64 @@ export function compareAnswers({ name, steps }: Case, theirs: Answers, ours: Ans
   return found;
 }
 
+/** The steps of a probe that did not go as declared. Two engines that both fail show no effect. */
+export function failedSteps({ isProbe, name, steps }: Case, answers: Answers): string[] {
+  return (isProbe ? steps : []).flatMap(({ fails, method, path }, index) => {
+    const answer = answers[index] ?? { status: 0 };
+    const status = Number(answer['status']);
+    const isRight = fails ? status >= 400 : status > 0 && status < 400;
+    return isRight ? [] : `${name} > ${method} ${path}: ${verdictOf(answer)}`;
+  });
+}
+
 /** `201`, or `400 invalid name`. */
 function verdictOf({ status, message }: Flat): string {
   return message === undefined ? `${status}` : `${status} ${message}`;
 }
 
-export function isKnown(found: Found, known: Known): boolean {
-  return (
-    fits(known.request, found.request) &&
-    fits(known.path, found.path) &&
-    fits(known.theirs, String(JSON.stringify(found.theirs))) &&
-    fits(known.ours, String(JSON.stringify(found.ours)))
-  );
-}
-
-function fits(pattern: RegExp | undefined, text: string): boolean {
-  return pattern?.test(text) ?? true;
-}
-
 export interface Sorted {
   readonly unknown: readonly Found[];
-  /** How many differences each entry explains. An entry without any is out of date. */
-  readonly explained: ReadonlyMap<Known, number>;
+  /** The entries, with those of their requests in which the difference was not found. */
+  readonly outdated: readonly Known[];
 }
 
 export function sortOut(found: readonly Found[], known: readonly Known[]): Sorted {
-  const explained = new Map(known.map((entry) => [entry, 0]));
-  const unknown = found.filter((difference) => {
-    const entry = known.find((one) => isKnown(difference, one));
-    if (entry) explained.set(entry, (explained.get(entry) ?? 0) + 1);
-    return !entry;
+  const listed = new Set(known.flatMap((one) => one.requests.map((name) => keyOf(one, name))));
+  const keysOf = (one: Found) => [keyOf(one, one.request), keyOf(one, stepOf(one))];
+  const seen = new Set(found.flatMap(keysOf));
+  return {
+    unknown: found.filter((one) => !keysOf(one).some((key) => listed.has(key))),
+    outdated: known
+      .map((one) => ({
+        ...one,
+        requests: one.requests.filter((name) => !seen.has(keyOf(one, name))),
+      }))
+      .filter(({ requests }) => requests.length > 0),
+  };
+}
+
+/** The entries that accept these differences. A status or message is never accepted for a whole step. */
+export function entriesFor(found: readonly Found[], reason: string): Known[] {
+  const groups = new Map<string, Found[]>();
+  for (const one of found) {
+    const key = keyOf(one, stepOf(one));
+    groups.set(key, [...(groups.get(key) ?? []), one]);
+  }
+  return [...groups.values()].map((group) => {
+    const [first] = group as [Found];
+    const { path, theirs, ours } = first;
+    const isCommon = group.length >= MANY_CASES && path !== 'status' && path !== 'message';
+    const requests = isCommon ? [stepOf(first)] : [...new Set(group.map(({ request }) => request))];
+    return { reason, path, theirs, ours, requests };
   });
-  return { unknown, explained };
+}
+
+function keyOf({ path, theirs, ours }: Difference, request: string): string {
+  return JSON.stringify({ request, path, theirs, ours });
+}
+
+function stepOf({ request }: Found): string {
+  return request.split(' > ').at(-1) ?? '';
 }
 
 /** Equal differences are one paragraph, those of most requests first. */

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareAnswers, report, sortOut } from './compare.ts';
+import { compareAnswers, entriesFor, failedSteps, report, sortOut } from './compare.ts';
 import { decode, encode } from './expected.ts';
 import { variationsOf } from './fields.ts';
 import { flatten } from './flat.ts';
+import { readKnown, reasons } from './known.ts';
 import { normalise, shapeOf } from './normalise.ts';
+import { observed } from './observed.ts';
 import { Player } from './play.ts';
 import { type Case, type Request, urlOf } from './request.ts';
 import { nodeCases, swarmCases } from './requests/index.ts';
@@ -154,13 +156,16 @@ test('known differences are sorted out, and entries that explain nothing are tol
     { request, path: '1.a', theirs: 1, ours: undefined },
     { request, path: 'b', theirs: 1, ours: 2 },
   ];
-  const known = [
-    { path: /^b$/, ours: /^2$/, reason: 'seen' },
-    { path: /^b$/, ours: /^3$/, reason: 'not seen' },
+  const entry = { reason: 'meant', path: 'b', theirs: 1, ours: 2, requests: [request] };
+  const others = [
+    { ...entry, ours: 3 },
+    { ...entry, path: '0.a', ours: null },
+    { ...entry, path: '1.a', ours: undefined, requests: ['other > POST /things'] },
   ];
-  const { unknown, explained } = sortOut(found, known);
+  const { unknown, outdated } = sortOut(found, [entry, ...others]);
   assert.deepEqual(unknown, found.slice(0, 2));
-  assert.deepEqual([...explained.values()], [1, 0]);
+  assert.deepEqual(outdated, others);
+  assert.deepEqual(sortOut(found, entriesFor(found, 'meant')), { unknown: [], outdated: [] });
   assert.deepEqual(report(unknown, 1), [
     `N.a\n  theirs 1\n  ours   undefined\n  in     ${request}\n         and 1 more`,
   ]);
@@ -178,4 +183,21 @@ test('recorded answers are small and come back whole', () => {
   const text = encode('26.1', cases, answers);
   assert.deepEqual([...decode(JSON.parse(text), cases).values()], answers);
   assert.match(text, /^"c":\[201,/m);
+});
+
+test('every known difference has a reason, and every reason a difference', () => {
+  const used = new Set(readKnown().map(({ reason }) => reason));
+  assert.deepEqual([...used].sort(), Object.keys(reasons).sort());
+});
+
+test('the output of a probe is compared by name, and a probe that fails is told', () => {
+  const body = '\x01\0\0\0\0\0\0\na=1  2\nb=x\n\x02\0\0\0\0\0\0\x09b=y\noops\n';
+  const facts = observed({ ...inspect, isFacts: true }, { status: 200, body }, []);
+  assert.deepEqual(facts, { status: 200, a: '1 2', b: 'x | y', output: 'oops' });
+  const probe = { ...one, isProbe: true, steps: [create, { ...inspect, fails: true }] };
+  assert.deepEqual(failedSteps(probe, [{ status: 201 }, { status: 400 }]), []);
+  assert.deepEqual(failedSteps(probe, [{ status: 500 }, { status: 200 }]), [
+    'thing > POST /things: 500',
+    'thing > GET /things/<id>: 200',
+  ]);
 });

@@ -4,10 +4,36 @@ import { test } from 'node:test';
 import { apiBench } from '../swarmd/api/bench.ts';
 import { compareAnswers, type Found, report, sortOut } from './compare.ts';
 import { decode, type Expected } from './expected.ts';
-import { known, knownInProcess } from './known.ts';
+import { readKnown } from './known.ts';
 import { Player } from './play.ts';
 import { urlOf } from './request.ts';
 import { swarmCases } from './requests/index.ts';
+
+/** What the bench lacks of a manager. `npm run differential` compares these fields too. */
+const BENCH_GAPS: readonly { request?: RegExp; path: RegExp; ours?: RegExp }[] = [
+  // The bench makes its cluster and its node by hand, without defaults.
+  {
+    path: /^([\w-]+\.)?(ID|SubnetSize|DataPathPort|Spec\.Labels(\.zone)?)$/,
+    ours: /^(cluster1|node.*|0|undefined|host1)$/,
+  },
+  { request: /^swarm minimal > GET/, path: /^Spec\.(CAConfig|Dispatcher|Orchestration|Raft)\b/ },
+  { request: /\/nodes/, path: /^((manager|worker)\.)?(Description\.|Status\.Addr$)/ },
+  // Docker's first manager may still be pending when its answers are recorded.
+  { request: /^GET \/nodes \{"membership":/, path: /^manager\./ },
+  // The bench has no pools for node-local networks.
+  { request: /^overlay Driver: .* > GET \/networks/, path: /^IPAM\.Config\b/ },
+  // The allocator, the orchestrator and Raft fill these in.
+  { path: /^([\w-]+\.)?(Endpoint|JobStatus|ManagerStatus|TLSInfo)\b/ },
+];
+
+function isBenchGap(found: Found): boolean {
+  return BENCH_GAPS.some(
+    ({ request, path, ours }) =>
+      path.test(found.path) &&
+      (request?.test(found.request) ?? true) &&
+      (ours?.test(String(found.ours)) ?? true),
+  );
+}
 
 test('the routes of the swarm answer as a Docker engine did', async () => {
   const text = readFileSync('test/differential/expected.json', 'utf8');
@@ -31,7 +57,10 @@ test('the routes of the swarm answer as a Docker engine did', async () => {
     assert.ok(theirs, `${one.name} is not recorded: npm run differential -- --record`);
     found.push(...compareAnswers(one, theirs, ours));
   }
-  const { unknown } = sortOut(found, [...knownInProcess, ...known]);
+  const { unknown } = sortOut(
+    found.filter((one) => !isBenchGap(one)),
+    readKnown(),
+  );
   assert.deepEqual(report(unknown), []);
 });
 

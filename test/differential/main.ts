@@ -1,17 +1,21 @@
 /**
  * `npm run differential`: sends the same requests to a Docker engine and to ours, and lists where the
- * answers differ; `known.ts` has the differences that are known. It starts both, which needs root and
- * DOCKER_SWARM_LAB=<script> as the benches do, or takes `--engine SOCKET --ours SOCKET` of managers
- * that are there. `--only PATTERN` chooses cases. `--record` keeps the engine's answers about the swarm for the unit tests.
+ * answers or the effects differ, except for the entries of known.jsonl. It starts both, which needs
+ * root and DOCKER_SWARM_LAB=<script> as the benches do, or takes `--engine SOCKET --ours SOCKET` of
+ * running managers. `--only PATTERN` chooses cases. `--record` keeps Docker's answers about the swarm
+ * for the unit tests. `--accept REASON` adds what it lists to known.jsonl, under a reason of known.ts.
  */
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { pack } from 'tar-stream';
 import { Api } from '../bench/support/api.ts';
 import { buildBusyboxImage } from '../lab/busybox-image.ts';
-import { compareAnswers, report, sortOut } from './compare.ts';
+import { compareAnswers, entriesFor, failedSteps, report, sortOut } from './compare.ts';
+import { probes } from './effects/index.ts';
 import { encode } from './expected.ts';
-import { known } from './known.ts';
+import { KNOWN_FILE, readKnown, reasons } from './known.ts';
 import type { Surroundings } from './normalise.ts';
 import { type Answers, Player } from './play.ts';
 import { urlOf } from './request.ts';
@@ -19,10 +23,11 @@ import { nodeCases, swarmCases } from './requests/index.ts';
 import { startBoth } from './start-both.ts';
 
 const EXPECTED = 'test/differential/expected.json';
-const TIMEOUT_MS = 20_000;
+const TIMEOUT_MS = 60_000;
 
 const { values } = parseArgs({
   options: {
+    accept: { type: 'string' },
     engine: { type: 'string' },
     ours: { type: 'string' },
     only: { type: 'string', default: '' },
@@ -32,6 +37,8 @@ const { values } = parseArgs({
 const { engine, ours } = values;
 if (!engine !== !ours) throw new Error('--engine and --ours are given together, or neither');
 if (values.record && values.only) throw new Error('--record needs all cases, without --only');
+if (values.accept && !reasons[values.accept])
+  throw new Error(`known.ts has no reason ${values.accept}`);
 
 if (engine && ours) process.exitCode = await compareEngines(new Api(engine), new Api(ours));
 else {
@@ -47,34 +54,39 @@ else {
 async function compareEngines(engine: Api, ours: Api): Promise<number> {
   const [theirPlayer, ourPlayer] = [await playerOf(engine), await playerOf(ours)];
   const chosen = new RegExp(values.only);
-  const cases = [...swarmCases, ...(values.record ? [] : nodeCases)].filter(
+  const cases = [...swarmCases, ...nodeCases, ...probes].filter(
     ({ name, isShared }) => isShared || chosen.test(name),
   );
   const found = [];
+  const failed: string[] = [];
   const theirAnswers: Answers[] = [];
   for (const one of cases) {
     const [a, b] = await Promise.all([theirPlayer.play(one), ourPlayer.play(one)]);
     theirAnswers.push(a);
+    failed.push(...failedSteps(one, a));
     found.push(...compareAnswers(one, a, b));
   }
   if (values.record) {
     const { Version } = await engine.call<{ Version: string }>('GET', '/version');
-    const recorded = encode(Version, cases, theirAnswers);
+    const recorded = encode(Version, swarmCases, theirAnswers);
     writeFileSync(EXPECTED, recorded);
   }
   engine.close();
   ours.close();
-  const { unknown, explained } = sortOut(found, known);
+  const { unknown, ...sorted } = sortOut(found, readKnown());
   for (const paragraph of report(unknown)) console.log(`${paragraph}\n`);
-  const isComplete = values.only === '' && !values.record;
-  const outdated = [...explained].filter(([, count]) => isComplete && count === 0);
-  for (const [{ reason }] of outdated) console.log(`known, but not seen: ${reason}`);
+  for (const step of failed) console.log(`a probe failed on Docker: ${step}`);
+  const outdated = values.only === '' ? sorted.outdated : [];
+  for (const entry of outdated) console.log(`known, but not seen: ${JSON.stringify(entry)}`);
+  for (const entry of values.accept ? entriesFor(unknown, values.accept) : []) {
+    appendFileSync(KNOWN_FILE, `${JSON.stringify(entry)}\n`);
+  }
   const requests = cases.flatMap(({ steps }) => steps).length;
   console.log(
     `${requests} requests in ${cases.length} cases: ${found.length} differences, ` +
       `${found.length - unknown.length} of them known`,
   );
-  return unknown.length > 0 || outdated.length > 0 ? 1 : 0;
+  return failed.length > 0 || unknown.length > 0 || outdated.length > 0 ? 1 : 0;
 }
 
 async function playerOf(api: Api): Promise<Player> {
@@ -83,7 +95,8 @@ async function playerOf(api: Api): Promise<Player> {
   await api.call('POST', path, gunzipSync(layer));
   return new Player(
     async (request) => {
-      const { text, body, headers, method } = request;
+      const { files, text, headers, method } = request;
+      const body = files ? await tarOf(files) : request.body;
       const sent = text === undefined ? {} : { body: Buffer.from(text) };
       const type = text === undefined ? undefined : { 'content-type': 'application/json' };
       try {
@@ -97,12 +110,21 @@ async function playerOf(api: Api): Promise<Player> {
       }
     },
     await surroundingsOf(api),
+    { isLive: true },
   );
+}
+
+function tarOf(files: Readonly<Record<string, string>>): Promise<Buffer> {
+  const tar = pack();
+  for (const [name, text] of Object.entries(files)) tar.entry({ name, uid: 3, gid: 4 }, text);
+  tar.finalize();
+  return buffer(tar);
 }
 
 interface Info {
   readonly DockerRootDir: string;
   readonly ServerVersion: string;
+  readonly Swarm: { readonly NodeVersion?: string };
 }
 
 async function surroundingsOf(api: Api): Promise<Surroundings> {
@@ -110,5 +132,6 @@ async function surroundingsOf(api: Api): Promise<Surroundings> {
   return [
     [info.DockerRootDir, 'root'],
     [info.ServerVersion, 'release'],
+    [info.Swarm.NodeVersion ?? info.ServerVersion, 'release'],
   ];
 }

@@ -34,6 +34,7 @@ const PLACEHOLDERS: readonly [RegExp, string][] = [
   [/\b([0-9a-f]{2}:){5}[0-9a-f]{2}\b/g, '<mac>'],
   // Addresses that requests name are of the networks for documentation, and stay.
   [/\b(10|172|192\.168)(\.\d+){2,3}\b/g, '<address>'],
+  [/\bfd[0-9a-f]{2}(:[0-9a-f]{1,4}){2}(?=:)/g, '<ula>'],
   [/^\/?[a-z]+_[a-z]+\d*$/g, '<generated name>'],
 ];
 

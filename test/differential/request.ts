@@ -11,6 +11,20 @@ export interface Request {
   readonly headers?: Readonly<Record<string, string>>;
   /** Names for values of the answer, by their path in its JSON: `{ version: 'Version.Index' }`. */
   readonly save?: Readonly<Record<string, string>>;
+  /** Sent as a tar archive, instead of `body`. */
+  readonly files?: Readonly<Record<string, string>>;
+  /** Compares the status, and only the fields at or below these paths. */
+  readonly only?: readonly string[];
+  /** The answer is the output of a process: lines of `name=value`. */
+  readonly isFacts?: boolean;
+  /** The answer is a tar archive, of which the first name is compared. */
+  readonly isArchive?: boolean;
+  /** In a probe: it must be refused, with any status and message. */
+  readonly fails?: boolean;
+  /** Repeated until the answer has what `save` names. */
+  readonly polls?: boolean;
+  /** A field that Docker fills in asynchronously, or never. It gets a moment to appear. */
+  readonly awaits?: string | undefined;
 }
 
 /** Requests that belong together, in their order. */
@@ -21,6 +35,8 @@ export interface Case {
   readonly isShared?: boolean;
   /** Its answers tell of a machine, so that only their fields and types are compared. */
   readonly isShape?: boolean;
+  /** It observes effects, so it shows nothing unless every step succeeds or fails as declared. */
+  readonly isProbe?: boolean;
 }
 
 /** `request` with saved values in place, or undefined when one of them is missing. */

@@ -16,8 +16,11 @@ export async function startBoth(): Promise<Both> {
     await theirs.down();
     throw error;
   });
+  const engine = theirs.api(theirs.hosts[0] as string);
+  // Only the benches need this image, and ours does not have it.
+  await engine.send('DELETE', `/images/${theirs.image}`);
   return {
-    engine: theirs.api(theirs.hosts[0] as string),
+    engine,
     ours: started.api(started.hosts[0] as string),
     async down() {
       await started.down();

@@ -1,7 +1,10 @@
 /** `npm run docs:api` writes what docs/reference/api.md has from the code; a test compares the two. */
+
 import { readFile, writeFile } from 'node:fs/promises';
+import { IGNORED_FIELDS } from '../../swarmd/api/ignored-fields.ts';
+import { DROPPED } from '../api-fields/no-effect.ts';
 import { engineRoutes } from '../differential/engine-routes.ts';
-import { known } from '../differential/known.ts';
+import { reasons } from '../differential/known.ts';
 import { type ApiBench, apiBench } from '../swarmd/api/bench.ts';
 
 export const PAGE = 'docs/reference/api.md';
@@ -12,7 +15,7 @@ if (process.argv[2] === '--write') {
 
 /** `page` with new text between `<!-- NAME -->` and `<!-- end -->`, for each part that is generated. */
 export async function withGenerated(page: string): Promise<string> {
-  const parts = { routes: await routeTable(), differences: differences() };
+  const parts = { routes: await routeTable(), ignored: ignored(), differences: differences() };
   return Object.entries(parts).reduce((text, [name, part]) => {
     const [begin, end] = [`<!-- ${name} -->\n`, '<!-- end -->'];
     const from = text.indexOf(begin) + begin.length;
@@ -55,7 +58,24 @@ async function refusal({ app }: ApiBench, method: string, path: string) {
   return isNeverFound || body.includes('"page not found"') ? '404' : undefined;
 }
 
+function ignored(): string {
+  const dropped = DROPPED.flatMap(({ fields, reason }) =>
+    Object.entries(fields).map(([route, paths]) => ({
+      routes: [route],
+      fields: paths.split(' '),
+      reason,
+    })),
+  );
+  const code = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(', ');
+  const rows = [...IGNORED_FIELDS, ...dropped].map(
+    ({ routes, fields, reason }) => `| ${code(routes)} | ${code(fields)} | ${reason} |`,
+  );
+  return ['| Request | Fields | Why |', '|---|---|---|', ...rows.sort()].join('\n');
+}
+
 function differences(): string {
-  const rows = known.flatMap(({ where, reason }) => (where ? [`| ${where} | ${reason} |`] : []));
+  const rows = Object.values(reasons).flatMap(({ where, reason }) =>
+    where ? [`| ${where} | ${reason} |`] : [],
+  );
   return ['| Request | Difference |', '|---|---|', ...rows].join('\n');
 }

@@ -13,15 +13,17 @@ export interface Created {
   /** The field of the answer that has the id. */
   readonly id: string;
   readonly body: Body;
+  /** For a body, the field of the object that Docker fills in asynchronously. */
+  readonly awaits?: (body: object) => string | undefined;
 }
 
 /** For each variation of the body: create the object, look at it, remove it. */
-export function createdCases({ name, id, body, ...paths }: Created): Case[] {
+export function createdCases({ name, id, body, awaits, ...paths }: Created): Case[] {
   return variationsOf(body).map((variation) => ({
     name: `${name} ${variation.name}`,
     steps: [
       { method: 'POST', path: paths.create, body: variation.body, save: { id } },
-      { method: 'GET', path: paths.object },
+      { method: 'GET', path: paths.object, awaits: awaits?.(variation.body) },
       { method: 'DELETE', path: paths.remove ?? paths.object, query: { force: '1', v: '1' } },
     ],
   }));

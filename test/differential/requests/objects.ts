@@ -94,7 +94,7 @@ const networks = { create: '/networks/create', object: '/networks/<id>', id: 'Id
 
 /** Objects of the swarm, and then those of one node. */
 export const swarmObjectCases = cases([
-  { name: 'overlay', ...networks, body: network('overlay') },
+  { name: 'overlay', ...networks, body: network('overlay'), awaits: () => 'Driver' },
   {
     name: 'secret',
     create: '/secrets/create',

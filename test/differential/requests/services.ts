@@ -208,5 +208,12 @@ export const serviceCases = Object.entries({
     object: '/services/<id>',
     id: 'ID',
     body,
+    awaits: allocatedField,
   }),
 );
+
+function allocatedField(body: object): string | undefined {
+  const text = JSON.stringify(body);
+  if (/"Ports":\[\{/i.test(text)) return 'Endpoint.Ports.0';
+  return /"Networks":\[\{/i.test(text) ? 'Endpoint.VirtualIPs.0' : undefined;
+}
