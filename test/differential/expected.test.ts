@@ -18,6 +18,10 @@ const BENCH_GAPS: readonly { request?: RegExp; path: RegExp; ours?: RegExp }[] =
   },
   { request: /^swarm minimal > GET/, path: /^Spec\.(CAConfig|Dispatcher|Orchestration|Raft)\b/ },
   { request: /\/nodes/, path: /^((manager|worker)\.)?(Description\.|Status\.Addr$)/ },
+  { request: /GET \/swarm$/, path: /^DefaultAddrPool$/, ours: /^$/ },
+  // The bench has no worker.
+  { request: /^GET \/nodes /, path: /^worker\./ },
+  { request: /^GET \/nodes \{"role":\{"worker"/, path: /^$/ },
   // Docker's first manager may still be pending when its answers are recorded.
   { request: /^GET \/nodes \{"membership":/, path: /^manager\./ },
   // The bench has no pools for node-local networks.
