@@ -73,12 +73,10 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const json = await readJson(request);
     const { service, inUse } = await create(components, manager, request, json);
-    return reply
-      .code(201)
-      .send({
-        ID: service.id,
-        Warnings: answered('POST /services/create', manager, service, json, inUse),
-      });
+    return reply.code(201).send({
+      ID: service.id,
+      Warnings: answered('POST /services/create', manager, service, json, inUse),
+    });
   });
 
   app.post<ById>('/services/:id/update', async (request) => {
