@@ -462,6 +462,21 @@ CMD cat /said /copied`,
     assert.deepEqual(names, [`etc/a${long}`, 'z', 'etc/hostname']);
   });
 
+  it('has /run in a later layer only if the step changes it', async () => {
+    const steps = ['echo >/a', 'echo >/b', 'chmod 700 /run', 'echo >/run/c'];
+    const { id } = await build({ Dockerfile: ['FROM busybox', ...steps].join('\nRUN ') });
+    const listings: string[][] = [];
+    for (const digest of (await lab.engine.images.inspect(id)).layers.slice(2)) {
+      const names: string[] = [];
+      for await (const entry of tarEntries(lab.engine.runtime.content.stream(digest))) {
+        names.push(entry.header.name);
+        entry.resume();
+      }
+      listings.push(names);
+    }
+    assert.deepEqual(listings, [['b'], ['run/'], ['run/', 'run/c']]);
+  });
+
   it('does not see the files that only the builder needs', async () => {
     const files = {
       '.dockerignore': '*file\n.dockerignore\n',

@@ -10,12 +10,21 @@ import { tarEntries } from '../../runtime/image/tar-entries.ts';
 
 /** Bind-mounted into each RUN step. buildah leaves their mount points behind as empty files. */
 const MOUNT_POINTS = new Set(['etc/hostname', 'etc/hosts', 'etc/resolv.conf']);
+/** buildah mounts a file here too, which puts the directory into the layer of each RUN step. */
+const RUN_DIR = 'run/';
 const BLOCK_BYTES = 512;
 
 /** Bytes of a file from `start` up to `end`, which is not included. */
 interface Range {
   readonly start: number;
   readonly end: number;
+}
+
+interface StepLayer {
+  /** The parts of the layer to keep. */
+  readonly ranges: readonly Range[];
+  /** The mode, owner and xattrs of /run, if the layer has that directory. */
+  readonly runDir?: string | undefined;
 }
 
 /**
@@ -40,12 +49,16 @@ async function writeImage(tar: Pack, dir: string, inherited: ReadonlySet<string>
   // A base image may lack history, so the steps are matched to the layers from the top.
   const steps = (config.history ?? []).filter((entry) => !entry.empty_layer);
   const diffIds = [...config.rootfs.diff_ids];
+  let runDir: string | undefined;
   for (const [index, { digest, size }] of manifest.layers.entries()) {
     const createdBy = steps.at(index - diffIds.length)?.created_by ?? '';
     const isRun = !inherited.has(diffIds[index] as string) && !createdBy.includes('#(nop)');
     const path = pathOf(digest);
-    const ranges = isRun ? await withoutMountPoints(path, size) : [{ start: 0, end: size }];
-    const written = await writeLayer(tar, `${index}.tar`, path, ranges);
+    const layer: StepLayer = isRun
+      ? await withoutMountPoints(path, size, runDir)
+      : { ranges: [{ start: 0, end: size }] };
+    runDir = layer.runDir;
+    const written = await writeLayer(tar, `${index}.tar`, path, layer.ranges);
     if (written) diffIds[index] = written;
   }
   if (diffIds.some((id, index) => id !== config.rootfs.diff_ids[index])) {
@@ -56,23 +69,36 @@ async function writeImage(tar: Pack, dir: string, inherited: ReadonlySet<string>
   tar.entry({ name: 'manifest.json' }, JSON.stringify([{ Config: 'config.json', Layers }]));
 }
 
-/** The ranges of a layer to keep. Copying bytes preserves xattrs and all else in the other entries. */
-async function withoutMountPoints(path: string, size: number): Promise<Range[]> {
-  const kept: Range[] = [];
+/**
+ * Copying bytes preserves xattrs and all else in the other entries. An empty /run is dropped only if it
+ * repeats `lowerRunDir`, that of the layer below: otherwise the step may have created or changed it.
+ */
+async function withoutMountPoints(
+  path: string,
+  size: number,
+  lowerRunDir: string | undefined,
+): Promise<StepLayer> {
+  const dropped = new Map<string, Range>();
+  let runDir: string | undefined;
   let start = 0;
-  let previousEnd = 0;
   for await (const entry of tarEntries(createReadStream(path))) {
-    const { name, type, size: length = 0 } = entry.header;
+    const { name, type, size: length = 0, mode, uid, gid, pax } = entry.header;
     const { offset } = entry as unknown as { offset: number };
     const end = offset + BLOCK_BYTES + Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES;
-    if (type === 'file' && length === 0 && MOUNT_POINTS.has(name)) {
-      kept.push({ start, end: previousEnd });
-      start = end;
+    if (name === RUN_DIR) {
+      runDir = JSON.stringify([mode, uid, gid, pax]);
+      if (runDir === lowerRunDir) dropped.set(name, { start, end });
+    } else if (name.startsWith(RUN_DIR)) {
+      dropped.delete(RUN_DIR);
+    } else if (type === 'file' && length === 0 && MOUNT_POINTS.has(name)) {
+      dropped.set(name, { start, end });
     }
-    previousEnd = end;
+    start = end;
     entry.resume();
   }
-  return [...kept, { start, end: size }];
+  const gaps = [...dropped.values(), { start: size, end: size }];
+  const ranges = gaps.map((gap, index) => ({ start: gaps[index - 1]?.end ?? 0, end: gap.start }));
+  return { ranges, runDir };
 }
 
 /** Resolves with the new diff ID if part of the layer was left out. */
