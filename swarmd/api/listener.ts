@@ -10,7 +10,7 @@ import { isSocketListening } from '../../common/net/socket-probe.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { drainAfterResponse, refuseConnection } from './http/early-response.ts';
 import { badRequest } from './http/errors.ts';
-import { upgradeListener } from './http/upgrade.ts';
+import { promoteToUpgrade, upgradeListener } from './http/upgrade.ts';
 
 /** Where the API is served. */
 export type ListenAddress =
@@ -113,6 +113,7 @@ export function unboundApiServer(route: RequestListener): Server {
 function handleApiRequests(server: Server, route: RequestListener): void {
   const responses = new WeakMap<Duplex, ServerResponse>();
   server.on('request', (request, response) => {
+    if (promoteToUpgrade(request, response)) return;
     responses.set(request.socket, response);
     drainAfterResponse(request, response);
     route(request, response);

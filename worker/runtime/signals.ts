@@ -21,3 +21,12 @@ export function signalNumber(text: string): number {
   }
   throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid signal: ${text}`);
 }
+
+/**
+ * Like `signalNumber`, for the signal of a kill request: Docker refuses `SIG42`. A stop signal
+ * may still be spelled so, because stored containers and services have it.
+ */
+export function requestedSignalNumber(text: string): number {
+  if (!/^\s*SIG\d/i.test(text)) return signalNumber(text);
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid signal: ${text}`);
+}

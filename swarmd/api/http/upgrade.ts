@@ -39,6 +39,21 @@ export function upgradeListener(route: RequestListener) {
   };
 }
 
+/**
+ * Docker accepts `Upgrade: h2c` without `Connection: Upgrade`; Node takes it for an ordinary request.
+ * Node reads `request.upgrade` again after the 'request' event, so setting it there yields the
+ * 'upgrade' event. Returns whether that event will follow.
+ */
+export function promoteToUpgrade(request: IncomingMessage, response: ServerResponse): boolean {
+  const { upgrade, 'content-length': length = '0', 'transfer-encoding': coding } = request.headers;
+  const hasBody = length !== '0' || coding !== undefined;
+  // A pipelined request has no socket yet.
+  if (request.method !== 'POST' || upgrade !== 'h2c' || hasBody || !response.socket) return false;
+  response.detachSocket(response.socket);
+  Object.assign(request, { upgrade: true });
+  return true;
+}
+
 /** The body that came with a request to upgrade; undefined for other requests. */
 export function upgradeBody(request: IncomingMessage): Buffer | undefined {
   return upgrades.get(request)?.body;

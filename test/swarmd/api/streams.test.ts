@@ -90,6 +90,12 @@ test('an upgrade that is refused is an ordinary error', async (t) => {
   assert.ok(text.endsWith('{"message":"No such container: nope","code":"SWM_NOT_FOUND"}'));
 });
 
+test('an upgrade to h2c needs no Connection header', async (t) => {
+  const bench = await serve(t);
+  const client = await bench.raw('POST /grpc HTTP/1.1\r\nHost: x\r\nUpgrade: h2c\r\n\r\n');
+  assert.match((await client.until('\r\n\r\n')).toString(), /^HTTP\/1\.1 101 .*Upgrade: h2c/s);
+});
+
 test('an upgrade that nobody asked for does not matter', async (t) => {
   const bench = await serve(t);
   const client = await bench.raw(

@@ -14,7 +14,7 @@ import {
 } from '../../../worker/runtime/oci/spec.ts';
 import { specJson } from '../../../worker/runtime/oci/spec-json.ts';
 import { resolveUser } from '../../../worker/runtime/oci/user.ts';
-import { signalNumber } from '../../../worker/runtime/signals.ts';
+import { requestedSignalNumber, signalNumber } from '../../../worker/runtime/signals.ts';
 
 const FEATURES = {
   capabilities: capabilitiesIn(2n ** 41n - 1n),
@@ -353,5 +353,11 @@ describe('signals', () => {
     assert.equal(signalNumber('RTMAX-1'), 63);
     assert.throws(() => signalNumber('NOPE'), /invalid signal: NOPE/);
     assert.throws(() => signalNumber('99'), /invalid signal/);
+  });
+
+  it('take SIG before a number only as a stop signal', () => {
+    assert.throws(() => requestedSignalNumber('SIG42'), /invalid signal: SIG42/);
+    assert.deepEqual(['42', 'SIGHUP'].map(requestedSignalNumber), [42, 1]);
+    assert.equal(signalNumber('SIG15'), 15);
   });
 });

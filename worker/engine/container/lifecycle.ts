@@ -8,7 +8,7 @@ import type { NetDriverApi } from '../../../netdriver/index.ts';
 import { signalMember } from '../../runtime/cgroup.ts';
 import { callMessage } from '../../runtime/containerd/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { signalNumber } from '../../runtime/signals.ts';
+import { requestedSignalNumber, signalNumber } from '../../runtime/signals.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
@@ -147,7 +147,7 @@ export class Lifecycle {
    * container has exited and can be removed.
    */
   async kill(entry: ContainerEntry, signal = 'SIGKILL'): Promise<void> {
-    const number = signalNumber(signal || 'SIGKILL');
+    const number = requestedSignalNumber(signal || 'SIGKILL');
     const stops = number === SIGKILL || number === signalNumber(stopSignalOf(entry));
     if (entry.record.state.status === 'restarting' && stops) {
       await this.stop(entry);
