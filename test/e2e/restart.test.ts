@@ -241,9 +241,10 @@ test('containers that are to run always run again, on every kind of network', {
   await lab.swarmctl('manager', 'network', 'rm', 'open');
 });
 
-test('swarmd shutdown loses no request, and the node is down at once', { skip }, async () => {
+test('swarmd shutdown loses no request, and the node is down at once', { skip }, async (t) => {
   assert.notDeepEqual(await containers('worker-1'), []);
   const traffic = new Traffic(lab, { hosts: ['manager', 'worker-2'], port: 8080 });
+  t.after(() => traffic.stop());
   await lab.exec('worker-1', 'swarmd', 'shutdown');
   assert.doesNotMatch(await lab.exec('worker-1', 'ps', '-e'), /httpd|containerd$/m);
   await lab.verb('poweroff', 'worker-1');

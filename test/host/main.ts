@@ -34,6 +34,7 @@ const eventsOf = (name: string) =>
 const api = async (path: string) =>
   JSON.parse(await guest.run(`curl -sSf --unix-socket ${SOCKET} http://d${path}`));
 const stateOf = async (name: string) => (await api(`/containers/${name}/json`)).State;
+const release = async () => (await api('/version')).Platform.Name;
 const warnings = async () => `${(await api('/info')).Warnings}`;
 const install = (files: string) => guest.run(`dpkg --force-confold -i ${files}`);
 
@@ -50,7 +51,7 @@ function reporter(name: string, ...args: readonly (string | number)[]): string {
 function step(title: string, body: () => Promise<void>): void {
   test(title, () =>
     body().catch(async (error: unknown) => {
-      console.log(await guest.run('journalctl -q -n 60 -u "swarmd*"'));
+      console.log(await guest.run('journalctl -q -u "swarmd*" | grep -v event-loop | tail -40'));
       throw error;
     }),
   );
@@ -82,7 +83,7 @@ step(
     swarmctl run -d --name client ${TOOLS} -v /var/run/docker.sock:/docker.sock ${IDLE}`);
     const { Pid } = await stateOf('client');
     await install('/mnt/new.deb');
-    assert.equal((await api('/version')).Version, VERSION);
+    assert.equal(await release(), `swarmd ${VERSION}`);
     assert.equal((await stateOf('client')).Pid, Pid);
     assert.match(await warnings(), /cannot reach the API: client\./);
     await guest.run(`sed -i '/^host:/d' ${CONFIG}; swarmctl restart client`);
@@ -122,8 +123,8 @@ step(
 step('a waiting client is told why the daemon does not start', async () => {
   const { Pid } = await stateOf('client');
   await guest.run(`echo 'gossip-port: 0' >>${CONFIG}; systemctl restart swarmd || true`);
-  const answer = await ping(Pid);
-  await guest.run(`sed -i '/^gossip-port:/d' ${CONFIG}; systemctl restart swarmd`);
+  const repair = () => guest.run(`sed -i '/^gossip-port:/d' ${CONFIG}; systemctl restart swarmd`);
+  const answer = await ping(Pid).finally(repair);
   assert.match(answer, /swarmd could not start: .*gossip-port/);
 });
 
@@ -224,7 +225,7 @@ step('a reboot stops the containers of a daemon that was stopped before', async 
 
 step('a downgrade takes the sockets back from systemd', async () => {
   await install('/mnt/old.deb');
-  assert.equal((await api('/version')).Version, '0.1.0');
+  assert.match(await release(), /0\.1\.0/);
   await guest.run('test ! -L /run/docker.sock');
   await install('/mnt/new.deb');
   await guest.run('test -L /run/docker.sock');
