@@ -120,6 +120,7 @@ function resources(flags: CreateFlags): object {
     OomKillDisable: flags.oomKillDisable,
     OomScoreAdj: flags.oomScoreAdj,
     PidsLimit: flags.pidsLimit,
+    CgroupParent: flags.cgroupParent,
     ShmSize: flags.shmSize,
     Ulimits: some(flags.ulimit),
   };

@@ -74,6 +74,7 @@ export interface CreateFlags extends HealthFlags {
   oomKillDisable?: boolean;
   oomScoreAdj?: number;
   pidsLimit?: number;
+  cgroupParent?: string;
   platform?: string;
   privileged?: boolean;
   publish: PortMapping[];
@@ -277,6 +278,7 @@ function addResourceFlags(command: Command): void {
     .option('--oom-kill-disable', 'exempt the container from the OOM killer')
     .option('--oom-score-adj <n>', 'OOM score adjustment (-1000 to 1000)', parseInteger)
     .option('--pids-limit <n>', 'maximum number of processes; -1 for no limit', parseInteger)
+    .option('--cgroup-parent <path>', 'parent cgroup of the container, or a systemd slice')
     .option(
       '--ulimit <name=soft[:hard]>',
       'set a resource limit, e.g. nofile=1024:2048',

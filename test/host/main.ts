@@ -32,7 +32,7 @@ const converges = (check: () => unknown) => eventually(check, 300_000);
 const eventsOf = (name: string) =>
   events.flatMap((event) => (event.startsWith(`${name}/`) ? event.split('/').slice(1) : []));
 const api = async (path: string) =>
-  JSON.parse(await guest.run(`curl -sSf --unix-socket ${SOCKET} http://d${path}`));
+  JSON.parse(await guest.run(`curl -sSf --unix-socket ${SOCKET} 'http://d${path}'`));
 const stateOf = async (name: string) => (await api(`/containers/${name}/json`)).State;
 const release = async () => (await api('/version')).Platform.Name;
 const warnings = async () => `${(await api('/info')).Warnings}`;

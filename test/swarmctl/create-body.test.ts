@@ -142,6 +142,7 @@ describe('options of its host', () => {
     [['--privileged', '--read-only', '--init'], flags('Privileged', 'ReadonlyRootfs', 'Init')],
     [['-m', '64m', '--cpus', '0.5'], { Memory: 67_108_864, NanoCpus: 500_000_000 }],
     [['--memory-swap', '-1', '--pids-limit', '-1'], { MemorySwap: -1, PidsLimit: -1 }],
+    [['--cgroup-parent', 'my-app.slice'], { CgroupParent: 'my-app.slice' }],
     [['--shm-size', '1g', '-c', '512'], { ShmSize: 1_073_741_824, CpuShares: 512 }],
     [
       ['--ulimit', 'nofile=1024:2048', '--ulimit', 'core=0'],
