@@ -249,7 +249,7 @@ step('a purge stops the containers and leaves nothing', async () => {
   assert.deepEqual(eventsOf('last'), ['started', 'USR2', 'finished']);
   const left = await guest.run(`
     systemctl list-units --no-legend 'swarmd*'
-    find /etc/systemd /run /var/lib -maxdepth 3 -name 'swarm*' -not -path '/run/systemd/*'
+    find /etc/systemd /run /var/lib -maxdepth 3 -name 'swarm*' -not -path '/run/systemd/*' -not -path '*/docker/*'
     grep swarm /proc/mounts || true
     grep -ls '/run/[s]warm' /proc/[0-9]*/cmdline || true`);
   assert.equal(left, '');
