@@ -240,3 +240,20 @@ it('Retry-After pauses all requests of an account to that registry', async (t) =
   await digestAt(registry.host, init);
   assert.equal(registry.count(/manifests/), 5);
 });
+
+it('a refresh token does not follow a redirect to another server', async (t) => {
+  const [registry, other] = [await MockRegistry.open(t), await MockRegistry.open(t)];
+  registry.quirk = ({ url }, response) =>
+    url === '/token'
+      ? response.writeHead(307, { location: `http://${other.host}/token` }).end()
+      : response
+          .writeHead(401, {
+            'www-authenticate': `Bearer realm="http://${registry.host}/token",service="s"`,
+          })
+          .end();
+  await assert.rejects(
+    digestAt(registry.host, { auth: { identitytoken: 'canary' } }),
+    /redirected a login/,
+  );
+  assert.deepEqual(other.requests, []);
+});

@@ -100,6 +100,7 @@ function postGrant(
     method: 'POST',
     headers: { 'content-type': 'application/x-www-form-urlencoded' },
     body: new URLSearchParams(form).toString(),
+    isSecret: true,
   });
 }
 

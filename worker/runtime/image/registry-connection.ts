@@ -43,6 +43,8 @@ export interface RegistryRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** A function is called again when the request is repeated. */
   readonly body?: string | Buffer | (() => AsyncIterable<Uint8Array>);
+  /** The body holds a login, and so must not follow a redirect to another server. */
+  readonly isSecret?: boolean;
   /** `Authorization` values by origin, so that a redirect never carries one to another server. */
   readonly authorizations?: ReadonlyMap<string, string>;
   /** For the response headers; the default is five minutes. */
@@ -97,7 +99,12 @@ export class RegistryConnection {
       if (!REDIRECTS.includes(response.status) || location === '') return response;
       response.discard();
       checkLimit(IMAGE_LIMITS.redirects, `redirects from ${this.#host}`, redirects);
-      url = httpUrl(location, url.href);
+      const next = httpUrl(location, url.href);
+      if (request.isSecret && next.origin !== url.origin) {
+        const message = `${url.origin} redirected a login to ${next.origin}, which is not followed`;
+        throw new SwarmError('SWM_PERMISSION_DENIED', message);
+      }
+      url = next;
     }
   }
 
