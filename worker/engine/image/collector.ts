@@ -2,9 +2,9 @@ import { statfs } from 'node:fs/promises';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import { TriggerLoop } from '../../../common/async/trigger-loop.ts';
+import { familiarName } from '../../../common/docker/image-reference.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { PRIVATE_LABEL } from '../../runtime/exchange/blob-source.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
 import type { NamedImage } from '../../runtime/image/store.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -110,16 +110,17 @@ export class ImageCollector {
     return gcCandidates(facts, this.#policy.minAgeMs, clock.now());
   }
 
-  /** Registries delete images too. One that was pulled with a login is trusted: the node keeps no login. */
+  /** Registries delete images too. An image whose registry cannot confirm it is kept. */
   async #isInRegistry(image: NamedImage, unreachable: Set<string>): Promise<boolean> {
-    const { clock, logger, runtime } = this.#parts;
+    const { clock, imageUsage, logger, runtime } = this.#parts;
     const reference = parseReference(image.pulled?.from ?? '');
-    const info = await runtime.content.info(image.manifestDescriptor.digest);
-    if (info?.labels[PRIVATE_LABEL]) return true;
     if (unreachable.has(reference.domain)) return false;
     if (clock.monotonic() < (this.#missingUntil.get(image.id) ?? 0)) return false;
     try {
-      await runtime.puller.distribution(reference);
+      await runtime.puller.distribution(
+        reference,
+        imageUsage.loginOf(image.id, familiarName(reference)),
+      );
       return true;
     } catch (error) {
       const isMissing = isSwarmError(error, 'SWM_NOT_FOUND');

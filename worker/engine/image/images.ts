@@ -68,6 +68,8 @@ export class Images implements ImagesApi {
       if (!isDiskFull(error.cause) || !(await this.collector.makeRoom())) throw error;
       return runtime.puller.pull(parsed, work);
     });
+    if (options.auth)
+      this.#parts.imageUsage.pulledWith(image.id, familiarName(parsed), options.auth);
     this.#event('pull', familiarReference(parsed), familiarName(parsed));
     return this.inspect(image.id);
   }
