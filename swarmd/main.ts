@@ -43,6 +43,11 @@ if (action === 'tear-down') {
   process.exit(await runTearDown(process.argv));
 }
 
+if (action === 'validate') {
+  const { runValidate } = await import('./validate.ts');
+  process.exit(runValidate(process.argv));
+}
+
 if (action === 'shutdown') {
   const { runShutdown } = await import('./shutdown.ts');
   process.exit(await runShutdown(process.argv));

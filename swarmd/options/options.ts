@@ -228,8 +228,8 @@ export function createDaemonCommand(): Command {
       new Argument(
         '[action]',
         'instead of running the daemon: shutdown stops all containers and the daemon before a ' +
-          'host shutdown; tear-down removes what a stopped daemon left in the kernel',
-      ).choices(['shutdown', 'tear-down']),
+          'host shutdown; tear-down removes what a stopped daemon left in the kernel; validate checks the configuration',
+      ).choices(['shutdown', 'tear-down', 'validate']),
     )
     .version(VERSION, '--version', 'print the version')
     .option(
