@@ -173,7 +173,7 @@ export const reasons: Readonly<Record<string, Reason>> = {
       'An empty list or map may be `null`, empty or absent where Docker uses another of the three.',
   },
   manifestDescriptor: {
-    where: '`GET /containers/{id}/json`, `GET /images/json`',
+    where: '`GET /containers/json`, `GET /containers/{id}/json`, `GET /images/json`',
     reason: 'Manifest descriptors are present, as in Docker from API 1.48.',
   },
   infoExtensions: {

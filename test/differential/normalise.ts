@@ -32,6 +32,8 @@ const PLACEHOLDERS: readonly [RegExp, string][] = [
   [/SWM(TKN|KEY)-[\w-]+/g, '<token>'],
   [/\b(?!0001)\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)/g, '<time>'],
   [/\b([0-9a-f]{2}:){5}[0-9a-f]{2}\b/g, '<mac>'],
+  // The source port of a DNS query.
+  [/(?<=127\.0\.0\.1:)\d+(?=->)/g, '<port>'],
   // Addresses that requests name are of the networks for documentation, and stay.
   [/\b(10|172|192\.168)(\.\d+){2,3}\b/g, '<address>'],
   [/\bfd[0-9a-f]{2}(:[0-9a-f]{1,4}){2}(?=:)/g, '<ula>'],
