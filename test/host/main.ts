@@ -31,8 +31,10 @@ const listener = createServer((request, response) => {
 const converges = (check: () => unknown) => eventually(check, 300_000);
 const eventsOf = (name: string) =>
   events.flatMap((event) => (event.startsWith(`${name}/`) ? event.split('/').slice(1) : []));
-const api = async (path: string) =>
-  JSON.parse(await guest.run(`curl -sSf --unix-socket ${SOCKET} 'http://d${path}'`));
+async function api(path: string, body?: object) {
+  const post = body ? `--json '${JSON.stringify(body)}'` : '';
+  return JSON.parse(await guest.run(`curl -sSf --unix-socket ${SOCKET} ${post} 'http://d${path}'`));
+}
 const stateOf = async (name: string) => (await api(`/containers/${name}/json`)).State;
 const release = async () => (await api('/version')).Platform.Name;
 const warnings = async () => `${(await api('/info')).Warnings}`;
@@ -169,19 +171,15 @@ step('--cgroup-parent puts a container into a slice of systemd', async () => {
   const slice = await guest.run('systemctl show -P ControlGroup my-app.slice');
   const cgroup = await guest.run(`cut -d: -f3 /proc/${Pid}/cgroup`);
   assert.ok(cgroup.startsWith(`${slice}/`), `${cgroup} is not in ${slice}`);
-  const lifted = `swarmctl update --pids-limit -1 sliced >/dev/null; cat /sys/fs/cgroup${cgroup}/pids.max`;
-  assert.equal(await guest.run(lifted), 'max');
+  await api('/containers/sliced/update', { PidsLimit: -1 });
+  assert.equal(await guest.run(`cat /sys/fs/cgroup${cgroup}/pids.max`), 'max');
   await guest.run('swarmctl restart sliced; swarmctl rm -f sliced');
 });
 
 step('an option that cgroup v2 lacks gets a warning', async () => {
-  const body = JSON.stringify({
-    Image: 'box',
-    Cmd: ['true'],
-    HostConfig: { MemorySwappiness: 10 },
-  });
-  const create = `curl -sS --unix-socket ${SOCKET} --json '${body}' http://d/containers/create`;
-  assert.match(await guest.run(create), /cgroup v2 has no such setting/);
+  const body = { Image: 'box', Cmd: ['true'], HostConfig: { MemorySwappiness: 10 } };
+  const { Warnings } = await api('/containers/create', body);
+  assert.match(`${Warnings}`, /cgroup v2 has no such setting/);
 });
 
 step('the journald log driver writes to the journal', async () => {
