@@ -17,6 +17,7 @@ const CORRECTED: readonly [RegExp, (recorded: unknown) => unknown][] = [
 /** One line for each field of `original` that `current` lacks or has another value in. New fields are fine. */
 export function changedFields(original: unknown, current: unknown, path = ''): string[] {
   if (isDeepStrictEqual(original, current) || [original, current].every(isEmptyList)) return [];
+  if (path.endsWith('.LogPath') && current === jsonLogPath(`${original}`)) return [];
   const correct = CORRECTED.find(([pattern]) => pattern.test(path))?.[1];
   const recorded = correct ? correct(original) : original;
   if (recorded === current || VOLATILE.some((pattern) => pattern.test(path))) return [];
@@ -26,6 +27,11 @@ export function changedFields(original: unknown, current: unknown, path = ''): s
   return Object.entries(recorded).flatMap(([key, value]) =>
     changedFields(value, current[key], path ? `${path}.${key}` : key),
   );
+}
+
+/** The `container.log` of 0.1.0 is not JSON, so new output goes to a file with Docker's name and format. */
+function jsonLogPath(recorded: string): string {
+  return recorded.replace(/\/(\w+)\/container\.log$/, '/$1/$1-json.log');
 }
 
 /** Releases differ in whether an empty list is `[]` or `null`; the stored value is the same. */
