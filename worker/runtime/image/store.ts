@@ -160,9 +160,12 @@ export class ImageStore {
     );
   }
 
-  async setParent({ id }: StoredImage, parentId: string): Promise<void> {
+  async setParent({ id, manifestDescriptor }: StoredImage, parentId: string): Promise<void> {
     const { images } = this.#client;
-    const image = { name: id, labels: { [PARENT_LABEL]: parentId } };
+    // containerd 2.x crashes on an update without a target, even if the mask excludes it.
+    const { mediaType, digest, size } = manifestDescriptor;
+    const target = { mediaType, digest, size };
+    const image = { name: id, target, labels: { [PARENT_LABEL]: parentId } };
     const request = UpdateImageRequest.fromPartial({
       image,
       updateMask: [`labels.${PARENT_LABEL}`],
