@@ -62,7 +62,13 @@ export function hostSamples(
     CpusetMems: '0-0',
     DeviceCgroupRules: ['c 1:1000 r'],
     DeviceRequests: [
-      { Driver: 'cdi', Count: 0, DeviceIDs: [], Capabilities: [['gpu']], Options: {} },
+      {
+        Driver: 'cdi',
+        Count: 0,
+        DeviceIDs: ['a.test/b=c1000'],
+        Capabilities: [['gpu']],
+        Options: {},
+      },
     ],
     Devices: [{ PathOnHost: '/dev/null', PathInContainer: '/dev/d1000', CgroupPermissions: 'r' }],
     Dns: [address],
