@@ -4,6 +4,7 @@ import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { Dockerignore } from '../../../common/dockerfile/dockerignore.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
+import { errorCode } from '../../../common/system-errors.ts';
 import { decodeText, LINE_COMMENTS } from '../../../common/text-file.ts';
 import { unlessMissing } from '../../runtime/held-file.ts';
 import { RootedFs } from '../../runtime/rooted-fs.ts';
@@ -42,9 +43,13 @@ export async function unpackContext(
 }
 
 function isFile(root: RootedFs, path: string): boolean {
-  const file = unlessMissing(() => root.follow(path));
+  let file: ReturnType<RootedFs['follow']> | undefined;
   try {
+    file = unlessMissing(() => root.follow(path));
     return file?.stats().isFile() ?? false;
+  } catch (error) {
+    if (errorCode(error) === 'ENAMETOOLONG') return false;
+    throw error;
   } finally {
     file?.close();
   }

@@ -237,7 +237,7 @@ describe('a daemon that restarts', { skip: skipReason }, () => {
     await runtime.snapshots.prepare(stray, parent, { now: Date.now(), labels });
     await runtime.tasks.define(
       stray,
-      { process: {} } as never,
+      { process: {}, linux: {} } as never,
       {
         'swarm/engine': `${lab.dir}/state`,
       },
