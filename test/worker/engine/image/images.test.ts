@@ -368,6 +368,8 @@ describe('images', { skip }, () => {
 
   it('prunes images that have lost their names', async () => {
     const { engine } = lab;
+    // Earlier tests leave images that have only a digest.
+    await engine.images.prune({ dangling: true, selects: () => true });
     const name = `${registry.host}/team/moving`;
     const base = await busyboxTar();
     const next = () =>
