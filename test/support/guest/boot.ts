@@ -44,7 +44,14 @@ function run({ devices = [], onOutput, timeoutMs, ...options }: Boot): Promise<s
   // The kernel gives parameters that it does not know to `init` as variables.
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   // Nobody attacks it, and protection against that costs twice where all is emulated.
-  const parameters = ['console=ttyS0', 'quiet', 'panic=-1', 'mitigations=off', ...variables];
+  const parameters = [
+    'console=ttyS0',
+    'quiet',
+    'panic=-1',
+    'mitigations=off',
+    'no_timer_check',
+    ...variables,
+  ];
   const child = spawn(QEMU, [
     ...EMULATION,
     ...['-m', String(memoryMb), '-kernel', kernel, '-initrd', archive],
