@@ -63,7 +63,7 @@ export class DeviceMounts {
     });
   }
 
-  /** Before a volume is deleted: unmounts everything in it, whoever mounted that. */
+  /** Before a volume is deleted: unmounts everything in it, including mounts of other programs. */
   async clear(volume: VolumeInfo): Promise<void> {
     const { lock } = this.#stateOf(volume.name);
     this.#states.delete(volume.name);
