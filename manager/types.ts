@@ -1,6 +1,6 @@
 import type { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import type { SwarmError } from '../common/errors.ts';
-import type { KeyRotation } from '../proto/gen/swarm/control.ts';
+import type { ControlService, KeyRotation } from '../proto/gen/swarm/control.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import type {
   Cluster,
@@ -50,7 +50,18 @@ export interface SecurityConfigApi {
 }
 
 /** The writes of the control API, wherever the leader is. All throw SwarmError. */
-export interface ControlApi {
+export interface ControlApi extends ObjectWrites, OperationApi {}
+
+/** The `Control` RPCs that take their request message and return their response message. */
+export type OperationApi = {
+  readonly [M in OperationName]: (
+    request: ReturnType<ControlService[M]['requestDeserialize']>,
+  ) => Promise<ReturnType<ControlService[M]['responseDeserialize']>>;
+};
+export type OperationName = Exclude<keyof ControlService, keyof ObjectWrites>;
+
+/** Creates, updates and removes Docker's objects. */
+export interface ObjectWrites {
   createService(spec: ServiceSpec): Promise<Service>;
   updateService(
     id: string,

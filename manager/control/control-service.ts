@@ -11,7 +11,8 @@ import {
 } from '../../proto/gen/swarm/control.ts';
 import type { Version } from '../../proto/gen/swarm/types.ts';
 import type { RequestId, Store } from '../store/types.ts';
-import type { ControlApi } from '../types.ts';
+import type { ControlApi, ObjectWrites } from '../types.ts';
+import { isOperation } from './operations.ts';
 import { TurnBatch } from './turn-batch.ts';
 
 export interface ControlServiceComponents {
@@ -24,8 +25,8 @@ export interface ControlServiceComponents {
 }
 
 type Methods = typeof ControlService;
-type Operations = {
-  readonly [M in keyof Methods]: (
+type WriteHandlers = {
+  readonly [M in keyof ObjectWrites]: (
     control: ControlApi,
     request: ReturnType<Methods[M]['requestDeserialize']>,
   ) => Promise<Parameters<Methods[M]['responseSerialize']>[0]>;
@@ -66,7 +67,7 @@ function serve(components: ControlServiceComponents, stream: Stream): void {
 }
 
 async function perform(control: ControlApi, method: string, request: Buffer): Promise<Buffer> {
-  if (!Object.hasOwn(operations, method)) {
+  if (!Object.hasOwn(ControlService, method)) {
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
       `the leader does not support the operation ${method}; it may be running an older version`,
@@ -74,8 +75,9 @@ async function perform(control: ControlApi, method: string, request: Buffer): Pr
   }
   const name = method as keyof Methods;
   const { requestDeserialize, responseSerialize } = ControlService[name];
-  const operation = operations[name] as (control: ControlApi, request: unknown) => Promise<never>;
-  return responseSerialize(await operation(control, requestDeserialize(request)));
+  const decoded = requestDeserialize(request) as never;
+  const response = isOperation(name) ? control[name](decoded) : writes[name](control, decoded);
+  return responseSerialize((await response) as never);
 }
 
 async function outcomeOf(
@@ -92,7 +94,7 @@ async function outcomeOf(
   }
 }
 
-const operations: Operations = {
+const writes: WriteHandlers = {
   createService: async (control, { spec }) => ({
     service: await control.createService(required(spec)),
   }),

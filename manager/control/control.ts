@@ -4,6 +4,7 @@ import { neverConnected } from '../../common/grpc/errors.ts';
 import type { Random } from '../../common/random.ts';
 import type { RequestId } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
+import { operationsVia } from './operations.ts';
 import { RequestIds } from './request-ids.ts';
 
 /** How long an operation is tried again while leadership changes hands, and how often. */
@@ -55,6 +56,7 @@ export function routedControl(components: ControlComponents): ControlApi {
     }
   };
   return {
+    ...operationsVia((name, request) => route<unknown>((to) => to[name](request))),
     createService: (spec) => route((to) => to.createService(spec)),
     updateService: (id, version, spec, rollback) =>
       route((to) => to.updateService(id, version, spec, rollback)),

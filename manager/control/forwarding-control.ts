@@ -5,6 +5,7 @@ import { ControlService, UpdateServiceRequest_Rollback } from '../../proto/gen/s
 import type { RequestId, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import type { LeaderCalls } from './leader-calls.ts';
+import { operationsVia } from './operations.ts';
 
 const APPLY_TIMEOUT_MS = 5_000;
 
@@ -37,6 +38,7 @@ export function forwardingControl(components: ForwardingControlComponents): Cont
     return responseDeserialize(response) as Response<M>;
   };
   return {
+    ...operationsVia(call),
     createService: async (spec) => required((await call('createService', { spec })).service),
     updateService: async (serviceId, index, spec, rolledBack) => {
       const { PREVIOUS, NONE } = UpdateServiceRequest_Rollback;

@@ -3,6 +3,7 @@ import { updateCluster } from './clusters.ts';
 import type { ControlContext } from './control-context.ts';
 import { createNetwork, removeNetwork } from './networks.ts';
 import { removeNode, updateNode } from './nodes.ts';
+import { leaderOperations } from './operations.ts';
 import {
   createConfig,
   createSecret,
@@ -16,6 +17,7 @@ import { createService, removeService, updateService } from './services.ts';
 /** The control operations on the leader's store. Each rejects with SWM_NOT_LEADER elsewhere. */
 export function leaderControl(context: ControlContext): ControlApi {
   return {
+    ...leaderOperations(context),
     createService: (spec) => createService(context, spec),
     updateService: (id, version, spec, rollback) =>
       updateService(context, id, version, spec, rollback),

@@ -1,4 +1,10 @@
-import type { NetworkAttachment, Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type {
+  NetworkAttachment,
+  Node,
+  Service,
+  Task,
+  VolumeClaim,
+} from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { type AnyObject, uniqueName } from './kinds.ts';
@@ -22,6 +28,8 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
       return [...keys, ...serviceKeys(object as Service)];
     case 'node':
       return [...keys, ...nodeKeys(object as Node)];
+    case 'claim':
+      return [...keys, ...copyKeys(object as VolumeClaim)];
     default:
       return keys;
   }
@@ -40,6 +48,7 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('name' in by) return { key: `n${by.name.toLowerCase()}` };
   if ('serviceId' in by) return { key: `s${by.serviceId}` };
   if ('nodeId' in by) return { key: `h${by.nodeId}` };
+  if ('volume' in by) return { key: `v${by.volume}` };
   if ('slot' in by) return { key: slotKey(by.slot.serviceId, by.slot.slot) };
   if ('desiredState' in by) return { key: `d${by.desiredState}` };
   if ('networkId' in by) return { key: `w${by.networkId}` };
@@ -89,6 +98,10 @@ function* nodeKeys(node: Node): Iterable<string> {
   yield `r${node.role}`;
   for (const { network } of node.attachments) yield `w${network?.id}`;
   yield* attachmentKeys(node.attachments);
+}
+
+function copyKeys({ volume, nodeId }: Pick<VolumeClaim, 'volume' | 'nodeId'>): string[] {
+  return [`v${volume}`, `h${nodeId}`];
 }
 
 function* taskKeys(task: Task): Iterable<string> {

@@ -8,22 +8,26 @@ import {
   Service,
   Task,
   Volume,
+  VolumeClaim,
 } from '../../proto/gen/swarm/objects.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
 import type { Kind, ObjectTypes } from './types.ts';
 
+const messages = {
+  cluster: Cluster,
+  node: Node,
+  network: Network,
+  service: Service,
+  task: Task,
+  secret: Secret,
+  config: Config,
+  volume: Volume,
+  resource: Resource,
+  claim: VolumeClaim,
+} satisfies Record<Kind, unknown>;
+
 /** Every kind, in the order in which a snapshot holds them. */
-export const kinds = [
-  'cluster',
-  'node',
-  'network',
-  'service',
-  'task',
-  'secret',
-  'config',
-  'volume',
-  'resource',
-] as const satisfies readonly Kind[];
+export const kinds = Object.keys(messages) as readonly Kind[];
 
 /** What any object has. */
 export type AnyObject = ObjectTypes[Kind];
@@ -64,18 +68,6 @@ export function hasSpecVersion(kind: Kind): boolean {
 export function hasSameSpec(a: AnyObject, b: AnyObject): boolean {
   return specOf(a) === specOf(b);
 }
-
-const messages = {
-  cluster: Cluster,
-  node: Node,
-  network: Network,
-  service: Service,
-  task: Task,
-  secret: Secret,
-  config: Config,
-  volume: Volume,
-  resource: Resource,
-};
 
 interface Annotated {
   readonly annotations?: { readonly name: string } | undefined;

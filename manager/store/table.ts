@@ -1,5 +1,5 @@
 import { keysOf, lookupOf } from './index-keys.ts';
-import type { AnyObject } from './kinds.ts';
+import { type AnyObject, kinds } from './kinds.ts';
 import { fileBytes } from './sizes.ts';
 import type { FileKind, Kind, ObjectTypes, Selector } from './types.ts';
 
@@ -108,17 +108,7 @@ function memberOf(keys: readonly string[]): (key: string) => boolean {
 export type Tables = { readonly [K in Kind]: Table<K> };
 
 export function newTables(): Tables {
-  return {
-    cluster: new Table('cluster'),
-    node: new Table('node'),
-    network: new Table('network'),
-    service: new Table('service'),
-    task: new Table('task'),
-    secret: new Table('secret'),
-    config: new Table('config'),
-    volume: new Table('volume'),
-    resource: new Table('resource'),
-  };
+  return Object.fromEntries(kinds.map((kind) => [kind, new Table(kind)])) as Tables;
 }
 
 /** `tables[kind]` for a kind that is only known at run time. */

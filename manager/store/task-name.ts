@@ -1,4 +1,5 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { nodeName } from './node-name.ts';
 import type { ReadTx } from './types.ts';
 
 /** The name of a task: its own, or `<service>.<slot, or node id when global>.<task id>`. */
@@ -11,6 +12,6 @@ export function taskName(task: Task): string {
 export function describeTask(tx: ReadTx, task: Task): string {
   const runtime = task.spec?.runtime;
   if (runtime?.$case !== 'attachment') return `task ${taskName(task)}`;
-  const host = tx.get('node', task.nodeId)?.description?.hostname || task.nodeId;
+  const host = nodeName(tx, task.nodeId);
   return `container ${runtime.attachment.containerId.slice(0, 12)} on node ${host}`;
 }

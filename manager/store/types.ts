@@ -8,10 +8,11 @@ import type {
   Service,
   Task,
   Volume,
+  VolumeClaim,
 } from '../../proto/gen/swarm/objects.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
 
-/** The ten kinds of objects, by the name that addresses them everywhere. */
+/** The kinds of objects, by the name that addresses them everywhere. */
 export interface ObjectTypes {
   cluster: Cluster;
   node: Node;
@@ -22,6 +23,7 @@ export interface ObjectTypes {
   config: Config;
   volume: Volume;
   resource: Resource;
+  claim: VolumeClaim;
 }
 
 export type Kind = keyof ObjectTypes;
@@ -35,7 +37,8 @@ export type Selector =
   | { readonly namePrefix: string }
   | { readonly idPrefix: string }
   | { readonly serviceId: string } // tasks
-  | { readonly nodeId: string } // tasks
+  | { readonly nodeId: string } // tasks and claims
+  | { readonly volume: string } // claims
   | { readonly slot: { readonly serviceId: string; readonly slot: number } } // tasks
   | { readonly desiredState: TaskState } // tasks
   | { readonly networkId: string } // tasks and services that reference it, nodes attached to it

@@ -1,0 +1,32 @@
+import type { OperationApi, OperationName } from '../types.ts';
+import { releaseVolume } from './claims.ts';
+import type { ControlContext } from './control-context.ts';
+
+type Handlers = {
+  readonly [M in OperationName]: (
+    context: ControlContext,
+    ...request: Parameters<OperationApi[M]>
+  ) => ReturnType<OperationApi[M]>;
+};
+
+/** The leader's handler of each `Control` RPC that is called with its request message. */
+const HANDLERS: Handlers = {
+  releaseVolume,
+};
+
+export function isOperation(name: string): name is OperationName {
+  return Object.hasOwn(HANDLERS, name);
+}
+
+/** Builds every operation from one function, for the layers that only pass requests on. */
+export function operationsVia(
+  call: (name: OperationName, request: never) => Promise<unknown>,
+): OperationApi {
+  const names = Object.keys(HANDLERS) as OperationName[];
+  const entries = names.map((name) => [name, (request: never) => call(name, request)]);
+  return Object.fromEntries(entries) as OperationApi;
+}
+
+export function leaderOperations(context: ControlContext): OperationApi {
+  return operationsVia((name, request) => HANDLERS[name](context, request));
+}
