@@ -31,6 +31,11 @@ export class Conversation {
     this.#child.stdin.write(text);
   }
 
+  /** Closes its standard input. */
+  end(): void {
+    this.#child.stdin.end();
+  }
+
   /** Waits until it has printed something that matches. */
   async says(pattern: RegExp): Promise<void> {
     await eventually(() => assert.match(this.#output, pattern));

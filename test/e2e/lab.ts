@@ -178,6 +178,11 @@ export class Lab {
     return script('client', ...command);
   }
 
+  /** The same for a command that is to be talked with. */
+  talkAsClient(...command: string[]): Conversation {
+    return new Conversation(SCRIPT, ['client', ...command], labEnv());
+  }
+
   /** The body of http://HOST:PORT/ as the client outside gets it. */
   async http(host: string, port: number, address = this.address(host)): Promise<string> {
     const url = `http://${inUrl(address)}:${port}/`;

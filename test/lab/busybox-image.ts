@@ -2,9 +2,12 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { gzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
 import { BUSYBOX } from '../support/tools.ts';
+
+/** The two blocks of zeros that end a tar archive. */
+const TAR_END_BYTES = 1024;
 
 /** An OCI image with one layer, ready to be pushed or packed. */
 export interface BuiltImage {
@@ -27,6 +30,14 @@ export async function buildBusyboxImage(recipe: ImageRecipe): Promise<BuiltImage
   const tar = await rootFilesystem(recipe.files ?? {});
   const diffId = digestOf(tar);
   return { layer: gzipSync(tar, { level: 1 }), diffId, config: imageConfig(recipe, diffId) };
+}
+
+/** The image with the entries of a tar archive added to its layer, which is left uncompressed. */
+export function withArchive(image: BuiltImage, archive: Buffer): BuiltImage {
+  const tar = Buffer.concat([gunzipSync(image.layer).subarray(0, -TAR_END_BYTES), archive]);
+  const diffId = digestOf(tar);
+  const config = Buffer.from(image.config.toString('utf8').replace(image.diffId, diffId));
+  return { layer: gzipSync(tar, { level: 0 }), diffId, config };
 }
 
 export function digestOf(data: Buffer): string {
