@@ -93,7 +93,12 @@ const PROGRAM: Table = {
   'login logout': () => import('./commands/image/login.ts'),
   images: () => import('./commands/image/list.ts'),
   ...IMAGES,
-  volume: () => import('./commands/volume.ts'),
+  volume: {
+    description: 'Manage volumes',
+    commands: {
+      'create ls list inspect rm remove prune': () => import('./commands/volume/volume.ts'),
+    },
+  },
   'secret config': () => import('./commands/secret.ts'),
   system: {
     description: 'Inspect this node and its daemon',

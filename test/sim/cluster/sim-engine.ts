@@ -4,6 +4,7 @@ import { type Random, randomInt } from '../../../common/random.ts';
 import type { EngineApi } from '../../../worker/engine/types.ts';
 import { FakeEngine } from '../../worker/agent/fake-engine.ts';
 import type { SimProcess } from '../world/sim-process.ts';
+import { SimVolumes } from './sim-volumes.ts';
 
 /** How long a runtime takes, milliseconds. */
 const CREATE_MS = [10, 80] as const;
@@ -16,6 +17,7 @@ const SERVICE_LABEL = 'com.docker.swarm.service.id';
 export class SimEngine {
   readonly #fake = new FakeEngine();
   readonly #random: Random;
+  readonly volumes = new SimVolumes(this.#fake);
   /** Chance that making or starting a container fails. */
   failures = 0;
 
@@ -68,8 +70,17 @@ export class SimEngine {
         inspect: async (reference) => ({ id: reference, repoDigests: [`${reference}@x`] }) as never,
         distribution: async () => ({ mediaType: '', digest: 'x', size: 0, platforms: [] }),
       },
-      create: (body, options) => risky(CREATE_MS, 'create', () => engine.create(body, options)),
-      startContainer: (ref) => risky(START_MS, 'start', () => engine.startContainer(ref)),
+      create: (body, options) =>
+        risky(CREATE_MS, 'create', () => {
+          this.volumes.createFor(body);
+          return engine.create(body, options);
+        }),
+      startContainer: (ref) =>
+        risky(START_MS, 'start', () => {
+          this.volumes.writeFrom(engine.get(ref));
+          return engine.startContainer(ref);
+        }),
+      volumes: { ...engine.volumes, list: () => this.volumes.list() },
       stopContainer: (ref, options) => after(STOP_MS, () => engine.stopContainer(ref, options)),
       remove: (ref, options) => daemon.outside(() => engine.remove(ref, options)),
       wait: (ref, condition, signal) => daemon.outside(() => engine.wait(ref, condition, signal)),

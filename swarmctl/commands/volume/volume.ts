@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
-import { type Context, forEachName, print } from '../context.ts';
-import { collect, toMap } from '../options/parse.ts';
-import { naturalCompare } from '../output/human.ts';
-import { addInspect } from '../output/inspect.ts';
-import { type Column, printList } from '../output/list.ts';
-import { addPrune, reclaimed } from '../prune.ts';
+import { CliError } from '../../cli-error.ts';
+import { filtersQuery } from '../../client.ts';
+import { type Context, forEachName, print } from '../../context.ts';
+import { collect, toMap } from '../../options/parse.ts';
+import { naturalCompare } from '../../output/human.ts';
+import { addInspect } from '../../output/inspect.ts';
+import { type Column, printList } from '../../output/list.ts';
+import { addPrune, reclaimed } from '../../prune.ts';
 
 interface VolumeObject {
   readonly Name: string;
@@ -39,8 +39,7 @@ const COLUMNS: readonly Column<VolumeObject>[] = [
   },
 ];
 
-export function register(program: Command, context: Context): void {
-  const volume = program.command('volume').description('Manage volumes on this node');
+export function register(volume: Command, context: Context): void {
   volume
     .command('create')
     .description('Create a volume')

@@ -1,0 +1,49 @@
+import { abbreviate } from '../../common/abbreviate.ts';
+import { candidatesHint } from '../../common/candidates.ts';
+import { SwarmError } from '../../common/errors.ts';
+import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { ownerName } from './claims.ts';
+import { nodeName } from './node-name.ts';
+import type { ReadTx } from './types.ts';
+
+const SHOWN_LENGTH = 200;
+
+/** `NODE/NAME`, which `resolveClaim` accepts. */
+export function claimName(tx: ReadTx, copy: Pick<VolumeClaim, 'volume' | 'nodeId'>): string {
+  return `${nodeName(tx, copy.nodeId)}/${copy.volume}`;
+}
+
+/**
+ * Resolves `NAME` or `NODE/NAME`. Among several matches, the only one with owners wins. A removed node
+ * goes by its id. Throws SWM_NOT_FOUND, and SWM_INVALID_ARGUMENT for an ambiguous name.
+ */
+export function resolveClaim(tx: ReadTx, reference: string): VolumeClaim {
+  const slash = reference.lastIndexOf('/');
+  const copies = tx.find('claim', { volume: reference.slice(slash + 1) });
+  const matches = slash < 0 ? copies : onNode(tx, copies, reference.slice(0, slash));
+  const owned = matches.filter(({ owners }) => owners.length > 0);
+  const [first, ...others] = owned.length > 0 ? owned : matches;
+  if (first && others.length === 0) return first;
+  const shown = abbreviate(reference, SHOWN_LENGTH);
+  const hint = candidatesHint(copies.map((claim) => describe(tx, claim)));
+  if (first) {
+    const message = `volume ${shown} is ambiguous (${others.length + 1} copies found): specify NODE/NAME`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+  }
+  throw new SwarmError('SWM_NOT_FOUND', `no service has a claim on volume ${shown}`, {
+    hint: copies.length > 0 ? hint : 'List the volumes with "swarmctl volume ls --cluster".',
+  });
+}
+
+/** By host name or id, else by id prefix. */
+function onNode(tx: ReadTx, copies: readonly VolumeClaim[], node: string): VolumeClaim[] {
+  const named = copies.filter(({ nodeId }) => nodeId === node || nodeName(tx, nodeId) === node);
+  if (named.length > 0 || node === '') return named;
+  return copies.filter(({ nodeId }) => nodeId.startsWith(node));
+}
+
+function describe(tx: ReadTx, claim: VolumeClaim): string {
+  const [owner, ...others] = claim.owners;
+  const more = others.length > 0 ? ` and ${others.length} more` : '';
+  return `${claimName(tx, claim)} (${owner ? ownerName(owner) : 'no owner'}${more})`;
+}
