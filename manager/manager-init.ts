@@ -11,6 +11,7 @@ import type { GossipOpinion } from './dispatcher/liveness.ts';
 import type { RpcListener, RpcServerComponents } from './rpc/rpc-server.ts';
 import type { AcceptGossipTunnel } from './server/gossip-tunnel.ts';
 import type { SecurityConfigApi } from './types.ts';
+import type { VolumeCopier } from './volumes/copier.ts';
 
 /** What a manager asks of the identity of its node: `SecurityConfig` in the daemon. */
 export interface ManagerSecurity
@@ -47,6 +48,8 @@ export interface ManagerComponents extends ManagerEdge, Pacing {
   readonly onProposed?: ((ms: number) => void) | undefined;
   /** From `readManagerKeys`. A manager that is not locked, or is new, finds them itself. */
   readonly keys?: KeyFile | undefined;
+  /** Absent on a node that cannot call other nodes: volume moves fail while it leads. */
+  readonly volumeCopier?: VolumeCopier | undefined;
 }
 
 /** A new cluster, of which this is the first manager. Needs the root key of `bootstrap`. */

@@ -29,6 +29,8 @@ export const FEATURES: readonly Feature[] = [
   ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
   feature(2, 'nodes', 'service', 'a service with devices', hasDevices),
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
+  feature(2, 'managers', 'move', 'a volume move', () => true),
+  feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {

@@ -1,6 +1,8 @@
 import type { OperationApi, OperationName } from '../types.ts';
 import { releaseVolume } from './claims.ts';
 import type { ControlContext } from './control-context.ts';
+import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
+import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
 
 type Handlers = {
   readonly [M in OperationName]: (
@@ -12,6 +14,11 @@ type Handlers = {
 /** The leader's handler of each `Control` RPC that is called with its request message. */
 const HANDLERS: Handlers = {
   releaseVolume,
+  moveVolume,
+  cancelVolumeMove,
+  acquireVolumeHold,
+  renewVolumeHold,
+  releaseVolumeHold,
 };
 
 export function isOperation(name: string): name is OperationName {

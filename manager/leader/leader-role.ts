@@ -20,6 +20,8 @@ import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
 import type { Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
+import { holdExpiry } from '../volumes/hold-expiry.ts';
+import { VolumeMover } from '../volumes/mover.ts';
 import { type ClusterSetup, setUpCluster } from './cluster-setup.ts';
 import { isHostUp } from './host-probe.ts';
 import { LimitLog } from './limit-log.ts';
@@ -77,6 +79,8 @@ export class LeaderRole implements Startable {
       ['constraint-enforcer', new ConstraintEnforcer(named('constraints'))],
       ['task-reaper', new TaskReaper(named('reaper'))],
       ['scheduler', new Scheduler(named('scheduler'))],
+      ['volume-mover', new VolumeMover(named('volumes'))],
+      ['hold-expiry', holdExpiry(named('volumes'))],
       ['manager-status', new ManagerStatusWriter(named('managers'))],
       ['roles', new RoleManager(named('roles'))],
       ['root-rotator', new RootRotator(named('ca'), { clusterId })],

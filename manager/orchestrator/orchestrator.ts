@@ -5,6 +5,7 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
+import { isHeld } from '../store/holds.ts';
 import { removedReferences } from '../store/references.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
 import { applyAction } from './apply.ts';
@@ -100,6 +101,9 @@ export class Orchestrator implements Startable {
         break;
       case 'node':
         if (isRelevantNodeChange(change)) this.#dueNodes.add(change.object.id);
+        break;
+      case 'hold':
+        if (change.type === 'create') this.#dueNodes.add(change.object.nodeId);
         break;
       default:
     }
@@ -217,6 +221,7 @@ export class Orchestrator implements Startable {
       tasks,
       cluster,
       removedReferences: (spec) => store.view((now) => removedReferences(now, spec)),
+      isHeld: tx.count('hold') > 0 ? (task) => store.view((now) => isHeld(now, task)) : undefined,
       claimSlots: (wanted) => this.#quota.claim(service.id, wanted),
       node: (id) => store.view((now) => now.get('node', id)),
       nodes: () => store.view((now) => [...now.all('node')]),

@@ -25,6 +25,8 @@ export interface ServiceView {
   readonly claimSlots: (wanted: number) => number;
   /** The secrets, configs and networks of a spec that are gone. */
   readonly removedReferences: (spec: ServiceSpec) => readonly string[];
+  /** Whether a volume of the task is held on its node. Absent while there are no holds. */
+  readonly isHeld?: ((task: Task) => boolean) | undefined;
 }
 
 /** Work over all slots of a service. It yields after each, where its caller may give the event loop a turn. */

@@ -1,6 +1,7 @@
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { modeOf } from './facts.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
+import { holdTasks } from './hold.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
 import { type MonotonicTimes, Plan, type ServiceView, type Steps } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
@@ -22,6 +23,7 @@ export class ServiceMemory {
 export function* reconcileService(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
   const plan = new Plan(view, memory.monotonicTimes);
   yield* plan.load();
+  yield* holdTasks(plan, memory.starts);
   switch (modeOf(view.service)) {
     case 'replicated':
       yield* restartTasks(plan, memory.starts);

@@ -67,7 +67,7 @@ function predecessorsStopped(plan: Plan, task: Task): boolean {
   return until <= plan.view.now;
 }
 
-function stopTimeoutMs(task: Task): number {
+export function stopTimeoutMs(task: Task): number {
   const runtime = task.spec?.runtime;
   if (runtime?.$case !== 'container') return OLD_TASK_TIMEOUT_MS;
   const grace = durationMs(runtime.container.stopGracePeriod, GRACE_DEFAULT_MS);

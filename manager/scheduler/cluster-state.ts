@@ -118,6 +118,8 @@ export class ClusterState {
       else this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);
     } else if (change.kind === 'volume' || change.kind === 'network') {
       this.#retryAll = true;
+    } else if (change.kind === 'hold' && change.type === 'remove') {
+      this.#retryAll = true;
     }
   }
 

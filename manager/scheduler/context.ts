@@ -1,5 +1,6 @@
 import type { Volume } from '../../proto/gen/swarm/objects.ts';
 import { hasFreeAddress } from '../allocator/addresses.ts';
+import { holdAgainst } from '../store/holds.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { FilterContext } from './filters/filter.ts';
 
@@ -10,6 +11,7 @@ export function filterContext(view: <T>(read: (tx: ReadTx) => T) => T): FilterCo
   const free = new Map<string, boolean>();
   return {
     volumes: (source) => view((tx) => findVolumes(tx, source)),
+    holdAgainst: (task, nodeId) => view((tx) => holdAgainst(tx, task, nodeId)),
     hasFreeAddress(networkId) {
       const known = free.get(networkId);
       if (known !== undefined) return known;

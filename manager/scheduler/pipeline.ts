@@ -4,6 +4,7 @@ import { capacityFilter } from './filters/capacity.ts';
 import { constraintFilter } from './filters/constraint.ts';
 import { encryptionFilter } from './filters/encryption.ts';
 import type { Check, Filter, FilterContext } from './filters/filter.ts';
+import { holdFilter } from './filters/hold.ts';
 import { hostPortFilter } from './filters/host-port.ts';
 import { maxReplicasFilter } from './filters/max-replicas.ts';
 import { platformFilter } from './filters/platform.ts';
@@ -15,6 +16,7 @@ import type { NodeInfo } from './node-info.ts';
 
 /** In the order in which they are asked; the first that refuses is the reason. */
 const FILTERS: readonly Filter[] = [
+  holdFilter,
   readyFilter,
   resourceFilter,
   pluginFilter,

@@ -7,6 +7,7 @@ import { type Logger, silentLogger } from '../../common/logger.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
+import { holdAgainst } from '../store/holds.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, Store, WriteTx } from '../store/types.ts';
 import { ClusterState, type Group } from './cluster-state.ts';
@@ -164,6 +165,7 @@ export class Scheduler implements Startable {
     if (!current || !isWaiting(current)) return { current, tryAtOnce: true };
     const node = tx.get('node', info.node.id);
     if (!node || !acceptsTask(node, current)) return { current, tryAtOnce: true };
+    if (holdAgainst(tx, current, node.id)) return { current, tryAtOnce: true };
     try {
       if (!isAttachedFor(node, current)) attachNode(tx, node.id, [current]);
     } catch (error) {

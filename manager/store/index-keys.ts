@@ -4,6 +4,7 @@ import type {
   Service,
   Task,
   VolumeClaim,
+  VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
@@ -28,6 +29,9 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
       return [...keys, ...serviceKeys(object as Service)];
     case 'node':
       return [...keys, ...nodeKeys(object as Node)];
+    case 'move':
+      return [...keys, ...moveKeys(object as VolumeMove)];
+    case 'hold':
     case 'claim':
       return [...keys, ...copyKeys(object as VolumeClaim)];
     default:
@@ -102,6 +106,10 @@ function* nodeKeys(node: Node): Iterable<string> {
 
 function copyKeys({ volume, nodeId }: Pick<VolumeClaim, 'volume' | 'nodeId'>): string[] {
   return [`v${volume}`, `h${nodeId}`];
+}
+
+function moveKeys({ volumes, fromNodeId, toNodeId }: VolumeMove): string[] {
+  return [...volumes.map((volume) => `v${volume}`), `h${fromNodeId}`, `h${toNodeId}`];
 }
 
 function* taskKeys(task: Task): Iterable<string> {

@@ -9,6 +9,8 @@ import {
   Task,
   Volume,
   VolumeClaim,
+  VolumeHold,
+  VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
 import type { Kind, ObjectTypes } from './types.ts';
@@ -24,6 +26,8 @@ const messages = {
   volume: Volume,
   resource: Resource,
   claim: VolumeClaim,
+  move: VolumeMove,
+  hold: VolumeHold,
 } satisfies Record<Kind, unknown>;
 
 /** Every kind, in the order in which a snapshot holds them. */

@@ -9,6 +9,8 @@ import type {
   Task,
   Volume,
   VolumeClaim,
+  VolumeHold,
+  VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
 
@@ -24,6 +26,8 @@ export interface ObjectTypes {
   volume: Volume;
   resource: Resource;
   claim: VolumeClaim;
+  move: VolumeMove;
+  hold: VolumeHold;
 }
 
 export type Kind = keyof ObjectTypes;
@@ -37,8 +41,8 @@ export type Selector =
   | { readonly namePrefix: string }
   | { readonly idPrefix: string }
   | { readonly serviceId: string } // tasks
-  | { readonly nodeId: string } // tasks and claims
-  | { readonly volume: string } // claims
+  | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it
+  | { readonly volume: string } // claims, holds and moves
   | { readonly slot: { readonly serviceId: string; readonly slot: number } } // tasks
   | { readonly desiredState: TaskState } // tasks
   | { readonly networkId: string } // tasks and services that reference it, nodes attached to it

@@ -4,6 +4,11 @@ export interface Transfer {
   readonly volume: string;
   readonly fromNodeId: string;
   readonly toNodeId: string;
+  /**
+   * Fences a deposed leader: the target rejects a call with a lower epoch than it has seen for this
+   * `id`, and aborts one that is still running.
+   */
+  readonly epoch: number;
 }
 
 export interface CopyProgress {

@@ -1,4 +1,4 @@
-import type { Task, Volume } from '../../../proto/gen/swarm/objects.ts';
+import type { Task, Volume, VolumeHold } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeInfo } from '../node-info.ts';
 
 /** What filters need to know besides the node and the task. */
@@ -7,6 +7,7 @@ export interface FilterContext {
   volumes(source: string): readonly Volume[];
   /** False when one more node on this overlay would find no address left. */
   hasFreeAddress(networkId: string): boolean;
+  holdAgainst(task: Task, nodeId: string): VolumeHold | undefined;
 }
 
 /** What was wanted of a node, and what it has. */

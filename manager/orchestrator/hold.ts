@@ -1,0 +1,26 @@
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isJob, mayBeRunning } from './facts.ts';
+import type { Plan, Steps } from './plan.ts';
+import { placementOf } from './restart.ts';
+import type { StartTimes } from './start-times.ts';
+
+/**
+ * Stops the tasks whose volume is held, and gives each a successor that the scheduler keeps pending
+ * until the hold ends. This is not a restart, so the restart policy does not apply. Jobs run to their
+ * end, since a second run may do harm.
+ */
+export function* holdTasks(plan: Plan, starts: StartTimes): Steps {
+  const { isHeld, now } = plan.view;
+  if (!isHeld || isJob(plan.service)) return;
+  for (const key of plan.slots.keys()) {
+    for (const task of plan.runnable(key)) {
+      if (!mayBeRunning(task) || !isHeld(task)) continue;
+      // The successor comes first: a failover between the two writes must not leave the slot empty.
+      if (plan.runnable(key).length === 1) {
+        starts.set(plan.create(placementOf(plan, task), TaskState.READY).id, now);
+      }
+      plan.desire(task, TaskState.SHUTDOWN);
+    }
+    yield;
+  }
+}

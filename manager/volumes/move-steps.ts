@@ -1,0 +1,75 @@
+import { SwarmError } from '../../common/errors.ts';
+import { VolumeMove_Phase as Phase, type VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import { claimId, claimVolume, includesOwner } from '../store/claims.ts';
+import { nodeName } from '../store/node-name.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import { type Copy, createHold, holdOf, releaseHold } from './holds.ts';
+import { checkTarget, type MoveGroup, moveGroup } from './move-plan.ts';
+
+/** The transactions of a move that change more than its phase. Each leaves exactly one copy as the owner. */
+
+export function copiesOn(nodeId: string, { volumes }: VolumeMove): Copy[] {
+  return volumes.map((volume) => ({ volume, nodeId }));
+}
+
+/** Holds the source, which stops its tasks, and the target, so that no task sees the copy before it is the owner. */
+export function stopTasks(tx: WriteTx, move: VolumeMove): void {
+  const { slots } = recheck(tx, move);
+  const reason = `a move to ${nodeName(tx, move.toNodeId)}`;
+  for (const copy of allCopies(move)) {
+    createHold(tx, { ...copy, holder: move.id, reason, isLeased: false });
+  }
+  tx.update('move', { ...move, phase: Phase.STOPPING, slots, progress: undefined });
+}
+
+/** The commit point: the target's copies become the owners, and the tasks may start. */
+export function switchOwner(tx: WriteTx, move: VolumeMove): void {
+  recheck(tx, move);
+  for (const source of copiesOn(move.fromNodeId, move)) {
+    const { volume } = source;
+    const claims = tx.find('claim', { volume });
+    const claimed = tx.get('claim', claimId(source.nodeId, volume))?.owners ?? [];
+    // A slot without a claim, which ran before claims were recorded, follows its data too.
+    const unclaimed = (holdOf(tx, source)?.slots ?? []).filter(
+      (slot) => !claims.some(({ owners }) => includesOwner(owners, slot)),
+    );
+    const owners = [...claimed, ...unclaimed];
+    if (owners.length > 0) claimVolume(tx, { volume, nodeId: move.toNodeId }, owners);
+  }
+  for (const copy of allCopies(move)) releaseHold(tx, copy, move.id);
+  tx.update('move', { ...move, phase: Phase.COMPLETED });
+}
+
+/** Ends a move without switching, so that the tasks start on the source again. */
+export function abandonMove(
+  tx: WriteTx,
+  move: VolumeMove,
+  outcome: Pick<VolumeMove, 'phase' | 'error'>,
+): void {
+  // A copy that may be installed stays held until it is discarded.
+  const mayBeInstalled = move.phase === Phase.INSTALLING;
+  const released = mayBeInstalled ? copiesOn(move.fromNodeId, move) : allCopies(move);
+  for (const copy of released) releaseHold(tx, copy, move.id);
+  tx.update('move', { ...move, ...outcome, needsCleanup: move.phase >= Phase.COPYING });
+}
+
+export function finishCleanup(tx: WriteTx, move: VolumeMove): void {
+  for (const copy of copiesOn(move.toNodeId, move)) releaseHold(tx, copy, move.id);
+  tx.update('move', { ...move, needsCleanup: false });
+}
+
+function allCopies(move: VolumeMove): Copy[] {
+  return [...copiesOn(move.fromNodeId, move), ...copiesOn(move.toNodeId, move)];
+}
+
+/** Services and nodes may have changed since the move began. */
+function recheck(tx: ReadTx, move: VolumeMove): MoveGroup {
+  const group = moveGroup(tx, move.fromNodeId, move.volumes);
+  const added = group.volumes.filter((volume) => !move.volumes.includes(volume));
+  if (added.length > 0) {
+    const message = `volume ${added.join(', ')} was added to the service during the move`;
+    throw new SwarmError('SWM_CONFLICT', message, { hint: 'Start the move again.' });
+  }
+  checkTarget(tx, move, group);
+  return group;
+}
