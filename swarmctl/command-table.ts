@@ -97,6 +97,7 @@ const PROGRAM: Table = {
     description: 'Manage volumes',
     commands: {
       'create ls list inspect rm remove prune': () => import('./commands/volume/volume.ts'),
+      'move moves': () => import('./commands/volume/move.ts'),
     },
   },
   'secret config': () => import('./commands/secret.ts'),

@@ -102,7 +102,12 @@ function progressText({ progress, progressDetail }: ProgressMessage): string {
   const { current = 0, total = 0 } = progressDetail ?? {};
   if (current === 0 && total === 0) return progress ?? '';
   if (total === 0 || current > total) return humanSize(current);
-  const done = Math.floor((current / total) * BAR_WIDTH);
-  const bar = done < BAR_WIDTH ? `${'='.repeat(done)}>` : '='.repeat(BAR_WIDTH);
-  return `[${bar.padEnd(BAR_WIDTH)}] ${humanSize(current)}/${humanSize(total)}`;
+  return progressBar(current, total);
+}
+
+/** `[====>     ] 1MB/2MB` */
+export function progressBar(current: number, total: number, width = BAR_WIDTH): string {
+  const done = Math.floor((current / total) * width);
+  const bar = done < width ? `${'='.repeat(done)}>` : '='.repeat(width);
+  return `[${bar.padEnd(width)}] ${humanSize(current)}/${humanSize(total)}`;
 }

@@ -32,6 +32,7 @@ import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
 import { systemRoutes } from './routes/system.ts';
 import { taskRoutes } from './routes/tasks.ts';
+import { volumeMoveRoutes } from './routes/volume-moves.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
 
@@ -56,6 +57,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   buildRoutes,
   distributionRoutes,
   volumeRoutes,
+  volumeMoveRoutes,
   pluginRoutes,
 ];
 

@@ -4,6 +4,7 @@ import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
 import { nodeWords } from '../convert/node.ts';
 import { updateStateOf } from '../convert/service.ts';
 import type { ApiEvent, EventType } from './event-hub.ts';
+import { moveEvents } from './move-events.ts';
 
 const KINDS: Partial<Record<StoreChange['kind'], EventType>> = {
   service: 'service',
@@ -21,6 +22,7 @@ type Attributes = Record<string, string>;
  */
 export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
   return commit.changes.flatMap((change): ApiEvent[] => {
+    if (change.kind === 'move') return moveEvents(change, now);
     const type = KINDS[change.kind];
     const changed = change.type === 'update' ? differences(change) : {};
     if (!type || !changed) return [];

@@ -41,7 +41,11 @@ export function infos(...nodes: Node[]): NodeInfo[] {
   return nodes.map((one) => new NodeInfo(one));
 }
 
-export const noContext: FilterContext = { volumes: () => [], hasFreeAddress: () => true, holdAgainst: () => undefined };
+export const noContext: FilterContext = {
+  volumes: () => [],
+  hasFreeAddress: () => true,
+  holdAgainst: () => undefined,
+};
 
 export function counts(nodes: Iterable<NodeInfo>, serviceId = 's'): Record<string, number> {
   return Object.fromEntries([...nodes].map((info) => [info.node.id, info.countOf(serviceId)]));

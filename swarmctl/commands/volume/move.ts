@@ -1,0 +1,151 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { hasMoveEnded, type VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
+import { CliError } from '../../cli-error.ts';
+import { ApiError } from '../../client.ts';
+import { type Context, print } from '../../context.ts';
+import { ago } from '../../output/human.ts';
+import { Lines } from '../../output/lines.ts';
+import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { moveStatus } from '../../output/move-progress.ts';
+import { hasMovedUnclaimed, isNode, listMoves, locateUnclaimed } from './move-lookup.ts';
+
+interface MoveFlags {
+  readonly to?: string;
+  readonly cancel?: boolean;
+  readonly detach?: boolean;
+  readonly quiet?: boolean;
+}
+
+const POLL_MS = 200;
+/** A move survives an election, so its client waits for one too. */
+const NO_LEADER_TIMEOUT_MS = 60_000;
+
+const COLUMNS: readonly Column<VolumeMoveObject>[] = [
+  { key: 'ID', header: 'ID', value: ({ ID }) => ID, cell: ({ ID }) => ID.slice(0, 12) },
+  { key: 'Volumes', header: 'VOLUMES', value: ({ Volumes }) => Volumes.join(',') },
+  { key: 'From', header: 'FROM', value: ({ From }) => From.Name },
+  { key: 'To', header: 'TO', value: ({ To }) => To.Name },
+  { key: 'Started', header: 'STARTED', value: ({ CreatedAt }) => ago(CreatedAt, Date.now()) },
+  { key: 'Phase', header: 'PHASE', value: ({ Phase }) => Phase, hidden: true },
+  { key: 'Status', header: 'STATUS', value: statusOf },
+];
+
+export function register(volume: Command, context: Context): void {
+  volume
+    .command('move')
+    .description('Move a local volume, and the tasks that use it, to another node')
+    .argument('<volume>', 'NAME, or NODE/NAME')
+    .option('--cancel', 'cancel the move of this volume, and keep it on its node')
+    .option('-d, --detach', 'exit once the move has begun')
+    .option('-q, --quiet', 'suppress progress output')
+    .option('--to <node>', 'target node')
+    .action((reference: string, flags: MoveFlags) => {
+      if (flags.cancel) return cancel(context, reference, flags);
+      if (flags.to) return move(context, reference, { ...flags, to: flags.to });
+      throw new CliError('specify the target with --to NODE, or use --cancel');
+    });
+  volume
+    .command('moves')
+    .description('List current and recent volume moves')
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print IDs only')
+    .action(async (flags: ListOptions) => {
+      printList(context, await listMoves(context), COLUMNS, flags, ({ ID }) => ID);
+    });
+}
+
+async function move(
+  context: Context,
+  reference: string,
+  flags: MoveFlags & { readonly to: string },
+): Promise<void> {
+  const say = (text: string) => flags.quiet || print(context, text);
+  const begun = await begin(context, reference, flags.to);
+  if (!begun) return void say(`Volume ${reference.split('/').at(-1)} is already on ${flags.to}.`);
+  if (flags.detach) return print(context, begun.ID);
+  const { Volumes, From, To } = begun;
+  const names = Volumes.join(', ');
+  say(`Moving ${names} from ${From.Name} to ${To.Name}. The move continues if you press Ctrl-C.`);
+  const { Phase, Slots, Error: reason } = await follow(context, begun, flags);
+  if (Phase !== 'completed') {
+    const outcome = Phase === 'failed' ? `failed: ${reason}` : 'was cancelled';
+    throw new CliError(`the move ${outcome}\nThe data stays on ${From.Name}.`);
+  }
+  say(`Moved ${names} to ${To.Name}${Slots.length > 0 ? `; starting ${Slots.join(', ')}` : ''}.`);
+  say(
+    `${From.Name} keeps the old copy. To remove it, run there: swarmctl volume rm ${Volumes.join(' ')}`,
+  );
+}
+
+/** Undefined if the volume is on the target already. */
+async function begin(
+  context: Context,
+  reference: string,
+  To: string,
+): Promise<VolumeMoveObject | undefined> {
+  const create = (Volume: string) =>
+    context.api.post<VolumeMoveObject | undefined>('/volume-moves/create', {
+      body: { Volume, To },
+    });
+  if (reference.includes('/')) {
+    return (await hasMovedUnclaimed(context, reference, To)) ? undefined : create(reference);
+  }
+  try {
+    return await create(reference);
+  } catch (error) {
+    const isUnclaimed = error instanceof ApiError && error.status === 404;
+    const located = isUnclaimed ? await locateUnclaimed(context, reference) : undefined;
+    if (!located) throw error;
+    return create(located);
+  }
+}
+
+async function follow(
+  context: Context,
+  begun: VolumeMoveObject,
+  { quiet = false }: MoveFlags,
+): Promise<VolumeMoveObject> {
+  const screen = new Lines(context, { quiet });
+  let current = begun;
+  let answeredAt = performance.now();
+  while (!hasMoveEnded(current)) {
+    screen.show([moveStatus(current, context.isTerminal)]);
+    await delay(POLL_MS);
+    try {
+      current = await context.api.get<VolumeMoveObject>(`/volume-moves/${begun.ID}`);
+      answeredAt = performance.now();
+    } catch (error) {
+      const isElection = error instanceof ApiError && error.status === 503;
+      if (isElection && performance.now() - answeredAt < NO_LEADER_TIMEOUT_MS) continue;
+      context.err.write('The move continues. Repeat the command on any manager to follow it.\n');
+      throw error;
+    }
+  }
+  screen.show([]);
+  return current;
+}
+
+async function cancel(context: Context, reference: string, { to }: MoveFlags): Promise<void> {
+  const names = ({ From, Volumes }: VolumeMoveObject) =>
+    Volumes.flatMap((name) => [name, `${From.Name}/${name}`, `${From.ID}/${name}`]);
+  const [found, ...others] = (await listMoves(context)).filter(
+    (each) =>
+      !hasMoveEnded(each) && names(each).includes(reference) && (!to || isNode(each.To, to)),
+  );
+  if (!found)
+    throw new CliError(`volume ${reference} is not being moved: see "swarmctl volume moves"`);
+  if (others.length > 0) {
+    throw new CliError(`several volumes named ${reference} are being moved: specify NODE/NAME`);
+  }
+  await context.api.post(`/volume-moves/${found.ID}/cancel`);
+  print(
+    context,
+    `Cancelled the move of ${found.Volumes.join(', ')}. The data stays on ${found.From.Name}.`,
+  );
+}
+
+function statusOf(each: VolumeMoveObject): string {
+  const reason = each.Error ? `: ${each.Error.split('\n')[0]}` : '';
+  return `${moveStatus(each, false)}${reason}${each.NeedsCleanup ? ' (cleanup pending)' : ''}`;
+}
