@@ -18,7 +18,7 @@ export {
   wantedIssuer,
 } from './ca/index.ts';
 export type { MemberStatus } from './consensus/types.ts';
-export { clusterLevel, featuresInUse, requiredLevel } from './control/feature-gate.ts';
+export { featuresInUse } from './control/feature-gate.ts';
 export { objectsOverLimits, serviceWarnings } from './control/stored-problems.ts';
 export { validateCluster } from './control/validate-cluster.ts';
 export { PREDEFINED_LABEL } from './control/validate-network.ts';
@@ -31,6 +31,7 @@ export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { ownerName } from './store/claims.ts';
+export { clusterLevel, requiredLevel } from './store/cluster-level.ts';
 export { isFrozen } from './store/footprint.ts';
 export { byLastWrite, phaseName } from './store/moves.ts';
 export { nodeName } from './store/node-name.ts';

@@ -7,23 +7,17 @@ import {
   requireManagerLevel,
   runningReleaseOf,
 } from '../../common/feature-level.ts';
-import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
+import {
+  clusterLevel,
+  mayLead,
+  raiseRequiredLevel,
+  requiredLevel,
+} from '../store/cluster-level.ts';
 import type { Kind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
 import { FEATURES, type Feature, featuresOf } from './features.ts';
-
-/** The lowest level among the managers, which is at most that of this one. */
-export function clusterLevel(tx: ReadTx): number {
-  return Math.min(FEATURE_LEVEL, ...concerned(tx, 'managers').map(({ level }) => level));
-}
-
-/** The level that every manager must have. It never falls. */
-export function requiredLevel(tx: ReadTx): number {
-  const [cluster] = tx.all('cluster');
-  return cluster?.requiredFeatureLevel ?? 0;
-}
 
 /** The features that stored objects use now. */
 export function featuresInUse(tx: ReadTx): Feature[] {
@@ -75,19 +69,11 @@ export function checkRaftJoin(tx: ReadTx, nodeId: string, level: number | undefi
   requireManagerLevel(`node ${nodeId}`, known, requiredLevel(tx));
 }
 
-/** A manager that is down still counts, since it can lead when it returns. A worker that is down does not. */
+/** A worker that is down does not count. */
 function concerned(tx: ReadTx, scope: Feature['scope']): NodeRelease[] {
-  const counts = ({ role, spec, status }: Node) =>
-    role === NodeRole.MANAGER ||
-    spec?.desiredRole === NodeRole.MANAGER ||
-    (scope === 'nodes' && status?.state !== NodeState.DOWN);
+  const counts = (node: Node) =>
+    mayLead(node) || (scope === 'nodes' && node.status?.state !== NodeState.DOWN);
   return [...tx.all('node')].filter(counts).flatMap((node) => releaseOf(node) ?? []);
-}
-
-function raiseRequiredLevel(tx: WriteTx, level: number): void {
-  const [cluster] = tx.all('cluster');
-  if (!cluster || level <= requiredLevel(tx)) return;
-  tx.update('cluster', { ...cluster, requiredFeatureLevel: level });
 }
 
 function upgradeNeeded({ name, level, scope }: Feature, nodes: readonly NodeRelease[]): SwarmError {

@@ -5,6 +5,7 @@ import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasNewLogOption, isNewLogDriver } from './validate-log-driver.ts';
 import { networksOf } from './validate-service.ts';
+import { usesVolumePolicies } from './volume-policy.ts';
 
 /** Something that a stored object can use, and that releases below `level` do not implement. */
 export interface Feature {
@@ -31,6 +32,7 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
   feature(2, 'managers', 'move', 'a volume move', () => true),
   feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
+  feature(2, 'managers', 'service', 'a volume policy', usesVolumePolicies),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {

@@ -2,7 +2,7 @@ export { resourceAllocatorService } from './attachments.ts';
 export { routedControl } from './control.ts';
 export type { ControlContext } from './control-context.ts';
 export { controlService } from './control-service.ts';
-export { checkRaftJoin, recordStoredFeatures, requiredLevel } from './feature-gate.ts';
+export { checkRaftJoin, recordStoredFeatures } from './feature-gate.ts';
 export { forwardingControl } from './forwarding-control.ts';
 export { LeaderCalls } from './leader-calls.ts';
 export { leaderControl } from './leader-control.ts';

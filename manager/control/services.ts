@@ -25,6 +25,7 @@ import { attachmentsOf, attachmentViolations } from './validate-attachments.ts';
 import { invalid } from './validate-names.ts';
 import { isJob, networksOf, validateService } from './validate-service.ts';
 import { refuseNew, type Violations } from './violations.ts';
+import { withVolumeDefaults } from './volume-policy.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -45,7 +46,7 @@ export async function createService(context: ControlContext, sent: ServiceSpec):
     // The name first: its conflict is what a user who repeats a command should hear of.
     tx.create('service', wanted);
     refuseNew(violationsInStore(tx, service.id, wanted.spec));
-    const allocated = allocateService(tx, wanted);
+    const allocated = allocateService(tx, withVolumeDefaults(tx, wanted));
     tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
     return allocated;
   });
@@ -67,7 +68,7 @@ export async function updateService(
     const wanted = rollback
       ? rolledBack(context, tx, service)
       : respecified(context, service, checkedUpdate(tx, service, spec));
-    return fitted(allocateService(tx, wanted));
+    return fitted(allocateService(tx, withVolumeDefaults(tx, wanted, service)));
   });
 }
 

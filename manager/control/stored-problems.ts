@@ -11,6 +11,7 @@ import { containerWarnings } from './validate-container.ts';
 import { logDriverWarnings } from './validate-log-driver.ts';
 import { serviceViolations } from './validate-service.ts';
 import type { Violations } from './violations.ts';
+import { volumePolicyWarnings } from './volume-policy.ts';
 
 /** Reports of what an earlier release stored and a request could not store today. */
 
@@ -89,6 +90,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   if (spec.annotations?.labels[DEVICES_LABEL]) {
     yield `The service label ${DEVICES_LABEL} is ignored: set it as a container label`;
   }
+  yield* volumePolicyWarnings(tx, spec);
   yield* attachmentWarnings(attachments);
   yield* logDriverWarnings(spec.task?.logDriver);
 }

@@ -16,6 +16,7 @@ import { invalid, validateDnsName } from './validate-names.ts';
 import { taskViolations } from './validate-task.ts';
 import { validateTemplates } from './validate-templates.ts';
 import { attempt, refuseNew, type Violations, violation } from './violations.ts';
+import { volumePolicyViolations } from './volume-policy.ts';
 
 const MAX_PORT = 65_535;
 
@@ -41,6 +42,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   if (isJob(spec) && (spec.update || spec.rollback)) {
     yield violation(invalid('Jobs may not have an update config'));
   }
+  yield* volumePolicyViolations(spec);
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
 }

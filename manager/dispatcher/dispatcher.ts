@@ -14,6 +14,7 @@ import {
   AssignmentsMessage_Type,
   type AssignmentsRequest,
   type HeartbeatResponse,
+  type RemovedVolumesRequest,
   type SessionMessage,
   type SessionRequest,
   type TaskStatusUpdate,
@@ -21,6 +22,7 @@ import {
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
+import { forgetVolume } from '../store/claim-lifecycle.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { AssignmentSet, belongsTo } from './assignment-set.ts';
 import {
@@ -239,6 +241,11 @@ export class Dispatcher implements Startable {
   neededImages(keys: readonly string[]): string[] {
     if (!this.#running) throw stoppedError();
     return this.#components.store.view((tx) => neededImages(tx, keys));
+  }
+
+  async removedVolumes(caller: Caller, { sessionId, names }: RemovedVolumesRequest): Promise<void> {
+    const { nodeId } = this.#require(caller, sessionId);
+    await this.#components.store.batch(names, (tx, volume) => forgetVolume(tx, { volume, nodeId }));
   }
 
   /** The node goes on purpose: no grace. */

@@ -33,6 +33,10 @@ export function dispatcherService(components: {
     neededImages: unaryHandler(async (call) => ({
       keys: dispatcher().neededImages(call.request.keys),
     })),
+    removedVolumes: unaryHandler(async (call) => {
+      await dispatcher().removedVolumes(callerOf(call), call.request);
+      return {};
+    }),
     leave: unaryHandler(async (call) => {
       await dispatcher().leave(callerOf(call), call.request.sessionId);
       return {};

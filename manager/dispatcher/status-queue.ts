@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
+import { confirmClaims, withdrawClaims } from '../store/claim-lifecycle.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
 
@@ -91,7 +92,13 @@ function newBatch(): Batch {
 function write(tx: WriteTx, { taskId, nodeId, status }: Report): void {
   const task = tx.get('task', taskId);
   if (task?.nodeId !== nodeId || !advances(task, status)) return;
-  tx.update('task', { ...task, status });
+  const { neverStarted, ...stored } = status;
+  tx.update('task', { ...task, status: stored });
+  const wasStarting = (task.status?.state ?? TaskState.NEW) < TaskState.RUNNING;
+  if (!wasStarting || status.state < TaskState.RUNNING) return;
+  // Older agents do not set `neverStarted`, but reject only tasks that they have not started.
+  if (neverStarted || status.state === TaskState.REJECTED) withdrawClaims(tx, task);
+  else confirmClaims(tx, task);
 }
 
 function advances(task: Task, status: TaskStatus): boolean {

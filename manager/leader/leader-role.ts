@@ -20,6 +20,7 @@ import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
 import type { Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
+import { ClaimKeeper } from '../volumes/claim-keeper.ts';
 import { holdExpiry } from '../volumes/hold-expiry.ts';
 import { VolumeMover } from '../volumes/mover.ts';
 import { type ClusterSetup, setUpCluster } from './cluster-setup.ts';
@@ -75,6 +76,7 @@ export class LeaderRole implements Startable {
       ['allocator', new Allocator(named('allocator'))],
       ['conflict-log', new ConflictLog(named('allocator'))],
       ['limit-log', new LimitLog(named('limits'))],
+      ['claim-keeper', new ClaimKeeper(named('volumes'))],
       ['orchestrator', new Orchestrator(named('orchestrator'))],
       ['constraint-enforcer', new ConstraintEnforcer(named('constraints'))],
       ['task-reaper', new TaskReaper(named('reaper'))],

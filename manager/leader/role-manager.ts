@@ -8,7 +8,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
-import { requiredLevel } from '../control/index.ts';
+import { requiredLevel } from '../store/cluster-level.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Store } from '../store/types.ts';
 

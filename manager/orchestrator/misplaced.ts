@@ -2,12 +2,14 @@ import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { findShortage, noneReserved, type Reserved } from '../scheduler/resources.ts';
+import { pinsVolumes } from '../store/local-volumes.ts';
 import { satisfies } from './constraints.ts';
 import { byAge, stateOf } from './facts.ts';
 
 /**
  * The tasks of a node that must leave it: those whose service's constraints it does not meet, and,
- * when it has become too small, the youngest of the rest until the others fit.
+ * when it has become too small, the youngest of the rest until the others fit. Pinned tasks go last,
+ * since they can run nowhere else.
  */
 export function misplacedTasks(
   node: Node,
@@ -17,9 +19,13 @@ export function misplacedTasks(
   // A paused node keeps what it has, a drained one loses everything anyway.
   if ((node.spec?.availability ?? Availability.ACTIVE) !== Availability.ACTIVE) return [];
   const reserved = noneReserved();
+  const isMovable = ({ serviceId }: Task) => {
+    const service = serviceOf(serviceId);
+    return Number(!service || !pinsVolumes(service));
+  };
   return tasks
     .filter(holdsNode)
-    .sort((a, b) => createdAt(a) - createdAt(b) || byAge(a, b))
+    .sort((a, b) => isMovable(a) - isMovable(b) || createdAt(a) - createdAt(b) || byAge(a, b))
     .filter((task) => !meets(node, task, serviceOf) || !reserve(node, task, reserved));
 }
 

@@ -3,6 +3,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { attributeOf } from '../scheduler/constraint.ts';
 import { Heap } from '../scheduler/heap.ts';
 import { spreadLabels } from '../scheduler/spread-tree.ts';
+import { pinsVolumes, serviceVolumes } from '../store/local-volumes.ts';
 import { stateOf } from './facts.ts';
 import type { Plan, Steps } from './plan.ts';
 
@@ -22,6 +23,9 @@ interface Candidate {
  * the others, each time one of the fullest branch of the placement tree goes, which is the one
  * that the scheduler, spreading by the same tree, would have filled last: scaling down and up again
  * comes back to where it was.
+ *
+ * Pinned slots go from the highest down instead, since a waiting one still has its data. With other
+ * local volumes slot 1 stays, which is pinned once it is the only one.
  */
 export function* slotsToKeep(
   plan: Plan,
@@ -30,6 +34,10 @@ export function* slotsToKeep(
 ): Steps<Set<string>> {
   const kept = new Set<string>();
   if (keep === 0) return kept;
+  if (pinsVolumes(plan.service)) {
+    return new Set([...taken.keys()].sort((a, b) => Number(a) - Number(b)).slice(0, keep));
+  }
+  const keepsFirst = plan.service.pinsByDefault && serviceVolumes(plan.service).length > 0;
   const candidates: Candidate[] = [];
   for (const [key, tasks] of taken) {
     candidates.push(candidate(plan, key, tasks));
@@ -40,7 +48,8 @@ export function* slotsToKeep(
   for (let rank = WORST_RANK; rank >= 0 && kept.size > keep; rank--) {
     const tree = new Branch(kept);
     for (const candidate of candidates) {
-      if (candidate.rank <= rank) tree.add(candidate, candidate.rank === rank);
+      if (candidate.rank <= rank)
+        tree.add(candidate, candidate.rank === rank && !(keepsFirst && candidate.slot === 1));
       yield;
     }
     while (kept.size > keep && tree.highestSlot() !== undefined) {

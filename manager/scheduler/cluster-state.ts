@@ -1,5 +1,6 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { hasNamedVolumes } from '../store/local-volumes.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
 import { faultKey, NodeInfo } from './node-info.ts';
 
@@ -116,7 +117,7 @@ export class ClusterState {
     } else if (change.kind === 'task') {
       if (change.type === 'remove') this.#removeTask(change.object);
       else this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);
-    } else if (change.kind === 'volume' || change.kind === 'network') {
+    } else if (change.kind === 'volume' || change.kind === 'network' || mayUnpin(change)) {
       this.#retryAll = true;
     } else if (change.kind === 'hold' && change.type === 'remove') {
       this.#retryAll = true;
@@ -194,9 +195,18 @@ export class ClusterState {
   }
 }
 
-/** Tasks without a version have nothing to be alike by, and are placed one by one. */
+/** A task is placed by itself if it has no version to compare, or named volumes, which differ by slot. */
 function groupKey(task: Task): string {
-  return task.specVersion ? faultKey(task) : `/${task.id}`;
+  return task.specVersion && !hasNamedVolumes(task.spec) ? faultKey(task) : `/${task.id}`;
+}
+
+/** A slot lost a claim, or a service's new replica count may have changed its default policy. */
+function mayUnpin(change: StoreChange): boolean {
+  if (change.kind === 'claim' && change.type === 'remove') return true;
+  if (change.type !== 'update') return false;
+  if (change.kind === 'claim') return change.object.owners.length < change.old.owners.length;
+  if (change.kind !== 'service' || change.object.spec === change.old.spec) return false;
+  return hasNamedVolumes(change.old.spec?.task);
 }
 
 function hasFailed({ status }: Task): boolean {

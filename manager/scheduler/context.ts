@@ -3,6 +3,7 @@ import { hasFreeAddress } from '../allocator/addresses.ts';
 import { holdAgainst } from '../store/holds.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { FilterContext } from './filters/filter.ts';
+import { volumeAffinity } from './volume-affinity.ts';
 
 const GROUP_PREFIX = 'group:';
 
@@ -12,6 +13,7 @@ export function filterContext(view: <T>(read: (tx: ReadTx) => T) => T): FilterCo
   return {
     volumes: (source) => view((tx) => findVolumes(tx, source)),
     holdAgainst: (task, nodeId) => view((tx) => holdAgainst(tx, task, nodeId)),
+    volumeAffinity: (task) => view((tx) => volumeAffinity(tx, task)),
     hasFreeAddress(networkId) {
       const known = free.get(networkId);
       if (known !== undefined) return known;

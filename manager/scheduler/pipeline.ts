@@ -12,11 +12,13 @@ import { pluginFilter } from './filters/plugin.ts';
 import { readyFilter } from './filters/ready.ts';
 import { resourceFilter } from './filters/resource.ts';
 import { volumeFilter } from './filters/volume.ts';
+import { volumeClaimFilter } from './filters/volume-claim.ts';
 import type { NodeInfo } from './node-info.ts';
 
 /** In the order in which they are asked; the first that refuses is the reason. */
 const FILTERS: readonly Filter[] = [
   holdFilter,
+  volumeClaimFilter,
   readyFilter,
   resourceFilter,
   pluginFilter,
@@ -51,6 +53,18 @@ export class Pipeline {
     if (!failed) return undefined;
     const { wanted, had } = failed.check.why(info);
     return { nodeId: info.node.id, filter: failed.filter.name, wanted, had };
+  }
+
+  /** One line on why all nodes refused the task. */
+  summarize(rejections: readonly NodeRejection[]): string {
+    // A hold ends by itself, so it must not prompt a user to release the volume.
+    if (rejections.some(({ filter }) => filter === holdFilter.name)) return summarize(rejections);
+    const reasonOf = (id: string) => {
+      const found = rejections.find(({ nodeId }) => nodeId === id);
+      return found && `wanted ${found.wanted}, found ${found.had}`;
+    };
+    const explanations = this.#checks.map(({ check }) => check.explain?.(reasonOf));
+    return explanations.find(Boolean) ?? summarize(rejections);
   }
 }
 

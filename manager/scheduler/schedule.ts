@@ -46,6 +46,10 @@ export function schedule(
   const pipeline = new Pipeline(sample, context);
   const labels = spreadLabels(sample.spec?.placement);
   const order = orderFor(sample, now);
+  if (tasks.length === 1) {
+    const assigned = placeOne(nodesWithData(nodes, sample, context, now), sample, pipeline, order);
+    if (assigned.length > 0) return { assigned, unassigned: [] };
+  }
   const assigned =
     tasks.length === 1 && labels.length === 0
       ? placeOne(nodes, sample, pipeline, order)
@@ -87,6 +91,20 @@ export function assignedTo(
 }
 
 const EMPTY_STATUS = { state: TaskState.NEW, message: '', err: '', appliedBy: '' };
+
+/** The nodes that the task's volumes prefer, except those on which it keeps failing. */
+function nodesWithData(
+  nodes: readonly NodeInfo[],
+  task: Task,
+  context: FilterContext,
+  now: number,
+): NodeInfo[] {
+  const { preferred } = context.volumeAffinity(task);
+  if (preferred.length === 0) return [];
+  return nodes.filter(
+    (info) => preferred.includes(info.node.id) && info.faultsOf(faultKey(task), now) === 0,
+  );
+}
 
 function placeAll(
   nodes: readonly NodeInfo[],
@@ -146,5 +164,5 @@ function explain(nodes: readonly NodeInfo[], pipeline: Pipeline): Explanation {
     const rejection = pipeline.reject(info);
     if (rejection) rejections.push(rejection);
   }
-  return { summary: summarize(rejections), rejections };
+  return { summary: pipeline.summarize(rejections), rejections };
 }

@@ -7,13 +7,16 @@ import { type Logger, silentLogger } from '../../common/logger.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
+import { claimTentatively } from '../store/claim-lifecycle.ts';
 import { holdAgainst } from '../store/holds.ts';
 import { StoreLoop } from '../store/store-loop.ts';
-import type { Commit, Store, WriteTx } from '../store/types.ts';
+import { taskName } from '../store/task-name.ts';
+import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
 import { ClusterState, type Group } from './cluster-state.ts';
 import { filterContext } from './context.ts';
 import { acceptsTask } from './filters/ready.ts';
 import { type Assignment, assignedTo, confirm, type Explanation, schedule } from './schedule.ts';
+import { volumeAffinity, volumePlacement } from './volume-affinity.ts';
 
 const ASSIGNED = 'scheduler assigned task to node';
 const CONFIRMED = 'scheduler confirmed task can run on preassigned node';
@@ -155,9 +158,17 @@ export class Scheduler implements Startable {
     for (const { task } of assignments) {
       const refusal = refused.get(task.id);
       if (refusal) this.#state.refused(task.id, refusal.current, refusal.tryAtOnce);
-      else this.#state.committed(task.id);
+      else this.#committed(task.id);
     }
     await round.next();
+  }
+
+  #committed(taskId: string): void {
+    this.#state.committed(taskId);
+    const task = this.#store.view((tx) => tx.get('task', taskId));
+    for (const warning of task?.volumePlacement?.warnings ?? []) {
+      this.#logger.warn({ taskId }, `task ${task && taskName(task)} ${warning}`);
+    }
   }
 
   #assign(tx: WriteTx, { task, info, genericResources }: Assignment): Refusal | undefined {
@@ -166,6 +177,7 @@ export class Scheduler implements Startable {
     const node = tx.get('node', info.node.id);
     if (!node || !acceptsTask(node, current)) return { current, tryAtOnce: true };
     if (holdAgainst(tx, current, node.id)) return { current, tryAtOnce: true };
+    if (this.#hasNewClaims(tx, current, node.id)) return { current, tryAtOnce: true };
     try {
       if (!isAttachedFor(node, current)) attachNode(tx, node.id, [current]);
     } catch (error) {
@@ -173,9 +185,20 @@ export class Scheduler implements Startable {
       return { current: tx.get('task', task.id), tryAtOnce: false };
     }
     const message = current.nodeId ? CONFIRMED : ASSIGNED;
-    const assigned = assignedTo(current, node.id, genericResources);
+    const placed = assignedTo(current, node.id, genericResources);
+    const assigned = { ...placed, volumePlacement: volumePlacement(tx, placed) };
+    claimTentatively(tx, assigned);
     tx.update('task', { ...this.#withStatus(assigned, { message, err: '' }), rejections: [] });
     return undefined;
+  }
+
+  /** Decisions see committed claims only, not those made earlier in the same round. */
+  #hasNewClaims(tx: ReadTx, task: Task, nodeId: string): boolean {
+    const { pins, preferred } = volumeAffinity(tx, task);
+    if (pins.some((pin) => pin.nodeId !== nodeId)) return true;
+    if (preferred.length === 0 || preferred.includes(nodeId)) return false;
+    const seen = this.#store.view((committed) => volumeAffinity(committed, task).preferred);
+    return preferred.some((id) => !seen.includes(id));
   }
 
   #explain(tx: WriteTx, id: string, { summary, rejections }: Explanation): void {

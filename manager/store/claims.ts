@@ -79,7 +79,8 @@ export function claimVolume(
 export function disown(tx: WriteTx, claim: VolumeClaim, leaving: readonly VolumeOwner[]): void {
   const owners = without(claim.owners, leaving);
   if (owners.length === claim.owners.length) return;
-  const formerOwners = [...claim.formerOwners, ...without(claim.owners, owners)];
+  const left = without(claim.owners, owners);
+  const formerOwners = [...without(claim.formerOwners, left), ...left];
   const tentative = claim.tentative.filter(({ owner }) => owner && includesOwner(owners, owner));
   tx.update('claim', { ...claim, owners, formerOwners, tentative });
 }

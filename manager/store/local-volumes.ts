@@ -73,6 +73,10 @@ export function volumeMounts(spec: TaskSpec | undefined): Mount[] {
   return spec.runtime.container.mounts.filter(({ type }) => type === Mount_MountType.VOLUME);
 }
 
+export function hasNamedVolumes(spec: TaskSpec | undefined): boolean {
+  return volumeMounts(spec).some(({ source }) => source !== '');
+}
+
 /** Ignores an unknown value, which an earlier release may have stored. */
 export function labelledPolicy({ volumeOptions }: Mount): VolumePolicy | undefined {
   return VOLUME_POLICIES.find((policy) => policy === volumeOptions?.labels[VOLUME_POLICY_LABEL]);

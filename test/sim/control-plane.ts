@@ -10,6 +10,7 @@ import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
 import type { StoreChange } from '../../manager/store/types.ts';
+import { ClaimKeeper } from '../../manager/volumes/claim-keeper.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { localStore } from '../support/local-store.ts';
@@ -146,6 +147,7 @@ export class ControlPlane {
       this.dispatcher,
       this.broker,
       new Allocator(world),
+      new ClaimKeeper(world),
       new Orchestrator(world),
       new TaskReaper(world),
       new ConstraintEnforcer(world),

@@ -9,6 +9,7 @@ import type { EngineApi } from '../../worker/engine/types.ts';
 import { directConnection } from '../worker/agent/direct-connection.ts';
 import { FakeEngine } from '../worker/agent/fake-engine.ts';
 import { MemoryTaskDb } from '../worker/agent/memory-task-db.ts';
+import { SimVolumes } from './cluster/sim-volumes.ts';
 
 export interface SimNodeComponents {
   readonly clock: Clock;
@@ -29,6 +30,7 @@ export class SimNode {
   readonly #components: SimNodeComponents;
   readonly #db = new MemoryTaskDb();
   engine = new FakeEngine();
+  readonly volumes = new SimVolumes(this.engine);
   #agent: Agent | undefined;
   #cut = new AbortController();
 
@@ -79,7 +81,7 @@ export class SimNode {
     const caller = { nodeId: this.id, addr: '10.0.0.1' };
     return new Agent(
       {
-        engine: slow(this.engine.api(), clock),
+        engine: slow(this.volumes.api(), clock),
         netdriver: {
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,

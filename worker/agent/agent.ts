@@ -24,6 +24,7 @@ import { LogPublisher } from './log-publisher.ts';
 import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
+import { RemovedVolumes } from './removed-volumes.ts';
 import { Reporter } from './reporter.ts';
 import { runSession, type SessionHandlers } from './session.ts';
 import type { TaskDb } from './task-db.ts';
@@ -77,6 +78,8 @@ export class Agent implements AgentApi {
   readonly #logs: LogPublisher;
   readonly #puller: ImagePuller;
   readonly #devices: ReservedDevices;
+  readonly #removedVolumes: RemovedVolumes;
+  #unsubscribe = () => {};
   readonly #stopping = new AbortController();
   readonly #listeners = new Set<(state: SessionState) => void>();
   readonly attacher: Attacher;
@@ -102,6 +105,7 @@ export class Agent implements AgentApi {
     this.#reporter = new Reporter(components);
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
     this.#devices = new ReservedDevices(engine);
+    this.#removedVolumes = new RemovedVolumes(components);
     this.#worker = new Worker({
       db,
       clock,
@@ -133,6 +137,9 @@ export class Agent implements AgentApi {
   }
 
   async start(): Promise<void> {
+    this.#unsubscribe = this.#components.engine.onEvent((event) =>
+      this.#removedVolumes.note(event),
+    );
     await this.#worker.start();
     // The containers were connected with the first ones, whose keys may be forgotten.
     for (const task of this.#worker.tasks()) this.#renewGrants(task);
@@ -143,6 +150,7 @@ export class Agent implements AgentApi {
     if (leave) await this.#leave();
     this.#stopping.abort(new SwarmError('SWM_UNAVAILABLE', 'the agent is stopping'));
     this.#grantRenewal?.cancel();
+    this.#unsubscribe();
     this.attacher.stop();
     await this.#loop;
     if (leave) await this.#worker.removeAll();
@@ -228,7 +236,14 @@ export class Agent implements AgentApi {
       },
       reportStatuses: (send, ending) => this.#reporter.run(send, ending),
       condition: () => this.#condition(),
-      beside: [(line, ending) => this.#logs.run(line, ending)],
+      beside: [
+        (line, ending) => this.#logs.run(line, ending),
+        (line, ending) =>
+          this.#removedVolumes.run(
+            (names) => line.removedVolumes({ sessionId: this.#sessionId, names }, ending),
+            ending,
+          ),
+      ],
     };
     const init = { description: this.#description, previousSessionId: this.#sessionId, grantKey };
     try {
@@ -388,6 +403,7 @@ export class Agent implements AgentApi {
       puller: this.#puller,
       devices: this.#devices,
       dependencies: this.#worker.assigned,
+      assignedTask: (id: string) => this.#worker.task(id),
       node: () => ({ id: nodeId, description: this.#description }),
     };
   }

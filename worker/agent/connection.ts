@@ -9,6 +9,7 @@ import type {
   LeaveRequest,
   NeededImagesRequest,
   NeededImagesResponse,
+  RemovedVolumesRequest,
   SessionMessage,
   SessionRequest,
   UpdateTaskStatusRequest,
@@ -23,6 +24,7 @@ export interface ManagerConnection {
   assignments(request: AssignmentsRequest, signal: AbortSignal): AsyncIterable<AssignmentsMessage>;
   leave(request: LeaveRequest, signal: AbortSignal): Promise<void>;
   neededImages(request: NeededImagesRequest, signal: AbortSignal): Promise<NeededImagesResponse>;
+  removedVolumes(request: RemovedVolumesRequest, signal: AbortSignal): Promise<unknown>;
   attachNetwork(request: AttachNetworkRequest, signal: AbortSignal): Promise<AttachNetworkResponse>;
   detachNetwork(request: DetachNetworkRequest, signal: AbortSignal): Promise<void>;
   listenSubscriptions(signal: AbortSignal): AsyncIterable<SubscriptionMessage>;

@@ -12,6 +12,8 @@ export interface Controller {
   shutdown(signal: AbortSignal): Promise<void>;
   /** Removes every trace, running or not. Idempotent. */
   remove(): Promise<void>;
+  /** True if no process of the task can have run. */
+  neverStarted?(): boolean;
   /** What is known of the container now; undefined while there is none. */
   status(): { container: ContainerStatus; ports: PortStatus | undefined } | undefined;
 }

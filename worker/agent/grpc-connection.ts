@@ -53,6 +53,8 @@ function connect(
     },
     neededImages: (request, signal) =>
       unary(signal, (done) => dispatcher.neededImages(request, done)),
+    removedVolumes: (request, signal) =>
+      unary(signal, (done) => dispatcher.removedVolumes(request, done)),
     attachNetwork: (request, signal) =>
       unary(signal, (done) => allocator.attachNetwork(request, done)),
     async detachNetwork(request, signal) {

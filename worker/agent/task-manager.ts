@@ -139,11 +139,14 @@ export class TaskManager {
     const known = state >= TaskState.STARTING ? this.#components.controller.status() : undefined;
     const container = known?.container ?? this.#status.container;
     const { exitCode } = change;
+    const endsEarly = state > TaskState.RUNNING && this.#status.state < TaskState.RUNNING;
+    const neverStarted = endsEarly && this.#components.controller.neverStarted?.();
     this.#status = {
       ...TaskStatus.fromPartial({ state, message: change.message, err: change.err ?? '' }),
       timestamp: new Date(this.#components.clock.now()),
       container: container && exitCode !== undefined ? { ...container, exitCode } : container,
       portStatus: known?.ports ?? this.#status.portStatus,
+      ...(neverStarted ? { neverStarted } : {}),
     };
     this.#components.report(this.#task.id, this.#status);
     this.#entered.fire();

@@ -1,5 +1,6 @@
 import type { Task, Volume, VolumeHold } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeInfo } from '../node-info.ts';
+import type { VolumeAffinity } from '../volume-affinity.ts';
 
 /** What filters need to know besides the node and the task. */
 export interface FilterContext {
@@ -8,6 +9,7 @@ export interface FilterContext {
   /** False when one more node on this overlay would find no address left. */
   hasFreeAddress(networkId: string): boolean;
   holdAgainst(task: Task, nodeId: string): VolumeHold | undefined;
+  volumeAffinity(task: Task): VolumeAffinity;
 }
 
 /** What was wanted of a node, and what it has. */
@@ -21,6 +23,8 @@ export interface Check {
   passes(info: NodeInfo): boolean;
   /** For a node that does not pass. */
   why(info: NodeInfo): Mismatch;
+  /** Replaces "no suitable node (...)" if only one node matters. `reasonOf` gives a node's rejection. */
+  explain?(reasonOf: (nodeId: string) => string | undefined): string | undefined;
 }
 
 export interface Filter {

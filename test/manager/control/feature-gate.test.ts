@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../common/version.ts';
-import {
-  checkRaftJoin,
-  clusterLevel,
-  recordStoredFeatures,
-  requiredLevel,
-} from '../../../manager/control/feature-gate.ts';
+import { checkRaftJoin, recordStoredFeatures } from '../../../manager/control/feature-gate.ts';
 import { FEATURES } from '../../../manager/control/features.ts';
 import { guardOlderLeader } from '../../../manager/control/older-leader.ts';
 import { nextRoleChanges } from '../../../manager/leader/role-manager.ts';
+import { clusterLevel, requiredLevel } from '../../../manager/store/cluster-level.ts';
 import type { ControlApi } from '../../../manager/types.ts';
 import { Network, type Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec } from '../../../proto/gen/swarm/specs.ts';

@@ -45,6 +45,7 @@ export const noContext: FilterContext = {
   volumes: () => [],
   hasFreeAddress: () => true,
   holdAgainst: () => undefined,
+  volumeAffinity: () => ({ pins: [], preferred: [] }),
 };
 
 export function counts(nodes: Iterable<NodeInfo>, serviceId = 's'): Record<string, number> {

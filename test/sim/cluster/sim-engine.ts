@@ -52,7 +52,7 @@ export class SimEngine {
 
   /** As the daemon sees it. */
   api(daemon: SimProcess): EngineApi {
-    const engine = this.#fake.api();
+    const engine = this.volumes.api();
     const after = <T>(range: readonly [number, number], work: () => Promise<T>) =>
       daemon.outside(async () => {
         await sleep(daemon.clock, randomInt(this.#random, ...range));
@@ -70,17 +70,8 @@ export class SimEngine {
         inspect: async (reference) => ({ id: reference, repoDigests: [`${reference}@x`] }) as never,
         distribution: async () => ({ mediaType: '', digest: 'x', size: 0, platforms: [] }),
       },
-      create: (body, options) =>
-        risky(CREATE_MS, 'create', () => {
-          this.volumes.createFor(body);
-          return engine.create(body, options);
-        }),
-      startContainer: (ref) =>
-        risky(START_MS, 'start', () => {
-          this.volumes.writeFrom(engine.get(ref));
-          return engine.startContainer(ref);
-        }),
-      volumes: { ...engine.volumes, list: () => this.volumes.list() },
+      create: (body, options) => risky(CREATE_MS, 'create', () => engine.create(body, options)),
+      startContainer: (ref) => risky(START_MS, 'start', () => engine.startContainer(ref)),
       stopContainer: (ref, options) => after(STOP_MS, () => engine.stopContainer(ref, options)),
       remove: (ref, options) => daemon.outside(() => engine.remove(ref, options)),
       wait: (ref, condition, signal) => daemon.outside(() => engine.wait(ref, condition, signal)),

@@ -1,4 +1,9 @@
-import type { Container, ContainerCreateBody, VolumeInfo } from '../../../worker/engine/types.ts';
+import type {
+  Container,
+  ContainerCreateBody,
+  EngineApi,
+  VolumeInfo,
+} from '../../../worker/engine/types.ts';
 import type { FakeEngine } from '../../worker/agent/fake-engine.ts';
 
 /** A container that starts with a volume. */
@@ -21,6 +26,23 @@ export class SimVolumes {
     this.#engine = engine;
   }
 
+  /** The engine, with containers that create and write to these volumes. */
+  api(): EngineApi {
+    const engine = this.#engine.api();
+    return {
+      ...engine,
+      volumes: { ...engine.volumes, list: () => this.list() },
+      create: (body, options) => {
+        this.#createFor(body);
+        return engine.create(body, options);
+      },
+      startContainer: async (id, signal) => {
+        if (!this.#engine.startError) this.#writeFrom(engine.get(id));
+        return engine.startContainer(id, signal);
+      },
+    };
+  }
+
   list(): VolumeInfo[] {
     const common = { driver: 'local', mountpoint: '', createdAt: 0, labels: {}, options: {} };
     return Array.from(this.contents.keys(), (name) => ({ ...common, name }));
@@ -33,17 +55,24 @@ export class SimVolumes {
     );
   }
 
+  /** `volume rm`. False if the volume is missing or in use. */
+  remove(volume: string): boolean {
+    if (this.users(volume).length > 0 || !this.contents.delete(volume)) return false;
+    this.#engine.emitVolumeRemoval(volume);
+    return true;
+  }
+
   onStart(listener: (start: VolumeStart) => void): void {
     this.#listeners.push(listener);
   }
 
-  createFor({ HostConfig }: ContainerCreateBody): void {
+  #createFor({ HostConfig }: ContainerCreateBody): void {
     for (const { name } of mountsOf(HostConfig)) {
       if (!this.contents.has(name)) this.contents.set(name, []);
     }
   }
 
-  writeFrom({ hostConfig, name: taskName, state }: Container): void {
+  #writeFrom({ hostConfig, name: taskName, state }: Container): void {
     if (state.status === 'running') return;
     for (const { name: volume, isWritable } of mountsOf(hostConfig)) {
       const found = this.contents.get(volume) ?? [];

@@ -40,6 +40,10 @@ export function directConnection(
       line(signal);
       return { keys: dispatcher().neededImages(keys) };
     },
+    async removedVolumes(request, signal) {
+      line(signal);
+      await dispatcher().removedVolumes(caller, request);
+    },
     attachNetwork: none,
     detachNetwork: none,
     async *listenSubscriptions(signal) {

@@ -91,6 +91,10 @@ export class FakeEngine {
     this.#emit(container, `health_status: ${health}`);
   }
 
+  emitVolumeRemoval(name: string): void {
+    this.#emit({ id: name }, 'destroy', 'volume');
+  }
+
   print(taskId: string, text: string, stream: LogLine['stream'] = 'stdout'): void {
     const lines = this.#logs.get(taskId) ?? [];
     this.#logs.set(taskId, lines);
@@ -242,11 +246,15 @@ export class FakeEngine {
     for (const wake of [...this.#waiters]) wake();
   }
 
-  #emit(container: Container, action: string): void {
+  #emit(
+    { id }: Pick<Container, 'id'>,
+    action: string,
+    type: EngineEvent['type'] = 'container',
+  ): void {
     const event: EngineEvent = {
-      type: 'container',
+      type,
       action,
-      id: container.id,
+      id,
       attributes: {},
       timeMs: 0,
     };

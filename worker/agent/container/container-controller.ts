@@ -7,7 +7,11 @@ import type { Random } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types.ts';
+import {
+  type ContainerStatus,
+  type PortStatus,
+  TaskState,
+} from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import { type Controller, TaskExitError, TemporaryError } from '../controller.ts';
 import { createBody, stopTimeoutOf } from './create-body.ts';
@@ -17,6 +21,7 @@ import { type Dependencies, injectedFiles } from './files.ts';
 import { healthOf, UnhealthyError, watchHealth } from './health.ts';
 import type { ImagePuller } from './image-puller.ts';
 import { portStatus } from './port-status.ts';
+import { requirePinnedVolumes, slotWriters } from './slot-volumes.ts';
 import { type TaskNode, taskName, templateScope } from './task-context.ts';
 
 export interface ContainerControllerComponents {
@@ -28,6 +33,8 @@ export interface ContainerControllerComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly node: () => TaskNode;
+  /** Undefined for a task that is no longer assigned to this node. */
+  readonly assignedTask: (id: string) => Task | undefined;
 }
 
 /** A task that is a container. It is found again by its task id, so a new daemon takes it over. */
@@ -37,6 +44,7 @@ export class ContainerController implements Controller {
   readonly #spec: ContainerSpec;
   #containerId = '';
   #localOnlyImageBytes = 0;
+  #startAttempted = false;
 
   constructor(
     components: ContainerControllerComponents,
@@ -57,6 +65,7 @@ export class ContainerController implements Controller {
     const auth = this.#spec.pullOptions?.registryAuth ?? '';
     const onPullState = (pullState: PullState) => reportProgress(pullProgressText(pullState));
     await puller.ensure(this.#spec.image, auth, { signal, onPullState });
+    requirePinnedVolumes(engine, this.#task, node());
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
     await retryable(
       engine.create(body, {
@@ -73,6 +82,8 @@ export class ContainerController implements Controller {
     const localOnlyImageBytes = this.#localOnlyBytes();
     // One that ran and ended is left to `wait`, which tells how.
     if (container.state.status === 'created') {
+      await this.#untilPredecessorsStop(container, signal);
+      this.#startAttempted = true;
       await retryable(devices.start(container, signal)).catch((error: unknown) => {
         // A start that was cancelled has not failed.
         signal.throwIfAborted();
@@ -135,6 +146,21 @@ export class ContainerController implements Controller {
       },
       ports: portStatus(this.#task, container),
     };
+  }
+
+  neverStarted(): boolean {
+    const container = this.#find();
+    return container ? container.state.status === 'created' : !this.#startAttempted;
+  }
+
+  /** A predecessor that is still wanted is that of a start-first update, which waits for this task. */
+  async #untilPredecessorsStop(container: Container, signal: AbortSignal): Promise<void> {
+    const { assignedTask, engine } = this.#components;
+    for (const { id, taskId } of slotWriters(engine, this.#task, container)) {
+      if ((assignedTask(taskId)?.desiredState ?? TaskState.REMOVE) <= TaskState.COMPLETE) continue;
+      // The wait also fails when the container is removed.
+      await engine.wait(id, 'not-running', signal).catch(() => signal.throwIfAborted());
+    }
   }
 
   async #localOnlyBytes(): Promise<number> {

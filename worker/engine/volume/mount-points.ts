@@ -8,7 +8,7 @@ import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import { openRootfs, readOnlyMounts } from '../../runtime/rootfs.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
-import type { MountPoint } from '../types.ts';
+import type { MountPoint, VolumeInfo } from '../types.ts';
 import { type ImageMountInit, prepareImageMount } from './image-mounts.ts';
 import type { MountRequest } from './mounts.ts';
 import { remoteMountOf } from './source.ts';
@@ -109,13 +109,27 @@ async function volumePoint(
     labels: { ...request.labels },
     options: { ...request.driverOptions },
   });
-  if (!existed) undo.push(() => volumes.remove(volume.name, true));
+  if (existed) requireSameOptions(request, volume);
+  else undo.push(() => volumes.remove(volume.name, true));
   return pointOf(request, {
     name: volume.name,
     source: join(volume.mountpoint, request.subpath),
     driver: volume.driver,
     anonymous: request.source === '',
   });
+}
+
+/** A mount without options takes the volume as it is. Values are not shown: they can hold passwords. */
+function requireSameOptions({ driverOptions, target }: MountRequest, volume: VolumeInfo): void {
+  if (Object.keys(driverOptions).length === 0) return;
+  const differing = Object.keys({ ...driverOptions, ...volume.options }).filter(
+    (key) => (driverOptions[key] ?? '') !== (volume.options[key] ?? ''),
+  );
+  if (differing.length === 0) return;
+  throw new SwarmError(
+    'SWM_CONFLICT',
+    `volume ${volume.name} already exists with other driver options than the mount of ${target} (${differing.join(', ')}): use another volume name, or remove the volume`,
+  );
 }
 
 function pointOf(request: MountRequest, parts: Partial<MountPoint>): MountPoint {
