@@ -6,8 +6,11 @@ export interface Controller {
   prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void>;
   /** Resolves when the task works, i.e. is healthy if it says what that means. Idempotent. */
   start(signal: AbortSignal): Promise<void>;
-  /** Resolves when the task ended well; rejects with `TaskExitError` when it did not. */
-  wait(signal: AbortSignal): Promise<void>;
+  /**
+   * Resolves when the task ended well; rejects with `TaskExitError` when it did not. `report` sets the
+   * status message of the running task.
+   */
+  wait(signal: AbortSignal, report: (message: string) => void): Promise<void>;
   /** Ends it, gently first. Idempotent. */
   shutdown(signal: AbortSignal): Promise<void>;
   /** Removes every trace, running or not. Idempotent. */
@@ -22,8 +25,9 @@ export interface Controller {
 export class TaskExitError extends Error {
   readonly exitCode: number;
 
-  constructor(exitCode: number, reason?: string) {
-    super(`task: non-zero exit (${exitCode})${reason ? `: ${reason}` : ''}`);
+  /** `cause` leads the message, because `service ps` truncates it. */
+  constructor(exitCode: number, reason?: string, cause?: string) {
+    super([cause, `task: non-zero exit (${exitCode})`, reason].filter(Boolean).join(': '));
     this.name = 'TaskExitError';
     this.exitCode = exitCode;
   }

@@ -121,6 +121,9 @@ export class TaskManager {
 
   #operation(operation: Operation): (signal: AbortSignal) => Promise<void> {
     const { controller } = this.#components;
+    if (operation === 'wait') {
+      return (signal) => controller.wait(signal, (message) => this.#setMessage(message));
+    }
     if (operation !== 'prepare') return (signal) => controller[operation](signal);
     this.#toldAt = this.#components.clock.monotonic();
     return (signal) => controller.prepare(signal, (progress) => this.#tell(progress, signal));
@@ -131,7 +134,12 @@ export class TaskManager {
     const now = this.#components.clock.monotonic();
     if (signal.aborted || now - this.#toldAt < PROGRESS_MS) return;
     this.#toldAt = now;
-    this.#status = { ...this.#status, message: preparingMessage(progress) };
+    this.#setMessage(preparingMessage(progress));
+  }
+
+  #setMessage(message: string): void {
+    if (message === this.#status.message) return;
+    this.#status = { ...this.#status, message };
     this.#components.report(this.#task.id, this.#status);
   }
 

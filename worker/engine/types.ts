@@ -70,6 +70,14 @@ export interface ContainerState {
   readonly health: 'none' | 'starting' | 'healthy' | 'unhealthy';
 }
 
+/** The result of one health check probe. */
+export interface HealthResult {
+  readonly start: number; // milliseconds since the epoch
+  readonly end: number;
+  readonly exitCode: number;
+  readonly output: string;
+}
+
 /** A mount as decided at creation: what `Mounts` of the inspect answer lists. */
 export interface MountPoint {
   readonly type: 'bind' | 'volume' | 'tmpfs' | 'image';
@@ -121,6 +129,8 @@ export interface Container {
   /** Missing in containers that 0.1.0 created. */
   readonly imageManifest?: Descriptor;
   readonly state: ContainerState;
+  /** The last probes, oldest first. */
+  readonly healthLog: readonly HealthResult[];
   readonly restartCount: number;
   readonly mounts: readonly MountPoint[];
   /** By the network's name. */

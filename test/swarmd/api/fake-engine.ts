@@ -81,6 +81,7 @@ export class FakeEngine implements EngineApi {
       hostConfig: body.HostConfig ?? {},
       imageId: `sha256:${'1'.repeat(64)}`,
       state: CREATED,
+      healthLog: [],
       restartCount: 0,
       mounts: [],
       networks: {},

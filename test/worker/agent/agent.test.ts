@@ -127,10 +127,29 @@ test('with a health check the task runs, and serves, once it is healthy', async 
   world.engine.health('t1', 'healthy');
   await world.reaches('t1', TaskState.RUNNING);
   assert.deepEqual(world.netCalls, ['enable t1']);
+  world.engine.failProbe('t1', 7, 'connection\nrefused\n');
   world.engine.health('t1', 'unhealthy');
   await world.reaches('t1', TaskState.FAILED);
-  assert.equal(world.manager.task('t1').status?.err, 'unhealthy container');
+  assert.equal(
+    world.manager.task('t1').status?.err,
+    'unhealthy container: health check exited with 7: connection refused',
+  );
   assert.deepEqual(world.engine.calls, ['stop t1 10']);
+  await world.agent.stop({ leave: false });
+});
+
+test('an OOM kill is reported, whether or not the container survives it', async () => {
+  const world = await AgentWorld.start();
+  await world.manager.put({ tasks: [task('t1', 'n1')] });
+  await world.reaches('t1', TaskState.RUNNING);
+  world.engine.oomKill('t1');
+  await world.run(500);
+  const oomKill = 'OOM kill (out of memory, no limit)';
+  const { state, message } = world.manager.task('t1').status ?? {};
+  assert.deepEqual([state, message], [TaskState.RUNNING, oomKill]);
+  world.engine.exit('t1', 137);
+  await world.reaches('t1', TaskState.FAILED);
+  assert.equal(world.manager.task('t1').status?.err, `${oomKill}: task: non-zero exit (137)`);
   await world.agent.stop({ leave: false });
 });
 

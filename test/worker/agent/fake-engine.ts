@@ -85,6 +85,18 @@ export class FakeEngine {
     this.#set(this.#of(taskId), { status: 'exited', exitCode, pid: 0 });
   }
 
+  /** The OOM killer ends a process of the container. */
+  oomKill(taskId: string): void {
+    this.#set(this.#of(taskId), { oomKilled: true });
+    this.#emit(this.#of(taskId), 'oom');
+  }
+
+  failProbe(taskId: string, exitCode: number, output: string): void {
+    const container = this.#of(taskId);
+    const healthLog = [...container.healthLog, { start: 0, end: 0, exitCode, output }];
+    this.containers.set(container.id, { ...container, healthLog });
+  }
+
   health(taskId: string, health: ContainerState['health']): void {
     const container = this.#of(taskId);
     this.#set(container, { health });
@@ -180,6 +192,7 @@ export class FakeEngine {
       hostConfig: body.HostConfig ?? {},
       imageId: '',
       state: { ...IDLE, health },
+      healthLog: [],
       restartCount: 0,
       mounts: [],
       networks: {},

@@ -1,5 +1,6 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { pullProgressText } from '../../../common/docker/pull-progress.ts';
+import { oomKillText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -96,23 +97,30 @@ export class ContainerController implements Controller {
     if (this.#find()?.state.status === 'running') await netdriver.enableService(container.id);
   }
 
-  async wait(signal: AbortSignal): Promise<void> {
+  async wait(signal: AbortSignal, report: (message: string) => void): Promise<void> {
     const { engine } = this.#components;
     const container = this.#require();
     const done = new AbortController();
     const ended = AbortSignal.any([done.signal, signal]);
+    const oomKill = oomKillText(this.#task.spec?.resources?.limits?.memoryBytes ?? 0);
+    // The victim may be a child process, which the container survives.
+    const unsubscribe = engine.onEvent(({ id, action }) => {
+      if (id === container.id && action === 'oom') report(oomKill);
+    });
     try {
       const { exitCode, error } = await Promise.race([
         engine.wait(container.id, 'not-running', ended),
         watchHealth(engine, container.id, 'unhealthy', ended).then(() => {
-          throw new UnhealthyError();
+          throw new UnhealthyError(this.#find());
         }),
       ]);
-      if (exitCode !== 0) throw new TaskExitError(exitCode, error);
+      if (exitCode === 0) return;
+      throw new TaskExitError(exitCode, error, this.#find()?.state.oomKilled ? oomKill : undefined);
     } catch (error) {
       if (error instanceof UnhealthyError) await this.#stop(container, signal);
       throw error;
     } finally {
+      unsubscribe();
       done.abort(new Error('the container has exited'));
     }
   }
@@ -184,8 +192,9 @@ export class ContainerController implements Controller {
     } finally {
       done.abort(new Error('the health of the container is known'));
     }
-    await this.#stop(this.#require(), signal);
-    throw new UnhealthyError();
+    const container = this.#require();
+    await this.#stop(container, signal);
+    throw new UnhealthyError(container);
   }
 
   /** Takes the container out of its services first, so that no request meets its end. */

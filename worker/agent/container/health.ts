@@ -1,8 +1,9 @@
-import type { ContainerState, EngineApi } from '../../engine/types.ts';
+import { unhealthyText } from '../../../common/docker/task-errors.ts';
+import type { Container, ContainerState, EngineApi } from '../../engine/types.ts';
 
 export class UnhealthyError extends Error {
-  constructor() {
-    super('unhealthy container');
+  constructor(container: Container | undefined) {
+    super(unhealthyText(container?.healthLog.findLast(({ exitCode }) => exitCode !== 0)));
     this.name = 'UnhealthyError';
   }
 }

@@ -140,6 +140,7 @@ export class ContainerEntry {
       imageId: record.imageId,
       ...(record.imageManifest ? { imageManifest: record.imageManifest } : {}),
       state: record.state,
+      healthLog: record.healthLog,
       restartCount: record.restartCount,
       mounts: shownMounts(record),
       networks: networksOf(record, networkIdOf),

@@ -5,10 +5,10 @@ import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { EventBus } from '../events.ts';
 import type { Execs } from '../exec/execs.ts';
+import type { HealthResult } from '../types.ts';
 import type { ContainerEntry } from './container.ts';
 import { type ExpectedServer, expectedServer } from './expected-server.ts';
 import { evaluateProbe, type HealthPlan, healthPlan, probeDelay } from './health-rules.ts';
-import type { HealthResult } from './record.ts';
 import type { ContainerTable } from './table.ts';
 
 const OUTPUT_BYTES_MAX = 4096;

@@ -1,8 +1,8 @@
 import * as is from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { endpointShape, sandboxShape } from '../../../netdriver/index.ts';
-import type { ContainerState, MountPoint, VolumeInfo } from '../types.ts';
-import type { ContainerRecord, HealthResult, InjectedPath, SwarmAttachment } from './record.ts';
+import type { ContainerState, HealthResult, MountPoint, VolumeInfo } from '../types.ts';
+import type { ContainerRecord, InjectedPath, SwarmAttachment } from './record.ts';
 import { migrateFirstRelease } from './record-migrations.ts';
 
 const state = is.object<ContainerState>({

@@ -4,17 +4,10 @@ import type {
   ContainerConfig,
   ContainerState,
   EndpointSettings,
+  HealthResult,
   HostConfig,
   MountPoint,
 } from '../types.ts';
-
-/** The result of one health check probe. */
-export interface HealthResult {
-  readonly start: number; // milliseconds since the epoch
-  readonly end: number;
-  readonly exitCode: number;
-  readonly output: string;
-}
 
 /** A secret or config file that the engine wrote for this container. */
 export interface InjectedPath {

@@ -1,0 +1,31 @@
+import { abbreviate } from '../abbreviate.ts';
+import { binarySize } from './units.ts';
+
+/** Task status texts that agents write and managers recognize. */
+
+const OOM_KILL = 'OOM kill';
+const UNHEALTHY = 'unhealthy container';
+const CHECK_OUTPUT_MAX = 500;
+
+/** `memoryLimit` is 0 for a container without one. */
+export function oomKillText(memoryLimit: number): string {
+  const limit = memoryLimit > 0 ? `limit ${binarySize(memoryLimit)}` : 'no limit';
+  return `${OOM_KILL} (out of memory, ${limit})`;
+}
+
+export function isOomKill(text: string): boolean {
+  return text.startsWith(OOM_KILL);
+}
+
+/** One line, because clients print it in a table cell. Exit code -1 is a check that did not exit. */
+export function unhealthyText(check: { exitCode: number; output: string } | undefined): string {
+  if (!check) return UNHEALTHY;
+  const output = abbreviate(check.output.trim().replace(/\s+/g, ' '), CHECK_OUTPUT_MAX);
+  if (check.exitCode < 0) return `${UNHEALTHY}: ${output}`;
+  const exit = `${UNHEALTHY}: health check exited with ${check.exitCode}`;
+  return output ? `${exit}: ${output}` : `${exit} and no output`;
+}
+
+export function isUnhealthy(text: string): boolean {
+  return text.startsWith(UNHEALTHY);
+}
