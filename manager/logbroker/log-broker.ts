@@ -10,6 +10,8 @@ import type {
   SubscribeLogsRequest,
   SubscriptionMessage,
 } from '../../proto/gen/swarm/logs.ts';
+import { NodeState } from '../../proto/gen/swarm/types.ts';
+import { nodeName } from '../store/node-name.ts';
 import type { Commit, Store } from '../store/types.ts';
 import { LineQueue } from './line-queue.ts';
 import { LogSources } from './log-sources.ts';
@@ -27,6 +29,13 @@ export interface LogBrokerComponents {
 const LISTENER_CAPACITY = 1_024;
 /** Within which the nodes come to a new leader. */
 const NODE_CONNECT_TIMEOUT_MS = 10_000;
+/** A frozen or partitioned node keeps its connection open, and is marked down only later. */
+const RESPONSE_TIMEOUT_MS = 10_000;
+
+const DOWN = 'is down';
+const UNAVAILABLE = 'is not available';
+const DISCONNECTED = 'disconnected unexpectedly';
+const UNRESPONSIVE = `did not respond within ${RESPONSE_TIMEOUT_MS / 1000} s`;
 
 /**
  * Brings the logs of services and tasks from the nodes that hold them to the clients that want
@@ -71,10 +80,14 @@ export class LogBroker implements Startable {
     if (!this.#running) throw stoppedError();
     const subscription = new Subscription(newId(this.#components.random), request);
     this.#subscriptions.set(subscription.id, subscription);
+    const timeout = subscription.follow
+      ? undefined
+      : this.#components.clock.setTimer(RESPONSE_TIMEOUT_MS, () => this.#onTimeout(subscription));
     try {
       this.#open(subscription);
       for await (const messages of subscription.lines.read(signal)) yield { messages };
     } finally {
+      timeout?.cancel();
       this.#close(subscription);
     }
   }
@@ -95,7 +108,7 @@ export class LogBroker implements Startable {
     } finally {
       if (this.#listeners.get(nodeId) === listener) {
         this.#listeners.delete(nodeId);
-        this.#lost(nodeId);
+        this.#lost(nodeId, DISCONNECTED);
       }
     }
   }
@@ -123,7 +136,7 @@ export class LogBroker implements Startable {
         await subscription.add(nodeId, lines);
       }
     } finally {
-      subscription?.done(nodeId, `node ${nodeId} disconnected unexpectedly`);
+      if (subscription) this.#abandon(subscription, nodeId, DISCONNECTED);
     }
   }
 
@@ -140,10 +153,24 @@ export class LogBroker implements Startable {
 
   #push(subscription: Subscription, nodeId: string): void {
     const listener = this.#listeners.get(nodeId);
-    if (listener) void listener.push(subscription.message(nodeId));
-    // One that follows waits for the node to come back.
-    else if (!subscription.follow && !this.#gathering) {
-      subscription.done(nodeId, `node ${nodeId} is not available`);
+    const state = this.#components.store.view((tx) => tx.get('node', nodeId)?.status?.state);
+    // A subscription that follows waits for the node to come back.
+    const waits = subscription.follow;
+    if (!waits && state === NodeState.DOWN) this.#abandon(subscription, nodeId, DOWN);
+    else if (listener) void listener.push(subscription.message(nodeId));
+    else if (!waits && !this.#gathering) this.#abandon(subscription, nodeId, UNAVAILABLE);
+  }
+
+  /** Stops waiting for the node's lines, if any are outstanding. */
+  #abandon(subscription: Subscription, nodeId: string, reason: string): void {
+    if (!subscription.concerns(nodeId)) return;
+    const name = this.#components.store.view((tx) => nodeName(tx, nodeId));
+    subscription.done(nodeId, `node ${name} ${reason}`);
+  }
+
+  #onTimeout(subscription: Subscription): void {
+    for (const nodeId of subscription.nodeIds) {
+      if (!subscription.hasResponded(nodeId)) this.#abandon(subscription, nodeId, UNRESPONSIVE);
     }
   }
 
@@ -151,7 +178,7 @@ export class LogBroker implements Startable {
     this.#gathering = undefined;
     for (const subscription of this.#subscriptions.values()) {
       const absent = [...subscription.nodeIds].filter((nodeId) => !this.#listeners.has(nodeId));
-      for (const nodeId of absent) subscription.done(nodeId, `node ${nodeId} is not available`);
+      for (const nodeId of absent) this.#abandon(subscription, nodeId, UNAVAILABLE);
     }
   }
 
@@ -163,14 +190,24 @@ export class LogBroker implements Startable {
     }
   }
 
-  #lost(nodeId: string): void {
+  #lost(nodeId: string, reason: string): void {
     for (const subscription of this.#subscriptions.values()) {
-      subscription.done(nodeId, `node ${nodeId} disconnected unexpectedly`);
+      this.#abandon(subscription, nodeId, reason);
     }
   }
 
-  /** Those who follow hear of tasks that come to nodes which had none before. */
-  #onCommit({ changes }: Commit): void {
+  #onCommit(commit: Commit): void {
+    if (this.#subscriptions.size === 0) return;
+    for (const { kind, type, object } of commit.changes) {
+      if (kind !== 'node') continue;
+      if (type === 'remove') this.#lost(object.id, 'was removed');
+      else if (object.status?.state === NodeState.DOWN) this.#lost(object.id, DOWN);
+    }
+    this.#followNewTasks(commit);
+  }
+
+  /** Extends the subscriptions that follow to nodes that get their first selected task. */
+  #followNewTasks({ changes }: Commit): void {
     const following = [...this.#subscriptions.values()].filter(({ follow }) => follow);
     if (following.length === 0) return;
     for (const change of changes) {

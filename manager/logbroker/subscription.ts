@@ -17,6 +17,8 @@ export class Subscription {
   readonly lines = new LineQueue<readonly LogMessage[]>({ capacity: QUEUE_CAPACITY });
   /** Nodes that were asked, and whether they have sent all they have. */
   readonly #nodes = new Map<string, boolean>();
+  /** Nodes that have opened their stream of lines. */
+  readonly #responded = new Set<string>();
   readonly #reasons: string[] = [];
   /** The time of the last line of each node, where to go on after an interruption. */
   readonly #heard = new Map<string, Date>();
@@ -49,6 +51,10 @@ export class Subscription {
     return true;
   }
 
+  hasResponded(nodeId: string): boolean {
+    return this.#responded.has(nodeId);
+  }
+
   /** The node will send no more, all of it or, with a reason, not. */
   done(nodeId: string, reason?: string): void {
     if (this.#nodes.get(nodeId) !== false) return;
@@ -70,6 +76,7 @@ export class Subscription {
 
   /** Queues lines of a node; waits while the client is behind. */
   async add(nodeId: string, messages: readonly LogMessage[]): Promise<void> {
+    this.#responded.add(nodeId);
     const last = messages.at(-1)?.timestamp;
     if (last) this.#heard.set(nodeId, last);
     if (messages.length > 0) await this.lines.push(messages);

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
+import { isSwarmError } from '../../../common/errors.ts';
 import type { ManagerApi } from '../../../manager/index.ts';
 import {
   type LogMessage,
@@ -53,7 +54,18 @@ async function sendLogs(
   const { runtime } = spec ?? {};
   const tty = runtime?.$case === 'container' && runtime.container.tty;
   const messages = manager.subscribeLogs({ selector, options }, clientSignal(reply));
-  await logReply(reply, tty, lines(messages, query, tty));
+  const output = lines(messages, query, tty);
+  await logReply(reply, tty, tty ? endingInWarning(output) : output);
+}
+
+/** A TTY's stream has no error frames, so its last line names the nodes whose logs are missing. */
+async function* endingInWarning(output: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  try {
+    yield* output;
+  } catch (error) {
+    if (!isSwarmError(error, 'SWM_UNAVAILABLE')) throw error;
+    yield Buffer.from(`${error.message}\r\n`);
+  }
 }
 
 /** One frame for each line: the client reads the details and the message of one line from it. */

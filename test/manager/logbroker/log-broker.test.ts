@@ -5,7 +5,7 @@ import {
   type PublishLogsMessage,
   SubscribeLogsRequest,
 } from '../../../proto/gen/swarm/logs.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { settle } from '../../support/virtual-clock.ts';
 import { AgentWorld } from '../../worker/agent/harness.ts';
 import { Reader } from '../dispatcher/harness.ts';
@@ -158,7 +158,65 @@ test('a node that vanishes in the middle ends the wait for it', async () => {
   assert.equal(listener.messages.length, 1);
   stop.abort(new Error('gone'));
   await settle();
-  assert.match(String(reader.error), /node n1 disconnected unexpectedly/);
+  assert.match(String(reader.error), /node host-1 disconnected unexpectedly/);
+});
+
+/** A node that keeps its subscription stream open and sends nothing, as when frozen or partitioned. */
+async function withSilentNode() {
+  const world = await running('t1');
+  world.engine.print('t1', 'here');
+  await world.manager.put({
+    nodes: [node('n2', { description: { hostname: 'silent' } })],
+    tasks: [task('t2', 'n2', { status: { state: TaskState.RUNNING } })],
+  });
+  const listener = new Reader((signal) => world.broker.listen('n2', signal));
+  await settle();
+  const markDown = () =>
+    world.manager.store.update((tx) => {
+      const current = tx.get('node', 'n2') ?? assert.fail('n2 is missing');
+      tx.update('node', { ...current, status: { state: NodeState.DOWN, message: '', addr: '' } });
+    });
+  return { world, listener, markDown };
+}
+
+test('a node that does not respond is named after a timeout', async () => {
+  const { world } = await withSilentNode();
+  const reader = subscribe(world);
+  await world.run(10_500);
+  assert.deepEqual(texts(reader), ['t1 here']);
+  assert.match(String(reader.error), /reasons: node silent did not respond within 10 s$/);
+  await world.agent.stop({ leave: false });
+});
+
+test('a node that is down is not waited for, unless the client follows', async () => {
+  const { world, markDown } = await withSilentNode();
+  await markDown();
+  const reader = subscribe(world);
+  const follower = subscribe(world, { follow: true });
+  await world.run(500);
+  assert.deepEqual(texts(reader), ['t1 here']);
+  assert.match(String(reader.error), /reasons: node silent is down$/);
+  await world.run(11_000);
+  assert.equal(follower.ended, false);
+  follower.stop.abort(new Error('enough'));
+  await world.agent.stop({ leave: false });
+});
+
+test('a node that has responded may be slow, until it is marked down', async () => {
+  const { world, listener, markDown } = await withSilentNode();
+  const reader = subscribe(world);
+  await settle();
+  async function* stalled(): AsyncGenerator<PublishLogsMessage> {
+    yield { subscriptionId: listener.last.id, messages: [], close: false };
+    await new Promise(() => {});
+  }
+  void world.broker.publish('n2', stalled());
+  await world.run(11_000);
+  assert.equal(reader.ended, false);
+  await markDown();
+  await settle();
+  assert.match(String(reader.error), /reasons: node silent is down$/);
+  await world.agent.stop({ leave: false });
 });
 
 test('a node publishes for itself alone', async () => {
