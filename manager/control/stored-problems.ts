@@ -1,6 +1,7 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { DEVICES_LABEL } from '../../common/docker/devices.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { constraintWarnings } from '../scheduler/unknown-attributes.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
 import { fileOverLimits, networkOverLimits, nodeOverLimits } from './object-limits.ts';
@@ -91,6 +92,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
     yield `The service label ${DEVICES_LABEL} is ignored: set it as a container label`;
   }
   yield* volumePolicyWarnings(tx, spec);
+  yield* constraintWarnings(spec.task?.placement?.constraints ?? []);
   yield* attachmentWarnings(attachments);
   yield* logDriverWarnings(spec.task?.logDriver);
 }

@@ -25,6 +25,9 @@ const ATTRIBUTES: ReadonlyMap<string, (node: Node) => string> = new Map([
   ['node.platform.arch', ({ description }) => description?.platform?.architecture ?? ''],
 ]);
 
+/** The attributes that are not labels. */
+export const ATTRIBUTE_NAMES: readonly string[] = [...ATTRIBUTES.keys()];
+
 /** Throws SWM_INVALID_ARGUMENT for the first expression that is none. */
 export function parseConstraints(expressions: readonly string[]): Constraint[] {
   return expressions.map(parse);

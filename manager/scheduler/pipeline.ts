@@ -75,6 +75,10 @@ export function summarize(rejections: readonly NodeRejection[]): string {
   const parts = FILTERS.filter(({ name }) => counts.has(name))
     .map((filter) => ({ filter, count: counts.get(filter.name) as number }))
     .sort((a, b) => b.count - a.count)
-    .map(({ filter, count }) => filter.summary(count));
+    .map(({ filter, count }) => filter.summary(count, rejections.filter(isBy(filter))));
   return parts.length > 0 ? `no suitable node (${parts.join('; ')})` : 'no suitable node';
+}
+
+function isBy({ name }: Filter): (rejection: NodeRejection) => boolean {
+  return ({ filter }) => filter === name;
 }

@@ -4,8 +4,10 @@ import {
   type Constraint,
   firstMismatch,
   formatConstraint,
+  isAttribute,
   parseConstraints,
 } from '../constraint.ts';
+import { unknownAttributes, unknownAttributeText } from '../unknown-attributes.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** The node satisfies every placement constraint of the task. */
@@ -21,12 +23,18 @@ export const constraintFilter: Filter = {
       const mismatch = { wanted: expressions.join(', '), had: errorMessage(error) };
       return { passes: () => false, why: () => mismatch };
     }
+    // An unknown attribute is the mistake to report, whatever else a node lacks.
+    const unknown = constraints.find(({ key }) => !isAttribute(key));
     return checkOf(({ node }) => {
-      const mismatch = firstMismatch(constraints, node);
+      const mismatch = unknown ?? firstMismatch(constraints, node);
       if (!mismatch) return undefined;
       const had = attributeOf(node, mismatch.key);
       return { wanted: formatConstraint(mismatch), had: had ?? `no such key: ${mismatch.key}` };
     });
   },
-  summary: (count) => `scheduling constraints not satisfied on ${nodes(count)}`,
+  summary(count, [mismatch]) {
+    const [unknown] = unknownAttributes(mismatch ? [mismatch.wanted] : []);
+    const hint = unknown ? `: ${unknownAttributeText(unknown)}` : '';
+    return `scheduling constraints not satisfied on ${nodes(count)}${hint}`;
+  },
 };

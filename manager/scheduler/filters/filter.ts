@@ -32,7 +32,7 @@ export interface Filter {
   /** Undefined when the task asks for nothing that this filter looks at. */
   prepare(task: Task, context: FilterContext): Check | undefined;
   /** The part of "no suitable node (...)" for `count` nodes that did not pass. */
-  summary(count: number): string;
+  summary(count: number, mismatches: readonly Mismatch[]): string;
 }
 
 export function nodes(count: number): string {
