@@ -23,6 +23,8 @@ export { objectsOverLimits, serviceWarnings } from './control/stored-problems.ts
 export { validateCluster } from './control/validate-cluster.ts';
 export { PREDEFINED_LABEL } from './control/validate-network.ts';
 export { isConntrackFull } from './dispatcher/node-condition.ts';
+export { diagnose } from './findings/diagnose.ts';
+export { resolveTarget } from './findings/resolve-target.ts';
 export { Manager } from './manager.ts';
 export type { ManagerComponents, ManagerInit, ManagerMode } from './manager-init.ts';
 export { isDirty } from './orchestrator/dirty.ts';

@@ -78,6 +78,7 @@ const PROGRAM: Table = {
   },
   ...CONTAINERS,
   top: () => import('./commands/system/top.ts'),
+  why: () => import('./commands/why.ts'),
   ps: () => import('./commands/container/list.ts'),
   image: {
     description: 'Manage images on this node',

@@ -1,4 +1,4 @@
-import type { Task } from '../../proto/gen/swarm/objects.ts';
+import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../store/types.ts';
 import { filterContext } from './context.ts';
 import { NodeInfo } from './node-info.ts';
@@ -9,16 +9,18 @@ import { type Explanation, explainTask } from './schedule.ts';
  * can answer. For a task that has its place, what would speak against the other nodes.
  */
 export function explainPlacement(tx: ReadTx, task: Task): Explanation {
-  const nodes = Array.from(tx.all('node'), (node) => {
-    const info = new NodeInfo(node);
-    for (const other of tx.find('task', { nodeId: node.id })) {
-      if (other.id !== task.id) info.put(other);
-    }
-    return info;
-  });
+  const nodes = Array.from(tx.all('node'), (node) => nodeInfoOf(tx, node));
+  for (const info of nodes) info.remove(task.id);
   return explainTask(
     nodes,
     task,
     filterContext((read) => read(tx)),
   );
+}
+
+/** A node with the load of the tasks that the store has on it. */
+export function nodeInfoOf(tx: ReadTx, node: Node): NodeInfo {
+  const info = new NodeInfo(node);
+  for (const task of tx.find('task', { nodeId: node.id })) info.put(task);
+  return info;
 }

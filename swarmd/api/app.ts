@@ -21,6 +21,7 @@ import { diskUsageRoutes } from './routes/disk-usage.ts';
 import { distributionRoutes } from './routes/distribution.ts';
 import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
+import { findingRoutes } from './routes/findings.ts';
 import { imageRoutes } from './routes/images.ts';
 import { networkRoutes } from './routes/networks.ts';
 import { nodeRoutes } from './routes/nodes.ts';
@@ -46,6 +47,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   serviceRoutes,
   serviceLogRoutes,
   taskRoutes,
+  findingRoutes,
   secretRoutes,
   configRoutes,
   networkRoutes,

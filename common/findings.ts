@@ -1,0 +1,92 @@
+/** The response of `GET /findings`: what is wrong in a swarm, since when, and what to do. */
+
+/** Stable: programs match on these. docs/reference/findings.md describes each. */
+export type FindingKind =
+  // Tasks that cannot run.
+  | 'unschedulable'
+  | 'unallocated'
+  | 'no-eligible-node'
+  | 'over-limit'
+  // Tasks that are not running yet, or may not be.
+  | 'starting'
+  | 'slow-start'
+  | 'task-state-unknown'
+  // Tasks that ended.
+  | 'task-failed'
+  | 'crash-loop'
+  | 'task-rejected'
+  | 'oom-killed'
+  | 'unhealthy'
+  | 'restarts-exhausted'
+  | 'job-failed'
+  | 'task-stopped'
+  // Updates.
+  | 'updating'
+  | 'update-paused'
+  | 'update-rolled-back'
+  // Nodes.
+  | 'node-down'
+  | 'node-disconnected'
+  | 'node-drained'
+  | 'node-paused'
+  | 'node-full'
+  | 'conntrack-full'
+  // Managers.
+  | 'manager-unreachable'
+  | 'quorum-lost';
+
+/** Most severe first. An error does not end by itself; a warning may; info is intended or transient. */
+export const SEVERITIES = ['error', 'warning', 'info'] as const;
+export type Severity = (typeof SEVERITIES)[number];
+
+/** The types of objects that can be diagnosed. */
+export const OBJECT_TYPES = ['service', 'node', 'task'] as const;
+export type ObjectType = (typeof OBJECT_TYPES)[number];
+
+export interface ObjectRef {
+  readonly type: ObjectType | 'swarm';
+  readonly id: string;
+  readonly name: string;
+}
+
+/** The task that a finding quotes: of several with the same problem, the most recent. */
+export interface TaskEvidence {
+  readonly id: string;
+  /** `web.2`, or `agent.HOSTNAME` for a global service. */
+  readonly name: string;
+  /** The hostname; absent until the task is scheduled. */
+  readonly node?: string;
+  readonly error?: string;
+  readonly exitCode?: number;
+  /** Absent if no container was created, and so there are no logs. */
+  readonly containerId?: string;
+}
+
+export interface Finding {
+  readonly kind: FindingKind;
+  readonly severity: Severity;
+  readonly object: ObjectRef;
+  /** RFC 3339; absent if the store does not record it. */
+  readonly since?: string | undefined;
+  /** One line. */
+  readonly summary: string;
+  /** One line each. */
+  readonly details: readonly string[];
+  /** '' if there is nothing to do. */
+  readonly advice: string;
+  readonly task?: TaskEvidence | undefined;
+  /** The last lines of `task`, if requested. */
+  readonly logs?: readonly string[];
+  /** Why the requested lines are missing. */
+  readonly logsError?: string;
+}
+
+export interface Diagnosis {
+  readonly object: ObjectRef;
+  /** The object's state in a few words: `2/3 tasks running`. */
+  readonly status: string;
+  /** Most severe first. Empty for a healthy object. */
+  readonly findings: readonly Finding[];
+  /** The number of findings beyond the limit of one response. */
+  readonly omitted: number;
+}

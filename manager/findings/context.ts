@@ -1,0 +1,20 @@
+import type { MemberStatus } from '../consensus/types.ts';
+import type { NodeInfo } from '../scheduler/node-info.ts';
+import type { ReadTx } from '../store/types.ts';
+
+/** The Raft members as the answering manager sees them. */
+export interface RaftView {
+  readonly members: readonly MemberStatus[];
+  /** Whether a leader confirmed that this manager's store is current. */
+  readonly hasLeader: boolean;
+}
+
+/** Everything that findings are computed from. */
+export interface Context {
+  readonly tx: ReadTx;
+  /** Milliseconds since the epoch. */
+  readonly now: number;
+  /** Each node with its load, by node ID. Read only for tasks that have no node yet, and for nodes. */
+  readonly nodes: ReadonlyMap<string, NodeInfo>;
+  readonly raft: RaftView;
+}

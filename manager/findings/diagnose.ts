@@ -1,0 +1,121 @@
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { type Diagnosis, type Finding, SEVERITIES } from '../../common/findings.ts';
+import { FINDING_LIMITS } from '../../common/limits/findings.ts';
+import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
+import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { stateOf } from '../orchestrator/facts.ts';
+import { nodeInfoOf } from '../scheduler/explain.ts';
+import type { NodeInfo } from '../scheduler/node-info.ts';
+import type { ReadTx } from '../store/types.ts';
+import type { Context, RaftView } from './context.ts';
+import { plural, SWARM, serviceRef } from './describe.ts';
+import { quorumFinding } from './manager-findings.ts';
+import { diagnoseNode } from './node-findings.ts';
+import type { Target } from './resolve-target.ts';
+import { diagnoseService, needsNodes } from './service-findings.ts';
+import { slotProblem, slotsOf } from './slot-problems.ts';
+import { diagnoseTask, taskFindings } from './task-findings.ts';
+
+export interface DiagnoseComponents extends Pacing {
+  readonly view: <T>(read: (tx: ReadTx) => T) => T;
+  readonly raft: RaftView;
+}
+
+type Result = Omit<Diagnosis, 'omitted'>;
+
+/**
+ * The findings for one object, or for the whole swarm. The work is time-sliced by service and by
+ * node, so different objects may be read at different store versions.
+ */
+export async function diagnose(
+  components: DiagnoseComponents,
+  target?: Target,
+): Promise<Diagnosis> {
+  const pass = new Pass(components);
+  const result = await (target ? diagnoseTarget(pass, target) : diagnoseSwarm(pass));
+  const rank = ({ severity }: Finding) => SEVERITIES.indexOf(severity);
+  const all = [(await pass.step(quorumFinding)) ?? [], result.findings].flat();
+  const findings = all.sort((a, b) => rank(a) - rank(b)).slice(0, FINDING_LIMITS.findings.max);
+  return { ...result, findings, omitted: all.length - findings.length };
+}
+
+async function diagnoseTarget(pass: Pass, target: Target): Promise<Result> {
+  if (target.type === 'service') return serviceResult(pass, target.service);
+  if (target.type === 'node') return nodeResult(pass, target.node);
+  if (stateOf(target.task) === TaskState.PENDING) await pass.loadAllNodes();
+  return pass.step((context) => diagnoseTask(context, target.task));
+}
+
+/** Nodes come first: their problems cause those of services. */
+async function diagnoseSwarm(pass: Pass): Promise<Result> {
+  await pass.loadAllNodes();
+  const { nodes, services } = await pass.step(({ tx }) => ({
+    nodes: [...tx.all('node')],
+    services: [...tx.all('service')],
+  }));
+  const findings: (readonly Finding[])[] = [];
+  for (const node of nodes) {
+    findings.push((await pass.step((context) => diagnoseNode(context, node))).findings);
+  }
+  for (const service of services) findings.push((await serviceResult(pass, service)).findings);
+  const ready = nodes.filter(({ status }) => status?.state === NodeState.READY).length;
+  const status = `${ready}/${nodes.length} nodes ready, ${plural(services.length, 'service')}`;
+  return { object: SWARM, status, findings: findings.flat() };
+}
+
+async function serviceResult(pass: Pass, service: Service): Promise<Result> {
+  if (await pass.step(({ tx }) => needsNodes(tx, service))) await pass.loadAllNodes();
+  return pass.step((context) => diagnoseService(context, service));
+}
+
+/** The node's own findings, and those of the tasks on it. */
+async function nodeResult(pass: Pass, node: Node): Promise<Result> {
+  await pass.loadNode(node);
+  const result = await pass.step((context) => diagnoseNode(context, node));
+  const findings = [...result.findings];
+  const serviceIds = await pass.step(({ tx }) =>
+    tx.find('task', { nodeId: node.id }).map(({ serviceId }) => serviceId),
+  );
+  for (const id of new Set(serviceIds)) {
+    findings.push(...(await pass.step((context) => findingsOnNode(context, id, node))));
+  }
+  return { ...result, findings };
+}
+
+function findingsOnNode(context: Context, serviceId: string, node: Node): Finding[] {
+  const service = context.tx.get('service', serviceId);
+  if (!service) return [];
+  const problems = slotsOf(context, service)
+    .flatMap((slot) => slotProblem(context, service, slot) ?? [])
+    .filter(({ task }) => task.nodeId === node.id);
+  return taskFindings(context, serviceRef(service), problems);
+}
+
+/** One walk over the store. It computes the load of each node at most once. */
+class Pass {
+  readonly #components: DiagnoseComponents;
+  readonly #slices: TimeSlices;
+  readonly #nodes = new Map<string, NodeInfo>();
+  #hasAllNodes = false;
+
+  constructor(components: DiagnoseComponents) {
+    this.#components = components;
+    this.#slices = new TimeSlices(components, 'findings: diagnose');
+  }
+
+  async step<T>(read: (context: Context) => T): Promise<T> {
+    if (this.#slices.isUsedUp) await this.#slices.next();
+    const { view, clock, raft } = this.#components;
+    return view((tx) => read({ tx, now: clock.now(), nodes: this.#nodes, raft }));
+  }
+
+  async loadNode(node: Node): Promise<void> {
+    this.#nodes.set(node.id, await this.step(({ tx }) => nodeInfoOf(tx, node)));
+  }
+
+  async loadAllNodes(): Promise<void> {
+    if (this.#hasAllNodes) return;
+    this.#hasAllNodes = true;
+    for (const node of await this.step(({ tx }) => [...tx.all('node')])) await this.loadNode(node);
+  }
+}

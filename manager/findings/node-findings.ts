@@ -1,0 +1,117 @@
+import { spacedBinarySize } from '../../common/docker/units.ts';
+import type { Diagnosis, Finding } from '../../common/findings.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
+import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
+import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { isConntrackFull } from '../dispatcher/node-condition.ts';
+import { mayBeRunning, stateOf } from '../orchestrator/facts.ts';
+import type { NodeInfo } from '../scheduler/node-info.ts';
+import type { Context } from './context.ts';
+import { listOf, nodeRef, plural, slotName, timestamp } from './describe.ts';
+import { unreachableManagerFinding } from './manager-findings.ts';
+
+/** The share of a node's CPUs or memory that is reserved when the node counts as full. */
+const FULL_RATIO = 0.95;
+
+/** The node's own problems, without those of its tasks. */
+export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omitted'> {
+  const tasks = context.tx
+    .find('task', { nodeId: node.id })
+    .filter((task) => task.serviceId !== '' && mayBeRunning(task));
+  const info = context.nodes.get(node.id);
+  const findings = [
+    stateFinding(node) ?? [],
+    unreachableManagerFinding(context, node) ?? [],
+    availabilityFinding(context, node, tasks) ?? [],
+    (info && fullFinding(info)) ?? [],
+  ].flat();
+  const state = NodeState[node.status?.state ?? NodeState.UNKNOWN];
+  const availability = Availability[node.spec?.availability ?? Availability.ACTIVE];
+  const running = tasks.filter((task) => stateOf(task) === TaskState.RUNNING).length;
+  // Only the node reports on its tasks, so their states are stale while it is away.
+  const load = node.status?.state === NodeState.READY ? `, ${plural(running, 'task')} running` : '';
+  const status = `${state}, ${availability}${load}`.toLowerCase();
+  return { object: nodeRef(node), status, findings };
+}
+
+function stateFinding(node: Node): Finding | undefined {
+  const { state, message = '', addr, since } = node.status ?? {};
+  const object = nodeRef(node);
+  if (state === NodeState.READY) {
+    if (!isConntrackFull(node)) return undefined;
+    return {
+      kind: 'conntrack-full',
+      severity: 'error',
+      object,
+      summary: 'the conntrack table is full, so new connections are dropped',
+      details: [],
+      advice: 'Raise the sysctl net.netfilter.nf_conntrack_max on the host.',
+    };
+  }
+  const base = { object, since: timestamp(since?.getTime()), details: [] };
+  const reason = message ? `: ${message}` : '';
+  const check = `Check that the host${addr ? ` ${addr}` : ''} is up and reaches a manager on 2377/tcp; "swarmctl info" there shows its error.`;
+  if (state !== NodeState.DOWN) {
+    const summary = `the node is not connected${reason}`;
+    return { ...base, kind: 'node-disconnected', severity: 'warning', summary, advice: check };
+  }
+  const demote = node.managerStatus ? 'demote it and ' : '';
+  return {
+    ...base,
+    kind: 'node-down',
+    severity: 'error',
+    summary: `the node is down${reason}`,
+    advice: `${check} If it is gone for good, ${demote}run "swarmctl node rm ${object.name}".`,
+  };
+}
+
+function availabilityFinding(
+  { tx }: Context,
+  node: Node,
+  tasks: readonly Task[],
+): Finding | undefined {
+  const availability = node.spec?.availability ?? Availability.ACTIVE;
+  if (availability === Availability.ACTIVE) return undefined;
+  const object = nodeRef(node);
+  const advice = `To use it again: "swarmctl node update --availability active ${object.name}".`;
+  const base = { severity: 'info', object, details: [], advice } as const;
+  if (availability === Availability.PAUSE) {
+    const summary = 'the node is paused: it keeps its tasks and gets no new ones';
+    return { ...base, kind: 'node-paused', summary };
+  }
+  if (tasks.length === 0 || node.status?.state === NodeState.DOWN) {
+    return { ...base, kind: 'node-drained', summary: 'the node is drained: it gets no tasks' };
+  }
+  return {
+    ...base,
+    kind: 'node-drained',
+    severity: 'warning',
+    summary: `the node is draining, and still has ${listOf(tasks, (task) => slotName(tx, task))}`,
+    advice: '"swarmctl why SERVICE" shows what their replacements wait for.',
+  };
+}
+
+function fullFinding(info: NodeInfo): Finding | undefined {
+  const { nanoCpus = 0, memoryBytes = 0 } = info.node.description?.resources ?? {};
+  const { reserved } = info;
+  const details: string[] = [];
+  if (nanoCpus > 0 && reserved.nanoCpus >= FULL_RATIO * nanoCpus) {
+    details.push(`${reserved.nanoCpus / 1e9} of ${nanoCpus / 1e9} CPUs are reserved`);
+  }
+  if (memoryBytes > 0 && reserved.memoryBytes >= FULL_RATIO * memoryBytes) {
+    const [used, total] = [reserved.memoryBytes, memoryBytes].map(spacedBinarySize);
+    details.push(`${used} of ${total} memory are reserved`);
+  }
+  const { max } = CLUSTER_LIMITS.nodeTasks;
+  if (info.taskCount - info.countOf('') >= max) details.push(`it has the limit of ${max} tasks`);
+  if (details.length === 0) return undefined;
+  return {
+    kind: 'node-full',
+    severity: 'warning',
+    object: nodeRef(info.node),
+    summary: 'the node is full',
+    details,
+    advice: "Lower the services' reservations, scale them down, or add a node.",
+  };
+}

@@ -1,0 +1,77 @@
+import type { Diagnosis, Finding } from '../../common/findings.ts';
+import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isGlobal, isJob, isRunnable, stateOf } from '../orchestrator/facts.ts';
+import { acceptsTasks } from '../orchestrator/global.ts';
+import { isFrozen } from '../store/footprint.ts';
+import type { ReadTx } from '../store/types.ts';
+import type { Context } from './context.ts';
+import { plural, serviceRef, timestamp } from './describe.ts';
+import { explainPending } from './placement.ts';
+import { slotProblem, slotsOf } from './slot-problems.ts';
+import { taskFindings } from './task-findings.ts';
+import { updateFinding } from './update-findings.ts';
+
+type Slots = readonly (readonly Task[])[];
+
+export function diagnoseService(context: Context, service: Service): Omit<Diagnosis, 'omitted'> {
+  const object = serviceRef(service);
+  const slots = slotsOf(context, service);
+  const problems = slots.flatMap((slot) => slotProblem(context, service, slot) ?? []);
+  const findings = [
+    updateFinding(context, service) ?? [],
+    missingTasksFinding(context, service, slots) ?? [],
+    taskFindings(context, object, problems),
+  ].flat();
+  return { object, status: statusOf(service, slots), findings };
+}
+
+/** Whether `diagnoseService` may read `Context.nodes`. */
+export function needsNodes(tx: ReadTx, service: Service): boolean {
+  const tasks = tx.find('task', { serviceId: service.id });
+  return isGlobal(service) || tasks.some((task) => stateOf(task) === TaskState.PENDING);
+}
+
+function statusOf(service: Service, slots: Slots): string {
+  const count = (state: TaskState) =>
+    slots.filter((slot) => slot.some((task) => isRunnable(task) && stateOf(task) === state)).length;
+  const running = count(TaskState.RUNNING);
+  const wanted = wantedTasks(service, slots);
+  if (!isJob(service)) return `${running}/${wanted} tasks running`;
+  return `${count(TaskState.COMPLETE)}/${wanted} tasks completed, ${running} running`;
+}
+
+function wantedTasks(service: Service, slots: Slots): number {
+  const mode = service.spec?.mode;
+  if (mode?.$case === 'replicated') return mode.replicated.replicas;
+  if (mode?.$case === 'replicatedJob') return mode.replicatedJob.totalCompletions;
+  return isJob(service) ? slots.length : slots.filter((slot) => slot.some(isRunnable)).length;
+}
+
+/** Tasks that the orchestrator does not create, so that no slot can report them. */
+function missingTasksFinding(
+  context: Context,
+  service: Service,
+  slots: Slots,
+): Finding | undefined {
+  const { tx, nodes } = context;
+  const { spec } = service;
+  const since = timestamp(service.meta?.updatedAt?.getTime());
+  const base = { severity: 'error', object: serviceRef(service), since } as const;
+  if (isGlobal(service)) {
+    if (slots.some((slot) => slot.some(isRunnable))) return undefined;
+    if ([...nodes.values()].some(({ node }) => acceptsTasks(service, node))) return undefined;
+    const task = { ...Task.fromPartial({ serviceId: service.id }), spec: spec?.task };
+    const summary = 'no node is eligible for this global service';
+    return { ...base, kind: 'no-eligible-node', summary, ...explainPending(context, [task]) };
+  }
+  const missing = wantedTasks(service, slots) - slots.length;
+  if (missing <= 0 || !spec || !isFrozen(tx, spec)) return undefined;
+  return {
+    ...base,
+    kind: 'over-limit',
+    summary: `${plural(missing, 'task')} cannot be created: the service is over a limit`,
+    details: [],
+    advice: '"swarmctl info" names the limit. Scale the service down, or reduce its spec.',
+  };
+}

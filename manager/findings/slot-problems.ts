@@ -1,0 +1,234 @@
+import { isOomKill } from '../../common/docker/task-errors.ts';
+import type { FindingKind, Severity } from '../../common/findings.ts';
+import { groupBy } from '../../common/group-by.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import {
+  byAge,
+  endedByItself,
+  isGlobal,
+  isJob,
+  isRunnable,
+  restartOf,
+  slotKey,
+  stateOf,
+  stateSince,
+} from '../orchestrator/facts.ts';
+import { acceptsTasks } from '../orchestrator/global.ts';
+import { isExhausted } from '../orchestrator/restart.ts';
+import type { Context } from './context.ts';
+import { createdAt, plural, serviceRef, stateName } from './describe.ts';
+import { failureCause, oomAdvice } from './failure-cause.ts';
+
+/** A task that has run for this long ends a crash loop. */
+const STABLE_MS = 10 * 60_000;
+/** The least that a task must run before its slot counts as recovering. */
+const RECOVERING_MS = 30_000;
+const SLOW_START_MS = 30_000;
+
+/** What is wrong with one slot. Slots with the same kind, severity and text share a finding. */
+export interface SlotProblem {
+  readonly kind: FindingKind;
+  readonly severity: Severity;
+  readonly task: Task;
+  /** Milliseconds since the epoch. */
+  readonly since: number;
+  /** Follows the names of the tasks, so it must suit one and several. */
+  readonly text: string;
+  readonly details: readonly string[];
+  readonly advice: string;
+}
+
+/** The tasks of each slot, oldest first, without those of removed slots and earlier job runs. */
+export function slotsOf({ tx }: Pick<Context, 'tx'>, service: Service): Task[][] {
+  const iteration = service.jobStatus?.jobIteration?.index;
+  const tasks = tx
+    .find('task', { serviceId: service.id })
+    .filter(({ desiredState }) => desiredState !== TaskState.REMOVE)
+    .filter((task) => iteration === undefined || task.jobIteration?.index === iteration);
+  const slots = [...groupBy(tasks, (task) => slotKey(service, task)).values()];
+  return slots.map((slot) => slot.sort(byAge));
+}
+
+export function slotProblem(
+  context: Context,
+  service: Service,
+  slot: readonly Task[],
+): SlotProblem | undefined {
+  const current = slot.findLast(isRunnable);
+  if (!current) return stoppedProblem(context, service, slot);
+  if (isJob(service) && stateOf(current) === TaskState.COMPLETE) return undefined;
+  const state = stateOf(current);
+  if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(current);
+  return (
+    silentNodeProblem(context, current) ??
+    failureProblem(context, service, slot, current) ??
+    (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current))
+  );
+}
+
+/** The failure of one task, whatever has become of its slot. */
+export function endedProblem(service: Service, task: Task): SlotProblem {
+  const cause = failureCause(task, serviceRef(service).name);
+  return { ...cause, severity: 'error', task, since: stateSince(task) };
+}
+
+function unplacedProblem(task: Task): SlotProblem {
+  const error = task.status?.err ?? '';
+  const base = { severity: 'error', task, since: createdAt(task), details: [] } as const;
+  if (stateOf(task) === TaskState.PENDING) {
+    // The details and the advice are computed once for all such tasks of a service.
+    return { ...base, kind: 'unschedulable', text: `cannot be scheduled: ${error}`, advice: '' };
+  }
+  return {
+    ...base,
+    kind: 'unallocated',
+    text: `cannot get a network address: ${error}`,
+    advice: 'Free addresses on the network, or use one with a larger subnet.',
+  };
+}
+
+function silentNodeProblem({ tx }: Context, task: Task): SlotProblem | undefined {
+  const status = tx.get('node', task.nodeId)?.status;
+  if (!status || status.state === NodeState.READY) return undefined;
+  return {
+    kind: 'task-state-unknown',
+    severity: 'warning',
+    task,
+    since: status.since?.getTime() ?? 0,
+    text: 'may not be running: the node is not connected',
+    details: [],
+    advice: 'Tasks are replaced once their node is marked down.',
+  };
+}
+
+function failureProblem(
+  { now }: Context,
+  service: Service,
+  slot: readonly Task[],
+  current: Task,
+): SlotProblem | undefined {
+  const failures = consecutiveFailures(slot, current);
+  const [first, last] = [failures[0], failures.at(-1)];
+  if (!first || !last) return undefined;
+  const isRunning = stateOf(current) === TaskState.RUNNING;
+  const uptime = isRunning ? now - stateSince(current) : 0;
+  if (uptime >= STABLE_MS) return undefined;
+  const problem = { ...endedProblem(service, last), since: stateSince(first) };
+  const isLoop = failures.length > 1;
+  // A crashing task also runs for a while, so a replacement must outlive its predecessor.
+  const isRecovering = isRunning && (!isLoop || uptime > Math.max(RECOVERING_MS, lifetime(last)));
+  if (isRecovering) {
+    const details = [...problem.details, 'The replacement is running.'];
+    return { ...problem, severity: 'warning', details };
+  }
+  if (!isLoop) return problem;
+  // The task history is pruned, so the store may not have the first failure.
+  const count = `${first === slot[0] ? 'at least ' : ''}${failures.length}`;
+  return {
+    ...problem,
+    kind: problem.kind === 'task-failed' ? 'crash-loop' : problem.kind,
+    details: [...problem.details, `${count} failures in a row, and restarts continue`],
+  };
+}
+
+/** The failures that led up to `current`, with its spec, oldest first. */
+function consecutiveFailures(slot: readonly Task[], current: Task): Task[] {
+  const failures: Task[] = [];
+  for (const task of slot.toReversed()) {
+    if (task === current && !endedByItself(task)) continue;
+    if (!endedByItself(task) || task.specVersion?.index !== current.specVersion?.index) break;
+    failures.unshift(task);
+    if (lifetime(task) >= STABLE_MS) break;
+  }
+  return failures;
+}
+
+function lifetime(task: Task): number {
+  return stateSince(task) - createdAt(task);
+}
+
+function startProblem({ now }: Context, task: Task): SlotProblem {
+  const since = createdAt(task);
+  const isSlow = now - since >= SLOW_START_MS;
+  const { text, advice } = startPhase(task);
+  const message = task.status?.message ?? '';
+  const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
+  return {
+    kind: isSlow ? 'slow-start' : 'starting',
+    severity: isSlow ? 'warning' : 'info',
+    task,
+    since,
+    text: `not running yet: ${text}`,
+    details: hasProgress ? [message] : [],
+    advice: isSlow ? advice : '',
+  };
+}
+
+function startPhase(task: Task): { text: string; advice: string } {
+  const state = stateOf(task);
+  if (state === TaskState.PREPARING) {
+    return {
+      text: 'pulling the image and creating the container',
+      advice: 'If this makes no progress, check that the node reaches the registry.',
+    };
+  }
+  if (state === TaskState.STARTING) {
+    const container = task.status?.container?.containerId.slice(0, 12);
+    return {
+      text: 'waiting for the health check to pass',
+      advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
+    };
+  }
+  if (task.desiredState === TaskState.READY) {
+    return { text: 'waiting for the previous task to stop, or for the restart delay', advice: '' };
+  }
+  return { text: stateName(task), advice: 'Check the nodes with "swarmctl why".' };
+}
+
+/** The OOM killer chose a child process, and the container kept running. */
+function survivedOom(service: Service, task: Task): SlotProblem | undefined {
+  const message = task.status?.message ?? '';
+  if (!isOomKill(message)) return undefined;
+  return {
+    kind: 'oom-killed',
+    severity: 'warning',
+    task,
+    since: stateSince(task),
+    text: 'lost a process to the OOM killer and kept running',
+    details: [message],
+    advice: oomAdvice(task, serviceRef(service).name),
+  };
+}
+
+/** A slot in which the restart policy allows no further task. */
+function stoppedProblem(
+  { tx }: Context,
+  service: Service,
+  slot: readonly Task[],
+): SlotProblem | undefined {
+  const task = slot.at(-1);
+  if (!task || !isExhausted(slot)) return undefined;
+  const state = stateOf(task);
+  if (isJob(service) && state === TaskState.COMPLETE) return undefined;
+  const node = tx.get('node', task.nodeId);
+  if (isGlobal(service) && !(node && acceptsTasks(service, node))) return undefined;
+  const problem = endedByItself(task)
+    ? endedProblem(service, task)
+    : { task, since: stateSince(task), text: 'stopped', details: [], advice: '' };
+  const { maxAttempts } = restartOf(task.spec?.restart);
+  const isCounted = maxAttempts > 0 && slot.filter(endedByItself).length > maxAttempts;
+  const policy = isCounted
+    ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
+    : 'the restart condition allows no restart';
+  const retry = `To run it again: "swarmctl service update --force ${serviceRef(service).name}".`;
+  const isIntended = state === TaskState.COMPLETE && !isCounted;
+  return {
+    ...problem,
+    kind: isJob(service) ? 'job-failed' : 'restarts-exhausted',
+    severity: 'error',
+    text: `${problem.text}; ${policy}`,
+    advice: `${problem.advice} ${retry}`.trim(),
+    ...(isIntended && { kind: 'task-stopped', severity: 'info', advice: retry }),
+  };
+}

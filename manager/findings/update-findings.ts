@@ -1,0 +1,88 @@
+import type { Finding } from '../../common/findings.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { byAge, endedByItself } from '../orchestrator/facts.ts';
+import type { Context } from './context.ts';
+import { evidenceOf, serviceRef, timestamp } from './describe.ts';
+import { failureCause } from './failure-cause.ts';
+
+/** The orchestrator records the task that halted an update only in the status message. */
+const CULPRIT = /termination of task (\w+)/;
+
+export function updateFinding(context: Context, service: Service): Finding | undefined {
+  const { updateStatus: status } = service;
+  if (!status) return undefined;
+  const object = serviceRef(service);
+  const base = { object, since: timestamp(status.startedAt?.getTime()), details: [], advice: '' };
+  switch (status.state) {
+    case UpdateState.UPDATING:
+      return { ...base, kind: 'updating', severity: 'info', summary: 'an update is in progress' };
+    case UpdateState.PAUSED:
+    case UpdateState.ROLLBACK_PAUSED: {
+      const isRollback = status.state === UpdateState.ROLLBACK_PAUSED;
+      const summary = `the ${isRollback ? 'rollback' : 'update'} is paused`;
+      const rollBack = isRollback ? '' : `, or run "swarmctl service rollback ${object.name}"`;
+      return {
+        ...base,
+        kind: 'update-paused',
+        severity: 'error',
+        summary,
+        details: [status.message],
+        advice: `Fix the cause and update the service again${rollBack}.`,
+        ...blame(context, service, summary),
+      };
+    }
+    case UpdateState.ROLLBACK_STARTED:
+    case UpdateState.ROLLBACK_COMPLETED: {
+      const isDone = status.state === UpdateState.ROLLBACK_COMPLETED;
+      const summary = `the last update ${isDone ? 'was' : 'is being'} rolled back`;
+      const finding = { ...base, kind: 'update-rolled-back', summary } as const;
+      const cause = blame(context, service, summary);
+      if (!cause) return { ...finding, severity: 'info' };
+      const advice = 'The service has its previous spec. Fix the cause and update it again.';
+      return { ...finding, ...cause, severity: 'warning', advice };
+    }
+    default:
+      return undefined;
+  }
+}
+
+function blame(
+  context: Context,
+  service: Service,
+  summary: string,
+): Pick<Finding, 'summary' | 'details' | 'task'> | undefined {
+  const culprit = culpritOf(context, service);
+  if (!culprit) return undefined;
+  const task = evidenceOf(context.tx, culprit);
+  const { text, details } = endedByItself(culprit)
+    ? failureCause(culprit, serviceRef(service).name)
+    : { text: 'did not start in time', details: task.error ? [task.error] : [] };
+  const where = task.node ? ` on ${task.node}` : '';
+  // What follows the semicolon says why there was no rollback.
+  const [, ...obstacles] = service.updateStatus?.message.split('; ') ?? [];
+  return {
+    summary: `${summary}: task ${task.id.slice(0, 12)} (${task.name}${where}) ${text}`,
+    details: [...details, ...obstacles],
+    task,
+  };
+}
+
+/**
+ * The task that the status message names. A completed rollback has replaced that message, and a
+ * crash loop pushes the task out of the history: then the first failure of the same spec stands in.
+ */
+function culpritOf({ tx }: Context, service: Service): Task | undefined {
+  const { message = '', state } = service.updateStatus ?? {};
+  const named = tx.get('task', CULPRIT.exec(message)?.[1] ?? '');
+  if (named) return named;
+  const isPaused = state === UpdateState.PAUSED || state === UpdateState.ROLLBACK_PAUSED;
+  const tasks = tx.find('task', { serviceId: service.id });
+  const current = service.specVersion?.index ?? 0;
+  const versionOf = (task: Task) => task.specVersion?.index ?? 0;
+  // A rollback restores the older version, so the abandoned spec is the newest one.
+  const newest = tasks.reduce((max, task) => Math.max(max, versionOf(task)), 0);
+  if (!isPaused && newest <= current) return undefined;
+  const version = isPaused ? current : newest;
+  return tasks.filter((task) => versionOf(task) === version && endedByItself(task)).sort(byAge)[0];
+}

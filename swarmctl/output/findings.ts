@@ -1,0 +1,55 @@
+import type { Diagnosis, Finding, ObjectRef } from '../../common/findings.ts';
+import { ago } from './human.ts';
+import { escapeLine } from './text-output.ts';
+import { wrapped } from './wrap.ts';
+
+export function diagnosisLines(
+  { object, status, findings, omitted }: Diagnosis,
+  now: number,
+): string[] {
+  const verdict = findings.length === 0 ? ' is healthy' : '';
+  const lines = [escapeLine(`${title(object)}${verdict}: ${status}`)];
+  for (const finding of findings) {
+    const isOwn = finding.object.type === object.type && finding.object.id === object.id;
+    lines.push('', ...findingLines(finding, now, { named: !isOwn }));
+  }
+  if (omitted > 0)
+    lines.push('', `${omitted} more findings: ask about a service or node to see them.`);
+  return lines;
+}
+
+/** Errors and logs come from containers, so no value may start a line of its own. */
+export function findingLines(
+  finding: Finding,
+  now: number,
+  { named }: { named: boolean },
+): string[] {
+  const { severity, object, summary, details, since, advice } = finding;
+  const subject = named && object.type !== 'swarm' ? `${title(object)}: ` : '';
+  const text = (value: string, lead: string) => wrapped(escapeLine(value), lead);
+  return [
+    ...text(`${subject}${summary}`, `${severity.toUpperCase()}: `),
+    ...details.flatMap((detail) => text(detail, '  - ')),
+    ...(since ? [`  Since: ${since.replace(/\.\d+/, '')} (${ago(since, now).toLowerCase()})`] : []),
+    ...logLines(finding).map(escapeLine),
+    ...(advice ? adviceLines(advice) : []),
+  ];
+}
+
+/** A quoted command stays on one line, so that it can be copied. */
+function adviceLines(advice: string): string[] {
+  // After escaping, the text has no NUL of its own.
+  const glued = escapeLine(advice).replace(/"[^"]*"/g, (command) => command.replaceAll(' ', '\0'));
+  return wrapped(glued, '  Next:  ').map((line) => line.replaceAll('\0', ' '));
+}
+
+function logLines({ task, logs, logsError }: Finding): string[] {
+  if (logsError) return [`  Logs:  not available: ${logsError}`];
+  if (!task || !logs || logs.length === 0) return [];
+  const lines = logs.map((line) => `    | ${line.replaceAll('\t', '  ')}`);
+  return [`  Logs:  task ${task.id.slice(0, 12)} (${task.name})`, ...lines];
+}
+
+function title({ type, name }: ObjectRef): string {
+  return type === 'swarm' ? 'swarm' : `${type} ${name}`;
+}

@@ -1,0 +1,65 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { type Diagnosis, OBJECT_TYPES, type ObjectType } from '../../../common/findings.ts';
+import { FINDING_LIMITS } from '../../../common/limits/findings.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { diagnose, type ManagerApi, type ReadTx, resolveTarget } from '../../../manager/index.ts';
+import type { RouteGroup } from '../components.ts';
+import { withLogs } from '../finding-logs.ts';
+import { requireManager } from '../guards.ts';
+import { badRequest } from '../http/errors.ts';
+import { Query } from '../http/query.ts';
+
+/** Longer than an election, and shorter than other reads wait for a leader. */
+const LEADER_TIMEOUT_MS = 5_000;
+
+export const findingRoutes: RouteGroup = (app, components) => {
+  const { node, clock, yieldTurn } = components;
+
+  // Not of Docker's API: what is wrong with one object or the whole swarm. Works without a quorum.
+  app.get('/findings', async (request): Promise<Diagnosis> => {
+    const manager = requireManager(node);
+    const query = new Query(request);
+    const [ref, type, lines] = [query.string('object'), readType(query), readLogLines(query)];
+    const raft = { hasLeader: await hasLeader(manager, clock), members: manager.members() };
+    const view = <T>(read: (tx: ReadTx) => T) => manager.readLocal(read);
+    const target = ref ? view((tx) => resolveTarget(tx, ref, type)) : undefined;
+    const diagnosis = await diagnose({ clock, yieldTurn, view, raft }, target);
+    // The leader relays logs.
+    if (lines === 0 || !raft.hasLeader) return diagnosis;
+    return {
+      ...diagnosis,
+      findings: await withLogs({ manager, clock }, diagnosis.findings, lines),
+    };
+  });
+};
+
+/** A linearizable read, after which the local store is current. */
+async function hasLeader(manager: ManagerApi, clock: Clock): Promise<boolean> {
+  const late = () => new SwarmError('SWM_NO_LEADER', 'no leader responded');
+  try {
+    return await within(clock, { ms: LEADER_TIMEOUT_MS, late }, (signal) =>
+      manager.read(() => true, signal),
+    );
+  } catch (error) {
+    if (isSwarmError(error, 'SWM_NO_LEADER')) return false;
+    throw error;
+  }
+}
+
+function readType(query: Query): ObjectType | undefined {
+  const text = query.string('type');
+  if (text === '') return undefined;
+  const type = OBJECT_TYPES.find((known) => known === text);
+  if (!type) throw badRequest(`invalid type "${text}": expected ${OBJECT_TYPES.join(', ')}`);
+  if (!query.string('object')) throw badRequest(`a type needs the name or ID of a ${type}`);
+  return type;
+}
+
+function readLogLines(query: Query): number {
+  const lines = query.integer('tail') ?? 0;
+  if (lines < 0) throw badRequest(`invalid value for tail: ${lines} is negative`);
+  checkLimit(FINDING_LIMITS.logLines, 'tail', lines);
+  return lines;
+}
