@@ -13,6 +13,19 @@ export const CLUSTER_LIMITS = {
   // One service
   replicas: { subject: 'replicas of a service', max: 100_000 },
   jobTasks: { subject: 'total or concurrent completions of a job', max: 100_000 },
+  cronLabelLength: { subject: 'value of a cron label', max: 512, unit: 'characters' },
+  cronHistory: { subject: 'finished runs that a cron job keeps', max: 100 },
+  cronTasks: {
+    subject: 'replicas of a cron job, multiplied by its history',
+    max: 2_000,
+    hint: 'Use fewer replicas or a shorter history.',
+  },
+  cronActiveRuns: { subject: 'overlapping runs of a cron job; further ones are skipped', max: 10 },
+  cronSkipRecords: { subject: 'records of skipped runs that a cron job keeps', max: 20 },
+  cronCountedSkips: {
+    subject: 'runs that are counted exactly in one outage or suspension',
+    max: 50,
+  },
   serviceSpecBytes: {
     subject: 'size of a service spec',
     max: 256 * KIB,
