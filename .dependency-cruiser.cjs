@@ -15,7 +15,7 @@ const MAY_USE = {
 // Pure code: it opens no file, socket or process.
 const DECIDES = [
   'common/net/(cidr|dual-stack|ipv4)\\.ts$',
-  'manager/(allocator|findings|orchestrator|raft|scheduler|store)/',
+  'manager/(allocator|cron|findings|orchestrator|raft|scheduler|store)/',
   'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|token-bucket|tombstone-gc)\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
   'netdriver/resolver/(answer|name-table|messages)\\.ts$',

@@ -1,3 +1,4 @@
+import { hasSchedule } from '../../common/cron/labels.ts';
 import { devicesIn } from '../../common/docker/devices.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
@@ -28,6 +29,9 @@ export const FEATURES: readonly Feature[] = [
   feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
   ...logFeatures('a log driver other than json-file', isNewLogDriver),
   ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
+  feature(2, 'managers', 'service', 'a cron job', ({ spec }) =>
+    hasSchedule(spec?.annotations?.labels),
+  ),
   feature(2, 'nodes', 'service', 'a service with devices', hasDevices),
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
   feature(2, 'managers', 'move', 'a volume move', () => true),

@@ -1,6 +1,7 @@
 import type { OperationApi, OperationName } from '../types.ts';
 import { releaseVolume } from './claims.ts';
 import type { ControlContext } from './control-context.ts';
+import { runJob } from './jobs.ts';
 import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
 import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
 
@@ -13,6 +14,7 @@ type Handlers = {
 
 /** The leader's handler of each `Control` RPC that is called with its request message. */
 const HANDLERS: Handlers = {
+  runJob,
   releaseVolume,
   moveVolume,
   cancelVolumeMove,

@@ -19,6 +19,7 @@ import {
   writeObject,
   writeOnce,
 } from './control-context.ts';
+import { nextIteration, withCronStatus } from './jobs.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './service-limits.ts';
 import { withSettledPorts } from './settled-ports.ts';
 import { attachmentsOf, attachmentViolations } from './validate-attachments.ts';
@@ -42,10 +43,16 @@ export async function createService(context: ControlContext, sent: ServiceSpec):
         ? { jobIteration: { index: 0 }, lastExecution: now(context) }
         : undefined,
     });
-    const wanted = { ...service, spec: resolveReferences(tx, spec) };
+    const resolved = resolveReferences(tx, spec);
+    const wanted = withCronStatus(
+      tx,
+      undefined,
+      { ...service, spec: resolved },
+      context.clock.now(),
+    );
     // The name first: its conflict is what a user who repeats a command should hear of.
     tx.create('service', wanted);
-    refuseNew(violationsInStore(tx, service.id, wanted.spec));
+    refuseNew(violationsInStore(tx, service.id, resolved));
     const allocated = allocateService(tx, withVolumeDefaults(tx, wanted));
     tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
     return allocated;
@@ -68,7 +75,8 @@ export async function updateService(
     const wanted = rollback
       ? rolledBack(context, tx, service)
       : respecified(context, service, checkedUpdate(tx, service, spec));
-    return fitted(allocateService(tx, withVolumeDefaults(tx, wanted, service)));
+    const scheduled = withCronStatus(tx, service, wanted, context.clock.now());
+    return fitted(allocateService(tx, withVolumeDefaults(tx, scheduled, service)));
   });
 }
 
@@ -119,7 +127,7 @@ function respecified(context: ControlContext, service: Service, spec: ServiceSpe
     previousSpec: service.spec,
     previousSpecVersion: service.specVersion,
     updateStatus: undefined,
-    jobStatus: isJob(spec) ? nextIteration(context, service) : undefined,
+    jobStatus: isJob(spec) ? nextIteration(service, context.clock.now()) : undefined,
   };
 }
 
@@ -172,12 +180,6 @@ function refuseFixedChanges(current: ServiceSpec | undefined, wanted: ServiceSpe
   if (moved === 0 && before.length > 0 && !isDeepStrictEqual(before, wanted.networks)) {
     throw refuse('networks must be migrated to TaskSpec before being changed');
   }
-}
-
-// Every update of a job runs it again.
-function nextIteration(context: ControlContext, service: Service) {
-  const index = (service.jobStatus?.jobIteration?.index ?? 0) + 1;
-  return { jobIteration: { index }, lastExecution: now(context) };
 }
 
 /** The spec with networks named by their ids. Throws when something that it refers to is not there. */

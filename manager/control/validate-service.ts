@@ -11,6 +11,7 @@ import {
   type UpdateConfig,
 } from '../../proto/gen/swarm/types.ts';
 import { specOverLimits } from './service-limits.ts';
+import { validateCron } from './validate-cron.ts';
 import { negative } from './validate-duration.ts';
 import { invalid, validateDnsName } from './validate-names.ts';
 import { taskViolations } from './validate-task.ts';
@@ -43,6 +44,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
     yield violation(invalid('Jobs may not have an update config'));
   }
   yield* volumePolicyViolations(spec);
+  yield* attempt(() => validateCron(spec));
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
 }

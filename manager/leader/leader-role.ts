@@ -10,6 +10,7 @@ import {
   RootRotator,
 } from '../ca/index.ts';
 import type { Consensus } from '../consensus/index.ts';
+import { CronScheduler } from '../cron/cron-scheduler.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
 import { LogBroker } from '../logbroker/log-broker.ts';
@@ -78,6 +79,7 @@ export class LeaderRole implements Startable {
       ['limit-log', new LimitLog(named('limits'))],
       ['claim-keeper', new ClaimKeeper(named('volumes'))],
       ['orchestrator', new Orchestrator(named('orchestrator'))],
+      ['cron', new CronScheduler(named('cron'))],
       ['constraint-enforcer', new ConstraintEnforcer(named('constraints'))],
       ['task-reaper', new TaskReaper(named('reaper'))],
       ['scheduler', new Scheduler(named('scheduler'))],

@@ -54,7 +54,7 @@ export function* runGlobalJob(plan: Plan, starts: StartTimes): Steps {
 /** Every update of a job is a new run: the tasks of the one before count for nothing. */
 function* removeOtherIterations(plan: Plan): Steps {
   const iteration = plan.service.jobStatus?.jobIteration?.index ?? 0;
-  const isCurrent = (task: Task) => (task.jobIteration?.index ?? 0) === iteration;
+  const isCurrent = (task: Task) => iterationOf(task) === iteration;
   for (const [key, tasks] of plan.slots) {
     for (const task of tasks) if (!isCurrent(task)) plan.desire(task, TaskState.REMOVE);
     plan.slots.set(key, tasks.filter(isCurrent));
@@ -62,7 +62,11 @@ function* removeOtherIterations(plan: Plan): Steps {
   }
 }
 
-function isComplete(tasks: readonly Task[]): boolean {
+export function iterationOf(task: Task): number {
+  return task.jobIteration?.index ?? 0;
+}
+
+export function isComplete(tasks: readonly Task[]): boolean {
   return tasks.some((task) => stateOf(task) === TaskState.COMPLETE);
 }
 

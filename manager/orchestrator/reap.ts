@@ -24,6 +24,8 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
   const isLost = (task: Task) => !service || (isGlobal(service) && !node(task.nodeId));
   const isOver = (task: Task) => isRemoved(task) || (isLost(task) && hasEnded(task));
   const removed = tasks.filter(isOver);
+  // A cron job has its own history: the orchestrator removes the tasks of runs that leave it.
+  if (service?.cronStatus) return removed;
   const wanted = cluster?.spec?.orchestration?.taskHistoryRetentionLimit ?? DEFAULT_HISTORY_LIMIT;
   const limit = isStoreFull ? 0 : wanted;
   if (limit < 0) return removed;

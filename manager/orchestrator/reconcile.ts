@@ -2,6 +2,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { modeOf } from './facts.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
 import { holdTasks } from './hold.ts';
+import { reconcileRuns } from './job-runs.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
 import { type MonotonicTimes, Plan, type ServiceView, type Steps } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
@@ -24,6 +25,11 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
   const plan = new Plan(view, memory.monotonicTimes);
   yield* plan.load();
   yield* holdTasks(plan, memory.starts);
+  if (view.service.cronStatus) {
+    yield* reconcileRuns(plan, memory.starts);
+    yield* forget(plan, memory);
+    return plan;
+  }
   switch (modeOf(view.service)) {
     case 'replicated':
       yield* restartTasks(plan, memory.starts);

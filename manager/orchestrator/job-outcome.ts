@@ -1,0 +1,64 @@
+import { groupBy } from '../../common/group-by.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { nodeName } from '../store/node-name.ts';
+import type { ReadTx } from '../store/types.ts';
+import { byAge, isRunnable, slotKey } from './facts.ts';
+import { acceptsTasks } from './global.ts';
+import { isComplete, iterationOf } from './jobs.ts';
+import { isExhausted } from './restart.ts';
+
+export interface JobOutcome {
+  /** `failed` once the job cannot succeed and none of its tasks is left to run. */
+  readonly state: 'running' | 'succeeded' | 'failed';
+  readonly completed: number;
+  readonly wanted: number;
+  /** Why it failed; otherwise ''. */
+  readonly error: string;
+  readonly failedTask?: Task;
+}
+
+/** How one run of a job stands, by default the latest. */
+export function jobOutcome(
+  tx: ReadTx,
+  service: Service,
+  iteration = service.jobStatus?.jobIteration?.index ?? 0,
+): JobOutcome {
+  const tasks = tx
+    .find('task', { serviceId: service.id })
+    .filter((task) => iterationOf(task) === iteration)
+    .sort(byAge);
+  const slots = groupBy(tasks, (task) => slotKey(service, task));
+  const incomplete = [...slots].filter(([, slot]) => !isComplete(slot));
+  const completed = slots.size - incomplete.length;
+  const mode = service.spec?.mode;
+  let wanted: number;
+  let failed: typeof incomplete;
+  /** The orchestrator has more slots to start. */
+  let hasMore: boolean;
+  if (mode?.$case === 'replicatedJob') {
+    const { totalCompletions, maxConcurrent } = mode.replicatedJob;
+    wanted = totalCompletions;
+    if (completed >= wanted) return { state: 'succeeded', completed, wanted, error: '' };
+    failed = incomplete.filter(([, slot]) => isExhausted(slot));
+    hasMore = failed.length < Math.min(maxConcurrent, wanted - completed);
+  } else {
+    const nodes = [...tx.all('node')].filter((node) => acceptsTasks(service, node));
+    const eligible = new Set(nodes.map(({ id }) => id));
+    wanted = new Set([...eligible, ...slots.keys()]).size;
+    if (completed === wanted && wanted > 0) {
+      return { state: 'succeeded', completed, wanted, error: '' };
+    }
+    failed = incomplete.filter(([nodeId, slot]) => isExhausted(slot) || !eligible.has(nodeId));
+    hasMore = completed + failed.length < wanted;
+  }
+  const failedTask = failed.at(-1)?.[1].at(-1);
+  if (!failedTask || hasMore || incomplete.some(([, slot]) => slot.some(isRunnable))) {
+    return { state: 'running', completed, wanted, error: '' };
+  }
+  return { state: 'failed', completed, wanted, error: errorOf(tx, failedTask), failedTask };
+}
+
+function errorOf(tx: ReadTx, { status, nodeId }: Task): string {
+  const error = status?.err || 'the task was interrupted: its node became unavailable';
+  return nodeId ? `${error} (on ${nodeName(tx, nodeId)})` : error;
+}

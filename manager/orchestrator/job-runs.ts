@@ -1,0 +1,71 @@
+import { CRON_LABELS } from '../../common/cron/labels.ts';
+import { groupBy } from '../../common/group-by.ts';
+import { JobRun_State as RunState, type Task } from '../../proto/gen/swarm/objects.ts';
+import { RestartPolicy_RestartCondition, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isGlobal, slotKey, stateOf } from './facts.ts';
+import { iterationOf, runGlobalJob, runReplicatedJob } from './jobs.ts';
+import type { Plan, Steps } from './plan.ts';
+import { mustWait, type StartTimes, startTasks } from './start-times.ts';
+
+const DEFAULT_RETRIES = 2;
+
+/** Cached, so that the tasks of a job share one task spec. */
+const runSpecs = new WeakMap<ServiceSpec, ServiceSpec>();
+
+/** The spec of a cron job's runs. Retries are never unlimited: a failing run would block all later ones. */
+export function runSpecOf(spec: ServiceSpec): ServiceSpec {
+  const { task } = spec;
+  if (!task || task.restart?.maxAttempts) return spec;
+  const condition = RestartPolicy_RestartCondition.ON_FAILURE;
+  const restart = { condition, ...task.restart, maxAttempts: DEFAULT_RETRIES };
+  const limited = runSpecs.get(spec) ?? { ...spec, task: { ...task, restart } };
+  runSpecs.set(spec, limited);
+  return limited;
+}
+
+/**
+ * Gives each active run of a cron job its tasks, stops those of runs that were ended, and removes those
+ * of runs that left the history. `manager/cron` starts and ends the runs.
+ */
+export function* reconcileRuns(plan: Plan, starts: StartTimes): Steps {
+  const { service } = plan;
+  const runs = (service.cronStatus?.runs ?? []).filter(({ state }) => state !== RunState.SKIPPED);
+  const states = new Map(runs.map(({ number, state }) => [number, state]));
+  const tasks = [...plan.slots.values()].flat();
+  let isStopping = false;
+  for (const task of tasks) {
+    yield;
+    const state = states.get(iterationOf(task));
+    if (state === RunState.RUNNING) continue;
+    if (state === undefined) plan.desire(task, TaskState.REMOVE);
+    else if (stateOf(task) !== TaskState.COMPLETE) plan.desire(task, TaskState.SHUTDOWN);
+    isStopping ||= mustWait(plan, task);
+  }
+  const mayOverlap = service.spec?.annotations?.labels[CRON_LABELS.overlap] === 'allow';
+  const byRun = groupBy(tasks, iterationOf);
+  const planned: [string, Task[]][] = [];
+  for (const { number, state } of runs) {
+    const own = byRun.get(number) ?? [];
+    if (state !== RunState.RUNNING) continue;
+    if (own.length === 0 && isStopping && !mayOverlap) continue;
+    focusOn(plan, number, own);
+    yield* (isGlobal(service) ? runGlobalJob : runReplicatedJob)(plan, starts);
+    yield* startTasks(plan, starts);
+    for (const [key, slot] of plan.slots) planned.push([`${number}/${key}`, slot]);
+  }
+  // The caller forgets the start times of tasks that are in no slot.
+  for (const [key, slot] of planned) plan.slots.set(key, slot);
+  plan.service = service;
+}
+
+/** Makes the plan that of a plain job whose only tasks are those of one run. */
+function focusOn(plan: Plan, number: number, tasks: readonly Task[]): void {
+  const { service } = plan.view;
+  const spec = service.spec && runSpecOf(service.spec);
+  plan.service = { ...service, spec, jobStatus: { jobIteration: { index: number } } };
+  plan.slots.clear();
+  for (const [key, slot] of groupBy(tasks, (task) => slotKey(service, task))) {
+    plan.slots.set(key, slot);
+  }
+}
