@@ -16,21 +16,22 @@ export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
   const wanted = tasks.filter((task) => task.desiredState <= TaskState.COMPLETE);
   return {
     RunningTasks: wanted.filter(isIn(TaskState.RUNNING)).length,
-    DesiredTasks: desired(service, wanted),
+    DesiredTasks: desired(service, tasks, wanted),
     CompletedTasks: iteration === undefined ? 0 : tasks.filter(isIn(TaskState.COMPLETE)).length,
   };
 }
 
 /**
  * Global services are as large as the nodes they suit, which their tasks tell. Of a global job only
- * what is not complete yet is still desired: clients add the two.
+ * the nodes where it is not complete are desired, failed ones included: clients add the two.
  */
-function desired({ spec }: Service, wanted: readonly Task[]): number {
+function desired({ spec }: Service, tasks: readonly Task[], wanted: readonly Task[]): number {
   const mode = spec?.mode;
   if (mode?.$case === 'replicated') return mode.replicated.replicas;
   if (mode?.$case === 'replicatedJob') return mode.replicatedJob.maxConcurrent;
   if (mode?.$case !== 'globalJob') return wanted.length;
-  return wanted.length - wanted.filter(isIn(TaskState.COMPLETE)).length;
+  const nodes = (some: readonly Task[]) => new Set(some.map(({ nodeId }) => nodeId)).size;
+  return nodes(tasks) - nodes(tasks.filter(isIn(TaskState.COMPLETE)));
 }
 
 function isIn(state: TaskState): (task: Task) => boolean {

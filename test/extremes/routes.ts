@@ -32,7 +32,7 @@ export const OTHER_ROUTES = {
     ...['attach', 'kill', 'pause', 'resize', 'restart', 'start', 'stop', 'unpause', 'wait'].map(
       (action) => `/containers/:name/${action}`,
     ),
-    ...['/exec/:id/resize', '/exec/:id/start', '/networks/:id/disconnect'],
+    ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
   ],

@@ -1,4 +1,5 @@
 import type * as Api from '../../../common/docker/api-types.ts';
+import { runSpecOf } from '../../../manager/index.ts';
 import type { Endpoint, Service } from '../../../proto/gen/swarm/objects.ts';
 import {
   type JobStatus,
@@ -28,7 +29,9 @@ export interface ServiceToApiInit {
 
 export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api.ServiceObject {
   const specToApi = (spec: NonNullable<Service['spec']>) =>
-    serviceSpecToApi(init.insertDefaults ? withDefaults(spec) : spec);
+    serviceSpecToApi(
+      init.insertDefaults ? withDefaults(service.cronStatus ? runSpecOf(spec) : spec) : spec,
+    );
   return {
     ID: service.id,
     ...metaToApi(service.meta),

@@ -123,6 +123,7 @@ test('services: of jobs, the tasks of this run count', async () => {
       addTask(bench, id, {
         id: `${name}${number}`,
         slot: number,
+        nodeId: `node${number}`,
         desiredState: TaskState.COMPLETE,
         status: state(status),
         jobIteration: { index },

@@ -1,0 +1,60 @@
+import type { JobObject, JobRunObject } from '../../../common/docker/api-jobs.ts';
+import { cronSettingsOf, jobOutcome, nextRunOf, type ReadTx } from '../../../manager/index.ts';
+import {
+  type JobRun,
+  type Service,
+  JobRun_State as State,
+} from '../../../proto/gen/swarm/objects.ts';
+import { rfc3339 } from '../http/time.ts';
+import { nonZero, optional } from './common.ts';
+
+const STATES: Readonly<Record<State, JobRunObject['State']>> = {
+  [State.UNRECOGNIZED]: 'failed',
+  [State.RUNNING]: 'running',
+  [State.SUCCEEDED]: 'succeeded',
+  [State.FAILED]: 'failed',
+  [State.TIMED_OUT]: 'timed out',
+  [State.REPLACED]: 'replaced',
+  [State.SKIPPED]: 'skipped',
+};
+
+export function jobToApi(tx: ReadTx, service: Service): JobObject {
+  const names = { ID: service.id, Name: service.spec?.annotations?.name ?? '' };
+  const settings = cronSettingsOf(service);
+  if (!settings) return { ...names, Runs: [latestRun(tx, service)] };
+  const next = nextRunOf(service, settings);
+  return {
+    ...names,
+    Cron: {
+      Schedule: settings.schedule.expression,
+      Timezone: settings.schedule.timezone,
+      Suspended: settings.isSuspended,
+      ...time('NextRun', next < Infinity ? new Date(next) : undefined),
+    },
+    Runs: (service.cronStatus?.runs ?? []).map(runToApi).reverse(),
+  };
+}
+
+function latestRun(tx: ReadTx, service: Service): JobRunObject {
+  const { state, error } = jobOutcome(tx, service);
+  const { jobIteration, lastExecution } = service.jobStatus ?? {};
+  const number = jobIteration?.index ?? 0;
+  return { Number: number, State: state, Message: error, ...time('StartedAt', lastExecution) };
+}
+
+function runToApi(run: JobRun): JobRunObject {
+  const { skippedUntil, skippedCount: Count, isCountPartial: Partial } = run;
+  return {
+    ...nonZero('Number', run.number),
+    State: STATES[run.state],
+    Message: run.message,
+    ...time('ScheduledAt', run.scheduledAt),
+    ...time('StartedAt', run.startedAt),
+    ...time('EndedAt', run.endedAt),
+    ...optional('Skipped', skippedUntil && { Until: rfc3339(skippedUntil), Count, Partial }),
+  };
+}
+
+function time<K extends string>(key: K, date: Date | undefined) {
+  return optional(key, date && rfc3339(date));
+}
