@@ -67,6 +67,7 @@ const PROGRAM: Table = {
       stats: () => import('./commands/service/stats.ts'),
     },
   },
+  job: () => import('./commands/job.ts'),
   container: {
     description: 'Manage containers on this node',
     commands: {

@@ -10,6 +10,7 @@ import {
   parseInteger,
 } from '../options/parse.ts';
 import { type PortConfig, parsePublish } from '../options/publish.ts';
+import { addCronFlags, type CronFlags } from './cron-flags.ts';
 
 const oneOf = (flags: string, text: string, choices: readonly string[]) =>
   new Option(flags, text).choices(choices);
@@ -18,7 +19,7 @@ const ACTIONS = ['pause', 'continue', 'rollback'];
 const ORDERS = ['stop-first', 'start-first'];
 
 /** Options that `service create` and `service update` share: one value each. */
-export interface CommonFlags extends HealthFlags {
+export interface CommonFlags extends HealthFlags, CronFlags {
   containerLabel?: string[];
   detach?: boolean;
   quiet?: boolean;
@@ -64,7 +65,7 @@ export interface CommonFlags extends HealthFlags {
 }
 
 export function addCommonFlags(command: Command): Command {
-  return addHealthFlags(command)
+  return addCronFlags(addHealthFlags(command))
     .option('-d, --detach', 'return without waiting for the service to converge')
     .option('-q, --quiet', 'do not print progress')
     .addOption(
@@ -108,7 +109,7 @@ export function addCommonFlags(command: Command): Command {
     )
     .option(
       '--restart-max-attempts <n>',
-      'maximum number of restart attempts; 0 (the default) for no limit',
+      'maximum number of restart attempts; 0 (the default) for no limit, or 2 per run of a cron job',
       parseCount,
     )
     .option(

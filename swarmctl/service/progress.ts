@@ -1,9 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { hasSchedule } from '../../common/cron/labels.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
+import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
+import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
 
 const POLL_MS = 200;
@@ -20,7 +23,7 @@ interface Count {
 
 /**
  * Follows a service until it has what its spec asks for and kept it for the monitoring time.
- * Throws when its update is paused.
+ * Throws when its update is paused, or when it is a job that has failed for good.
  */
 export async function waitUntilConverged(
   context: Context,
@@ -33,13 +36,16 @@ export async function waitUntilConverged(
   for (;;) {
     const began = performance.now();
     const service = await context.api.get<ServiceObject>(`/services/${serviceId}`);
+    if (isJob(service) && hasSchedule(service.Spec.Labels)) {
+      return screen.show([`next run: ${nextRunText(await fetchJob(context, serviceId))}`]);
+    }
     const tasks = await upToDateTasks(context, serviceId);
     const nodes = await context.api.get<NodeObject[]>('/nodes');
     const listedMs = performance.now() - began;
     throwIfPaused(service);
     const preparing = arrivals.next(service, tasks, nodes);
     if (isJob(service)) {
-      const { line, done } = jobProgress(service, tasks);
+      const { line, done } = await jobProgress(context, service, tasks);
       screen.show([line, ...preparing, ...(done ? ['job complete'] : [])]);
       if (done) return;
     } else {
@@ -116,17 +122,4 @@ function overallLine(
 
 function isJob({ Spec }: ServiceObject): boolean {
   return Boolean(Spec.Mode?.ReplicatedJob ?? Spec.Mode?.GlobalJob);
-}
-
-function jobProgress(
-  service: ServiceObject,
-  tasks: readonly TaskObject[],
-): { readonly line: string; readonly done: boolean } {
-  const current = tasks.filter(
-    (task) => task.JobIteration?.Index === service.JobStatus?.JobIteration.Index,
-  );
-  const done = current.filter((task) => task.Status.State === 'complete').length;
-  const wanted = service.Spec.Mode?.ReplicatedJob?.TotalCompletions ?? current.length;
-  const line = `job progress: ${done} out of ${wanted} complete`;
-  return { line, done: wanted > 0 && done >= wanted };
 }

@@ -9,6 +9,7 @@ import { CliError } from '../cli-error.ts';
 import { definedOnly } from '../options/defined.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
+import { cronLabelsOf } from './cron-flags.ts';
 import { type CommonFlags, splitCommand } from './flags.ts';
 
 function orUndefined<T extends object>(value: T): T | undefined {
@@ -24,6 +25,7 @@ export function applyCommonFlags(spec: ServiceSpec, flags: CommonFlags): Service
     ...spec,
     TaskTemplate: taskTemplate(spec.TaskTemplate, flags),
     ...definedOnly({
+      Labels: orUndefined({ ...spec.Labels, ...cronLabelsOf(flags) }),
       Mode: scaledMode(spec.Mode, flags),
       UpdateConfig: update,
       RollbackConfig: rollback,

@@ -1,5 +1,7 @@
 import { type Command, Option } from 'commander';
+import { hasSchedule } from '../../../common/cron/labels.ts';
 import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
+import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
@@ -60,7 +62,7 @@ interface CreateFlags extends CommonFlags {
   ulimit: { Name: string; Soft: number; Hard: number }[];
 }
 
-const MODES = ['replicated', 'global', 'replicated-job', 'global-job'];
+const MODES = ['replicated', 'global', 'replicated-job', 'global-job', 'cron'];
 
 export function register(service: Command, context: Context): void {
   const command = service
@@ -160,6 +162,9 @@ async function create(
   args: readonly string[],
   flags: CreateFlags,
 ) {
+  if (flags.mode === 'cron' && flags.schedule === undefined && !hasSchedule(toMap(flags.label))) {
+    throw new CliError('--mode cron requires --schedule, e.g. --schedule "30 2 * * *"');
+  }
   const bare = await bareSpec(context, image, args, flags);
   const spec = await pinImage(context, applyCommonFlags(bare, flags), flags.resolveImage !== false);
   const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>('/services/create', {
@@ -219,7 +224,7 @@ async function bareSpec(
 function modeOf(mode: string): ServiceMode {
   if (mode === 'global') return { Global: {} };
   if (mode === 'global-job') return { GlobalJob: {} };
-  if (mode === 'replicated-job')
+  if (mode === 'replicated-job' || mode === 'cron')
     return { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } };
   return { Replicated: { Replicas: 1 } };
 }

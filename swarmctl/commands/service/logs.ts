@@ -7,7 +7,7 @@ import type { Context } from '../../context.ts';
 import { formatLine, type LineFlags, parseLine, TaskPrefixes } from '../../logs/log-lines.ts';
 import { toTimestamp } from '../../options/parse.ts';
 
-interface LogsFlags extends LineFlags {
+export interface LogsFlags extends LineFlags {
   follow?: boolean;
   raw?: boolean;
   since?: string;
@@ -42,7 +42,7 @@ interface Source {
   readonly highestSlot: number;
 }
 
-async function logs(context: Context, name: string, flags: LogsFlags): Promise<void> {
+export async function logs(context: Context, name: string, flags: LogsFlags): Promise<void> {
   const source = await findSource(context, name);
   if (source.tty && !flags.raw) throw new CliError('tty service logs only supported with --raw');
   const answer = await context.api.stream('GET', source.path, {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { hasSchedule } from '../../../common/cron/labels.ts';
 import type { EndpointPort, ServiceObject } from '../../../common/docker/api-types.ts';
 import { consecutiveRanges } from '../../../common/ranges.ts';
 import { CliError } from '../../cli-error.ts';
@@ -163,7 +164,8 @@ function parseScale(pair: string): [string, number] {
   throw new CliError(`invalid scale specifier '${pair}': use SERVICE=REPLICAS, e.g. web=3`);
 }
 
-function modeOf({ Spec: { Mode } }: ServiceObject): string {
+function modeOf({ Spec: { Mode, Labels } }: ServiceObject): string {
+  if (hasSchedule(Labels)) return Mode?.GlobalJob ? 'global cron' : 'cron';
   if (Mode?.Global) return 'global';
   if (Mode?.ReplicatedJob) return 'replicated job';
   return Mode?.GlobalJob ? 'global job' : 'replicated';
@@ -172,6 +174,11 @@ function modeOf({ Spec: { Mode } }: ServiceObject): string {
 function replicasOf({ Spec, ServiceStatus: status }: ServiceObject): string {
   const counts = `${status?.RunningTasks ?? 0}/${status?.DesiredTasks ?? 0}`;
   const most = Spec.TaskTemplate.Placement?.MaxReplicas;
+  if (hasSchedule(Spec.Labels)) return `${status?.RunningTasks ?? 0} running`;
+  if (Spec.Mode?.GlobalJob) {
+    const completed = status?.CompletedTasks ?? 0;
+    return `${counts} (${completed}/${completed + (status?.DesiredTasks ?? 0)} completed)`;
+  }
   if (Spec.Mode?.ReplicatedJob) {
     const total = Spec.Mode.ReplicatedJob.TotalCompletions ?? 0;
     return `${counts} (${status?.CompletedTasks ?? 0}/${total} completed)`;

@@ -1,0 +1,42 @@
+import type { JobObject } from '../../common/docker/api-jobs.ts';
+import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import { CliError } from '../cli-error.ts';
+import { ApiError } from '../client.ts';
+import type { Context } from '../context.ts';
+
+export function fetchJob(context: Context, name: string): Promise<JobObject> {
+  return context.api.get<JobObject>(`/jobs/${encodeURIComponent(name)}`);
+}
+
+/** The progress of a job's latest run. Throws if that run has failed for good. */
+export async function jobProgress(
+  context: Context,
+  service: ServiceObject,
+  tasks: readonly TaskObject[],
+): Promise<{ readonly line: string; readonly done: boolean }> {
+  const current = tasks.filter(
+    (task) => task.JobIteration?.Index === service.JobStatus?.JobIteration.Index,
+  );
+  const done = current.filter((task) => task.Status.State === 'complete').length;
+  // A global job has several tasks on a node where it was retried.
+  const nodes = new Set(current.map(({ NodeID }) => NodeID));
+  const total = service.Spec.Mode?.ReplicatedJob?.TotalCompletions;
+  const wanted = total ?? nodes.size;
+  const line = `job progress: ${done} out of ${wanted} complete`;
+  if (done >= wanted && (wanted > 0 || total === 0)) return { line, done: true };
+  if (current.some(({ DesiredState }) => DesiredState === 'shutdown')) {
+    await throwIfFailed(context, service.ID);
+  }
+  const error = current.findLast(({ Status }) => Status.Err)?.Status.Err;
+  return { line: error ? `${line} (${error})` : line, done: false };
+}
+
+async function throwIfFailed(context: Context, serviceId: string): Promise<void> {
+  const job = await fetchJob(context, serviceId).catch((error) => {
+    // Docker and earlier releases lack the route.
+    if (error instanceof ApiError && error.status === 404) return undefined;
+    throw error;
+  });
+  const [run] = job?.Runs ?? [];
+  if (run?.State === 'failed') throw new CliError(`job ${job?.Name} failed: ${run.Message}`);
+}
