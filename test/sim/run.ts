@@ -1,5 +1,6 @@
 import { randomInt } from '../../common/random.ts';
 import { missingFrom } from './checks/convergence.ts';
+import { CronClients } from './cluster/cron-clients.ts';
 import { type FaultChoice, Faults } from './cluster/faults.ts';
 import { RegisterClients } from './cluster/register-clients.ts';
 import { ServiceClients } from './cluster/service-clients.ts';
@@ -53,7 +54,8 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
   });
   const users = new ServiceClients({ world, cluster });
   const faults = new Faults({ world, cluster }, { choice });
-  const failure = await outcomeOf(world, story({ world, cluster, clients, users, faults }));
+  const cron = new CronClients({ world, cluster });
+  const failure = await outcomeOf(world, story({ world, cluster, cron, clients, users, faults }));
   return {
     seed: init.seed,
     hash: trace.hash,
@@ -85,6 +87,7 @@ interface Cast {
   readonly cluster: SimCluster;
   readonly clients: RegisterClients;
   readonly users: ServiceClients;
+  readonly cron: CronClients;
   readonly faults: Faults;
 }
 
@@ -93,6 +96,7 @@ async function story(cast: Cast): Promise<void> {
   await cluster.boot();
   clients.start();
   users.start();
+  cast.cron.start();
   await world.run(1_000);
   faults.start();
   await world.run(FAULTY_MS);
@@ -100,6 +104,7 @@ async function story(cast: Cast): Promise<void> {
   await recover(cast);
   clients.stop();
   users.stop();
+  cast.cron.stop();
   await world.run(SETTLING_MS);
   if (!(await world.until(() => isSettled(cast), RECOVERY_MS, 100))) {
     throw new Violation('the members do not agree, a minute after the faults');
@@ -132,6 +137,7 @@ async function converge(cast: Cast): Promise<void> {
   const isDone = () => {
     faults.keepAlive();
     users.activateAll();
+    cast.cron.removeAll();
     const store = cluster.leader()?.life?.store;
     missing = store ? missingFrom(store, cluster.workers, faults.lost) : 'a leader';
     return missing === '';

@@ -6,6 +6,7 @@ import { StoreObject } from '../../../proto/gen/swarm/store.ts';
 import type { ManagerLife } from '../cluster/manager-life.ts';
 import { assertLegal } from '../task-invariants.ts';
 import { Violation, type World } from '../world/world.ts';
+import { assertCron } from './cron-oracle.ts';
 
 /** How often a digest that follows the changes is compared with one of everything. */
 const RECOUNT_EVERY = 50;
@@ -62,6 +63,7 @@ export class StoreOracle {
   /** Once for each commit, at whoever has it first. */
   #judge(store: MemoryStore, { index, changes }: Commit): void {
     this.#newest = index;
+    for (const change of changes) store.view((tx) => assertCron(tx, change));
     for (const change of changes) if (change.kind === 'task') assertLegal(change);
     if (changes.some(concernsOwners)) store.view(assertOwners);
   }

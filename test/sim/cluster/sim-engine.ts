@@ -46,6 +46,13 @@ export class SimEngine {
     return victim;
   }
 
+  exitAllOf(serviceId: string, exitCode: number): void {
+    for (const { state, config, taskId } of [...this.#fake.containers.values()]) {
+      const isOfService = config.Labels?.[SERVICE_LABEL] === serviceId;
+      if (isOfService && state.status === 'running') this.#fake.exit(taskId ?? '', exitCode);
+    }
+  }
+
   powerOff(): void {
     for (const task of this.#runningTasks()) this.#fake.exit(task, 255);
   }
