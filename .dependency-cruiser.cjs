@@ -111,7 +111,7 @@ module.exports = {
       to: {
         path: '^(common|manager|netdriver|swarmctl|swarmd|worker)/',
         // Programs begin with their main.ts. Raft is reached as the package that it is.
-        pathNot: '^(swarmd|swarmctl)/main\\.ts$|/fs-helper-main\\.ts$|^manager/raft/',
+        pathNot: '^(swarmd|swarmctl)/main\\.ts$|/(fs-helper|transfer)-main\\.ts$|^manager/raft/',
         reachable: false,
       },
     },

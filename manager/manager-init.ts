@@ -34,6 +34,8 @@ export interface ManagerEdge {
   readonly isHostUp?: ((address: string) => Promise<boolean>) | undefined;
   /** Opens or begins the replicated log; by default `Consensus.open`, which keeps it in LevelDB. */
   readonly openLog?: typeof Consensus.open | undefined;
+  /** Without it, volumes cannot be moved. */
+  readonly volumeCopier?: VolumeCopier | undefined;
 }
 
 export interface ManagerComponents extends ManagerEdge, Pacing {

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../common/async/clock.ts';
 import type { Startable } from '../common/async/startable.ts';
+import { SwarmError } from '../common/errors.ts';
 import type { Logger } from '../common/logger.ts';
 import { systemRandom } from '../common/random.ts';
 import {
@@ -35,6 +36,7 @@ import {
   processFacts,
 } from './metrics/index.ts';
 import { SwarmNode } from './node.ts';
+import { NodeVolumeCopier } from './node-rpc/volume-copier.ts';
 import {
   apiAddresses,
   clusterAddresses,
@@ -126,6 +128,7 @@ export class Daemon implements Startable {
         netdriver,
         tunnels,
         systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
+        volumeCopier: this.#volumeCopier(),
         onProposed: (ms) => this.#metrics.proposed(ms),
       },
       { stateDir, gossipPort },
@@ -157,7 +160,15 @@ export class Daemon implements Startable {
     };
     if (hasClusterApi) {
       const clusterApi = createClusterApi(
-        { ...base, logger: log('cluster-api'), node, links, route: api.route, keepImage },
+        {
+          ...base,
+          logger: log('cluster-api'),
+          node,
+          links,
+          route: api.route,
+          keepImage,
+          volumeTransfers: engine.volumeTransfers,
+        },
         { listen: clusterListen },
       );
       await clusterApi.start();
@@ -285,6 +296,19 @@ export class Daemon implements Startable {
     if (!this.#clusterApi)
       throw new Error('this manager cannot call other nodes: cluster-api is disabled');
     await this.#clusterApi.copyImage(nodeId, image, signal);
+  }
+
+  #volumeCopier(): NodeVolumeCopier {
+    return new NodeVolumeCopier({
+      engines: () => {
+        if (this.#clusterApi) return this.#clusterApi.engines;
+        throw this.#options.clusterApi === 'true'
+          ? new SwarmError('SWM_UNAVAILABLE', 'the leader is still starting')
+          : new SwarmError('SWM_FAILED_PRECONDITION', 'cluster-api is disabled on the leader');
+      },
+      nodeName: (id) =>
+        this.#node?.manager?.readLocal((tx) => tx.get('node', id))?.description?.hostname || id,
+    });
   }
 
   async #serveMetrics(address: ListenAddress): Promise<void> {

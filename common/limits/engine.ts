@@ -98,3 +98,18 @@ export const ENGINE_LIMITS = {
     hint: 'Simplify the pattern: avoid nested or long runs of repetition.',
   },
 } as const satisfies LimitTable;
+
+/** Moves, backups and restores of volumes. */
+export const TRANSFER_LIMITS = {
+  record: {
+    subject: 'path, extended attributes or labels in one record',
+    max: 8 * MIB,
+    unit: 'bytes',
+  },
+  stagingAge: {
+    subject: 'time for which a node keeps the data of an abandoned move',
+    max: 86_400,
+    unit: 'seconds',
+  },
+  lineage: { subject: 'moves after which an old copy is still recognized as superseded', max: 64 },
+} as const satisfies LimitTable;

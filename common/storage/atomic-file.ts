@@ -44,7 +44,7 @@ export async function removeTemporaries(directory: string): Promise<void> {
 }
 
 /** Makes a rename durable. */
-async function syncDirectory(directory: string): Promise<void> {
+export async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {
     await handle.sync();

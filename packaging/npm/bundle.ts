@@ -10,6 +10,7 @@ await build({
     swarmd: 'swarmd/main.ts',
     swarmctl: 'swarmctl/main.ts',
     'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+    'transfer-main': 'worker/engine/transfer/transfer-main.ts',
   },
   outdir: OUTPUT,
   outExtension: { '.js': '.mjs' },

@@ -4,6 +4,7 @@ import type { Startable } from '../../common/async/startable.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { MemberLinks } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
+import type { VolumeTransfers } from '../../worker/index.ts';
 import { emptyApp } from '../api/app.ts';
 import { rejectBrowserRequests } from '../api/http/browser-guard.ts';
 import {
@@ -52,9 +53,11 @@ export interface ClusterApiComponents {
   /** This node's API, which also handles all swarm routes. */
   readonly route: RequestListener;
   readonly keepImage: KeepImage;
+  readonly volumeTransfers?: VolumeTransfers;
 }
 
 export interface ClusterApi extends Startable {
+  readonly engines: NodeApiClient;
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
   findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
@@ -81,6 +84,7 @@ export function createClusterApi(
     (address) => new Listener(rejectBrowserRequests(answer, address), address),
   );
   return {
+    engines,
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
     findHostListeners: (request, ports) =>
       findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),

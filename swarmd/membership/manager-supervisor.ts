@@ -28,6 +28,7 @@ export interface ManagerSupervisorComponents extends Pacing {
   readonly gossip: NonNullable<ManagerComponents['gossip']>;
   readonly acceptGossipTunnel?: ManagerComponents['acceptGossipTunnel'];
   readonly onProposed?: ManagerComponents['onProposed'];
+  readonly volumeCopier?: ManagerComponents['volumeCopier'];
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;
 }
 

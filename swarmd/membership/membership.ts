@@ -6,7 +6,13 @@ import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identi
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { KeyFile, Manager, ManagerMode, SecurityConfig } from '../../manager/index.ts';
+import type {
+  KeyFile,
+  Manager,
+  ManagerMode,
+  SecurityConfig,
+  VolumeCopier,
+} from '../../manager/index.ts';
 import type { ManagerTunnels, NetDriverApi } from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
 import {
@@ -42,6 +48,7 @@ export interface MembershipComponents extends Pacing {
   readonly systemInfo: () => SystemInfo;
   /** For metrics, see `ManagerComponents`. */
   readonly onProposed?: ((ms: number) => void) | undefined;
+  readonly volumeCopier?: VolumeCopier | undefined;
 }
 
 export interface MembershipInit {
@@ -87,11 +94,29 @@ export class Membership {
     this.securityConfig = init.securityConfig;
     this.#queue = new WorkQueue(components);
     this.#members = new KnownMembers(init);
-    const { clock, random, logger, netdriver: gossip, yieldTurn, onProposed } = components;
+    const {
+      clock,
+      random,
+      logger,
+      netdriver: gossip,
+      yieldTurn,
+      onProposed,
+      volumeCopier,
+    } = components;
     const { securityConfig, keys, onChange } = init;
     const acceptGossipTunnel = components.tunnels?.accept.bind(components.tunnels);
     this.#supervisor = new ManagerSupervisor(
-      { clock, random, logger, gossip, acceptGossipTunnel, yieldTurn, onProposed, securityConfig },
+      {
+        clock,
+        random,
+        logger,
+        gossip,
+        acceptGossipTunnel,
+        yieldTurn,
+        onProposed,
+        volumeCopier,
+        securityConfig,
+      },
       { stateDir: swarmDir(init.stateDir), record: () => this.#record, keys, onChange },
     );
   }

@@ -21,6 +21,23 @@ export const TRACER_PATH = '/cluster/tracer';
  * must leave disk space free; without, a container needs it and it is pulled as for a task.
  */
 export const COPY_PATH = '/cluster/image-copy';
+/**
+ * One `?step=` of the move `?id=` of `?volume=`, in `?epoch=`.
+ * The response to `offer` is the body of `admit`; that to
+ * `index` is the body of `send`, whose response is the body of `receive`. That reports progress as JSON
+ * lines, and a late failure as a last line with an error body.
+ */
+export const TRANSFER_PATH = '/cluster/volume-transfer';
+
+export type TransferStep =
+  | 'offer'
+  | 'admit'
+  | 'index'
+  | 'send'
+  | 'send-final'
+  | 'receive'
+  | 'install'
+  | 'discard';
 
 export type TracerMethod = keyof TracerApi;
 export type TracerResult<M extends TracerMethod> = Awaited<ReturnType<TracerApi[M]>>;

@@ -2,6 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type Duplex, duplexPair } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
+import type { VolumeTransfers } from '../../worker/index.ts';
 import { loggedUrl } from '../api/app.ts';
 import { withoutVersion } from '../api/http/api-version.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
@@ -17,9 +18,11 @@ import {
   type KeepImage,
   NETWORK_PATH,
   TRACER_PATH,
+  TRANSFER_PATH,
   USAGE_PATH,
 } from './protocol.ts';
 import { serveTracer } from './serve-tracer.ts';
+import { serveTransfer } from './serve-transfer.ts';
 
 type Handler = (
   node: SwarmNodeApi,
@@ -50,6 +53,7 @@ export interface NodeApiServerComponents {
   /** The API of this node's engine. */
   readonly route: RequestListener;
   readonly keepImage: KeepImage;
+  readonly volumeTransfers?: VolumeTransfers;
 }
 
 /** Serves this node's engine to managers, and logs their requests. */
@@ -82,6 +86,9 @@ export class NodeApiServer {
   /** An in-process connection, for a manager that calls its own engine. */
   connect(nodeId: string): Duplex {
     const [ours, theirs] = duplexPair();
+    // Unlike a socket, a pair does not tell one side that the other was destroyed.
+    ours.once('close', () => theirs.destroy());
+    theirs.once('close', () => theirs.writableFinished || ours.destroy());
     this.#serve(theirs, nodeId);
     return ours;
   }
@@ -93,7 +100,7 @@ export class NodeApiServer {
 
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { method, url = '', headers, socket } = request;
-    const { logger, node, route } = this.#components;
+    const { logger, node, route, volumeTransfers } = this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
     // Usage is polled every two seconds, and reveals only numbers.
@@ -102,6 +109,10 @@ export class NodeApiServer {
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
       'engine request from a manager',
     );
+    if (path === TRANSFER_PATH && volumeTransfers) {
+      void serveTransfer(volumeTransfers, new URLSearchParams(query), request, response);
+      return;
+    }
     const handler = HANDLERS[path];
     if (handler) {
       handler(node, new URLSearchParams(query), this.#components).then(

@@ -38,6 +38,8 @@ import {
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
+import { Staging } from './transfer/staging.ts';
+import { VolumeTransfers } from './transfer/transfers.ts';
 import { InjectedFiles } from './volume/injected-files.ts';
 import { Volumes } from './volume/volumes.ts';
 
@@ -101,6 +103,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { ...base, users: (name) => table.usersOfVolume(name) },
     { dir: join(stateDir, 'volumes') },
   );
+  // On the volumes' filesystem, under a name that no volume can have.
+  const staging = new Staging(components, { dir: join(stateDir, 'volumes', '.staging') });
   const files = new InjectedFiles({ secretsDir: join(runDir, 'secrets'), containersDir });
   const attachments = new SwarmAttachments({ table });
   const sandboxes = new Sandboxes({ ...base, attachments }, { dir: containersDir });
@@ -147,6 +151,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     logs,
     table,
     volumes,
+    staging,
+    volumeTransfers: new VolumeTransfers({ volumes, staging }),
     files,
     attachments,
     sandboxes,

@@ -29,6 +29,7 @@ import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
+import type { VolumeTransfers } from './transfer/transfers.ts';
 import type {
   AttachOptions,
   Container,
@@ -58,6 +59,7 @@ export class Engine implements EngineApi {
   readonly builder: Builder;
   readonly buildKit: BuildKit;
   readonly volumes: Volumes;
+  readonly volumeTransfers: VolumeTransfers;
   readonly runtime: Runtime;
   readonly #parts: EngineParts;
   #cgroupDriver: CgroupDriver = 'cgroupfs';
@@ -69,6 +71,7 @@ export class Engine implements EngineApi {
     this.builder = builder;
     this.buildKit = this.#parts.buildKit;
     this.volumes = volumes;
+    this.volumeTransfers = this.#parts.volumeTransfers;
     this.runtime = runtime;
   }
 
@@ -92,6 +95,7 @@ export class Engine implements EngineApi {
     ]);
     this.#cgroupDriver = isSlice(this.#parts.starter.cgroupParent) ? 'systemd' : 'cgroupfs';
     await this.volumes.load();
+    await this.#parts.staging.start();
     const toStart = await adopt(adoption, {
       containersDir: dirs.containers,
       ioDir: dirs.io,
@@ -116,6 +120,7 @@ export class Engine implements EngineApi {
       await entry.run?.log?.close();
       entry.output.end();
     }
+    await this.#parts.staging.stop();
     await this.#parts.logs.stop();
     await this.#parts.files.release();
     await this.buildKit.stop();

@@ -16,4 +16,5 @@ export { endContainers } from './container/end-containers.ts';
 export { linkNames } from './container/links.ts';
 export { Engine } from './engine.ts';
 export type { ImageGcPolicy } from './image/gc-policy.ts';
+export type { VolumeOffer, VolumeTransfers } from './transfer/transfers.ts';
 export type * from './types.ts';

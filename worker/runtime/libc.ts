@@ -187,7 +187,7 @@ export function setPipeSize(fd: number, bytes: number): void {
 }
 
 /** As C wants its strings. */
-const terminated = (path: string | Buffer): Buffer =>
+export const terminated = (path: string | Buffer): Buffer =>
   Buffer.concat([Buffer.from(path as string), Buffer.alloc(1)]);
 
 export function systemError(code: string, what: string): Error {
@@ -199,7 +199,7 @@ function check(call: string, path: string, result: number): void {
   throw new SwarmError('SWM_INTERNAL', `${call} ${path}: ${errnoName()}`);
 }
 
-function errnoName(): string {
+export function errnoName(): string {
   const errno = koffi.errno();
   const known = Object.entries(koffi.os.errno).find(([, value]) => value === errno);
   return known?.[0] ?? String(errno);

@@ -1,6 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { SwarmError } from '../../../common/errors.ts';
 import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
+import { ByteReader } from './byte-reader.ts';
 
 const BLOCK = 512;
 
@@ -25,9 +26,9 @@ export async function writeSparse(
   bytes: AsyncIterable<Buffer>,
   map: SparseMap,
 ): Promise<void> {
-  const data = new Data(bytes, map.name);
-  const extents = map.extents ?? (await readMap(data, map.name));
-  check(extents, map);
+  const data = new ByteReader(bytes, () => damaged(map.name));
+  const extents = map.extents ?? (await readSparseMap(data, map.name));
+  checkExtents(extents, map);
   const file = await open(path, 'r+');
   try {
     for (const extent of extents) await copy(data, file, extent);
@@ -37,7 +38,7 @@ export async function writeSparse(
   }
 }
 
-async function copy(data: Data, file: FileHandle, { offset, length }: Extent): Promise<void> {
+async function copy(data: ByteReader, file: FileHandle, { offset, length }: Extent): Promise<void> {
   for (let done = 0; done < length; ) {
     const part = await data.take(length - done);
     await file.write(part, 0, part.length, offset + done);
@@ -46,7 +47,7 @@ async function copy(data: Data, file: FileHandle, { offset, length }: Extent): P
 }
 
 /** The map is the extent count, then each offset and length, padded to whole blocks. */
-async function readMap(data: Data, name: string): Promise<Extent[]> {
+export async function readSparseMap(data: ByteReader, name: string): Promise<Extent[]> {
   const blocks: Buffer[] = [];
   let lines = 0;
   let wanted = 1;
@@ -69,7 +70,7 @@ export function extentsOf(numbers: readonly number[]): Extent[] {
   );
 }
 
-function check(extents: readonly Extent[], { name, size }: SparseMap): void {
+export function checkExtents(extents: readonly Extent[], { name, size }: SparseMap): void {
   let end = 0;
   for (const { offset, length } of extents) {
     if (!Number.isSafeInteger(offset + length) || offset < end || length < 0) throw damaged(name);
@@ -81,36 +82,4 @@ function check(extents: readonly Extent[], { name, size }: SparseMap): void {
 function damaged(name: string): SwarmError {
   const message = `the archive is damaged: invalid sparse map for "${name}"`;
   return new SwarmError('SWM_INVALID_ARGUMENT', message);
-}
-
-/** A reader over chunks of arbitrary size. */
-class Data {
-  readonly #source: AsyncIterator<Buffer>;
-  readonly #name: string;
-  #left: Buffer = Buffer.alloc(0);
-
-  constructor(bytes: AsyncIterable<Buffer>, name: string) {
-    this.#source = bytes[Symbol.asyncIterator]();
-    this.#name = name;
-  }
-
-  /** Returns between 1 and `max` bytes. */
-  async take(max: number): Promise<Buffer> {
-    while (this.#left.length === 0) {
-      const { done, value } = await this.#source.next();
-      if (done) throw damaged(this.#name);
-      this.#left = value;
-    }
-    const part = this.#left.subarray(0, max);
-    this.#left = this.#left.subarray(part.length);
-    return part;
-  }
-
-  async exactly(length: number): Promise<Buffer> {
-    const parts: Buffer[] = [];
-    for (let got = 0; got < length; got += parts.at(-1)?.length ?? 0) {
-      parts.push(await this.take(length - got));
-    }
-    return Buffer.concat(parts);
-  }
 }

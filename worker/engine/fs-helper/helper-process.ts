@@ -4,7 +4,6 @@ import { Readable } from 'node:stream';
 import { onAbort } from '../../../common/async/abort.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
-import type { OperationRequest } from './operations.ts';
 import type { Reply } from './reply.ts';
 
 /** Beside this module in the sources, in dist/ and in the bundle. */
@@ -18,9 +17,13 @@ export class HelperProcess {
   readonly done: Promise<void>;
   readonly #child: ChildProcess;
 
-  constructor(request: OperationRequest, input?: AsyncIterable<Buffer>) {
+  constructor(
+    request: { readonly name: string; readonly args: unknown },
+    input?: AsyncIterable<Buffer>,
+    program: URL = PROGRAM,
+  ) {
     const child = atNormalPriority(() =>
-      fork(PROGRAM, { stdio: ['pipe', 'pipe', 'ignore', 'ipc'], serialization: 'advanced' }),
+      fork(program, { stdio: ['pipe', 'pipe', 'ignore', 'ipc'], serialization: 'advanced' }),
     );
     this.#child = child;
     this.done = new Promise((resolve) => {

@@ -1,12 +1,15 @@
 import { mkdirSync } from 'node:fs';
 import { mkdir, opendir } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { checkConfigSize } from '../../../common/docker/config-size.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
+import { syncDirectory } from '../../../common/storage/atomic-file.ts';
+import { exchangePaths } from '../../runtime/file-syscalls.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { EngineDatabase } from '../database.ts';
@@ -44,6 +47,10 @@ export class Volumes implements VolumesApi {
   readonly #volumes = new Map<string, VolumeInfo>();
   readonly #devices: DeviceMounts;
   readonly #filling = new Map<string, Mutex>();
+  /** By volume: the containers that have acquired it. */
+  readonly #mountedBy = new Map<string, Set<string>>();
+  /** By volume: the end of its `whileUnused`. */
+  readonly #locks = new Map<string, Promise<unknown>>();
 
   constructor(components: VolumesComponents, init: { dir: string }) {
     this.#components = components;
@@ -100,6 +107,60 @@ export class Volumes implements VolumesApi {
     return volume;
   }
 
+  has(name: string): boolean {
+    return this.#volumes.has(name);
+  }
+
+  /** Like `inspect`, but refuses a volume whose data is mounted from elsewhere. */
+  inspectPlain(name: string): VolumeInfo {
+    const volume = this.inspect(name);
+    if (isPlainDirectory(volume)) return volume;
+    const message = `volume ${name} is mounted from a device, a host directory or a server`;
+    throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
+      hint: 'Only volumes without driver options can be moved, backed up or restored.',
+    });
+  }
+
+  /** The parent of a volume's `_data`. */
+  directoryOf(name: string): string {
+    checkVolumeName(name);
+    return join(this.#dir, name);
+  }
+
+  /** Throws SWM_CONFLICT while a container runs with the volume. */
+  checkUnused(name: string): void {
+    const ids = [...(this.#mountedBy.get(name) ?? [])].map((id) => id.slice(0, 12));
+    if (ids.length === 0) return;
+    throw new SwarmError(
+      'SWM_CONFLICT',
+      `volume ${name} is in use by container ${ids.join(', ')}`,
+      {
+        hint: 'Stop the containers or the service first.',
+      },
+    );
+  }
+
+  /** Runs `action` on an unused volume, which need not exist. Containers that start meanwhile wait. */
+  async whileUnused<T>(name: string, action: () => Promise<T>): Promise<T> {
+    while (this.#locks.has(name)) await this.#locks.get(name);
+    this.checkUnused(name);
+    const result = action().finally(() => this.#locks.delete(name));
+    this.#locks.set(
+      name,
+      result.catch(() => undefined),
+    );
+    return result;
+  }
+
+  /** Within `whileUnused`: atomically swaps a volume's directory with `dir`, creating the volume first. */
+  async exchange(name: string, dir: string, labels: VolumeInfo['labels']): Promise<void> {
+    const volume = { ...(await this.create({ name, labels })), labels };
+    await this.#components.database.putVolume(volume);
+    this.#volumes.set(name, volume);
+    exchangePaths(dir, this.directoryOf(name));
+    await Promise.all([syncDirectory(this.#dir), syncDirectory(dirname(dir))]);
+  }
+
   async remove(name: string, force: boolean): Promise<void> {
     await this.#components.reserve.freeSpace({ spared: 0 });
     if (force && !this.#volumes.has(name)) return;
@@ -124,7 +185,10 @@ export class Volumes implements VolumesApi {
   }
 
   users(name: string): readonly string[] {
-    return [...new Set([...this.#components.users(name), ...this.#devices.users(name)])];
+    const transfer = this.#locks.has(name) ? ['volume transfer'] : [];
+    return [
+      ...new Set([...this.#components.users(name), ...this.#devices.users(name), ...transfer]),
+    ];
   }
 
   async size(name: string): Promise<number> {
@@ -165,7 +229,13 @@ export class Volumes implements VolumesApi {
    */
   async acquire(names: readonly string[], user: string, signal: AbortSignal): Promise<void> {
     try {
-      for (const name of names) await this.#devices.acquire(this.inspect(name), user, signal);
+      for (const name of names) {
+        for (let lock = this.#locks.get(name); lock; lock = this.#locks.get(name)) {
+          await unlessAborted(lock, signal);
+        }
+        this.#addMount(name, user);
+        await this.#devices.acquire(this.inspect(name), user, signal);
+      }
     } catch (error) {
       await this.release(names, user);
       throw error;
@@ -174,12 +244,17 @@ export class Volumes implements VolumesApi {
 
   /** Acquires the volumes of a container that a previous daemon started. */
   adopt(names: readonly string[], user: string): void {
-    for (const name of names) this.#devices.adopt(this.inspect(name), user);
+    for (const name of names) {
+      this.#addMount(name, user);
+      this.#devices.adopt(this.inspect(name), user);
+    }
   }
 
   /** Unmounts a volume when its last user releases it. Idempotent. */
   async release(names: readonly string[], user: string): Promise<void> {
     for (const name of names) {
+      this.#mountedBy.get(name)?.delete(user);
+      if (this.#mountedBy.get(name)?.size === 0) this.#mountedBy.delete(name);
       const volume = this.#volumes.get(name);
       if (volume) await this.#devices.release(volume, user);
     }
@@ -196,6 +271,10 @@ export class Volumes implements VolumesApi {
   sourceOf({ image, source, type }: Pick<MountPoint, 'image' | 'source' | 'type'>): Source {
     if (image) return { path: source, base: image.root, isSubpath: true };
     return { ...this.#locate(source), isSubpath: type === 'volume' };
+  }
+
+  #addMount(name: string, user: string): void {
+    this.#mountedBy.set(name, (this.#mountedBy.get(name) ?? new Set<string>()).add(user));
   }
 
   /** Confines a host path to the volume that it lies in: containers can modify its components. */

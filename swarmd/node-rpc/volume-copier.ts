@@ -1,0 +1,118 @@
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { onAbort, unlessAborted } from '../../common/async/abort.ts';
+import { errorMessage, isErrorCode, isSwarmError, SwarmError } from '../../common/errors.ts';
+import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
+import type { ErrorBody } from '../api/http/errors.ts';
+import type { NodeApiClient } from './client.ts';
+import { jsonLines } from './json-lines.ts';
+import { TRANSFER_PATH, type TransferStep } from './protocol.ts';
+
+export interface NodeVolumeCopierComponents {
+  /** Throws if this node cannot call other nodes. */
+  readonly engines: () => Pick<NodeApiClient, 'request'>;
+  readonly nodeName: (nodeId: string) => string;
+}
+
+type Call = (
+  nodeId: string,
+  step: TransferStep,
+  body?: string | IncomingMessage,
+) => Promise<IncomingMessage>;
+
+/** Relays a volume between two nodes' engines, which accept requests only from managers. */
+export class NodeVolumeCopier implements VolumeCopier {
+  readonly #components: NodeVolumeCopierComponents;
+
+  constructor(components: NodeVolumeCopierComponents) {
+    this.#components = components;
+  }
+
+  check(transfer: Transfer, signal: AbortSignal): Promise<void> {
+    return this.#session(transfer, signal, async (call) => {
+      const offer = await text(await call(transfer.fromNodeId, 'offer'));
+      await text(await call(transfer.toNodeId, 'admit', offer));
+    });
+  }
+
+  copy(transfer: Transfer, { isFinal, onProgress, signal }: CopyOptions): Promise<void> {
+    const { fromNodeId, toNodeId } = transfer;
+    return this.#session(transfer, signal, async (call) => {
+      const index = await call(toNodeId, 'index');
+      const changes = call(fromNodeId, isFinal ? 'send-final' : 'send', index);
+      let progress: CopyProgress = { bytes: 0, totalBytes: 0, files: 0, totalFiles: 0 };
+      index.on('data', () => onProgress(progress));
+      const report = await call(toNodeId, 'receive', await changes);
+      for await (const line of jsonLines<Partial<CopyProgress> | ErrorBody>(report)) {
+        if ('code' in line) throw this.#nodeError(toNodeId, line);
+        progress = { ...progress, ...line };
+        onProgress(progress);
+      }
+    });
+  }
+
+  install(transfer: Transfer, signal: AbortSignal): Promise<void> {
+    return this.#session(transfer, signal, async (call) => {
+      await text(await call(transfer.toNodeId, 'install'));
+    });
+  }
+
+  discard(transfer: Transfer, signal: AbortSignal): Promise<void> {
+    return this.#session(transfer, signal, async (call) => {
+      await text(await call(transfer.toNodeId, 'discard'));
+    });
+  }
+
+  /** Runs `work`, whose requests fail together and do not outlive it. */
+  async #session(
+    { epoch, id, volume }: Transfer,
+    signal: AbortSignal,
+    work: (call: Call) => Promise<void>,
+  ): Promise<void> {
+    const engines = this.#components.engines();
+    const requests: ClientRequest[] = [];
+    const failed = new AbortController();
+    const forget = onAbort(signal, () => failed.abort(signal.reason));
+    const call: Call = async (nodeId, step, body) => {
+      failed.signal.throwIfAborted();
+      const path = `${TRANSFER_PATH}?${new URLSearchParams({ step, id, volume, epoch: `${epoch}` })}`;
+      const request = engines.request(nodeId, { method: 'POST', path });
+      requests.push(request);
+      const onError = (error: Error) => failed.abort(this.#unreachable(nodeId, error));
+      request.on('error', onError);
+      if (typeof body === 'object') body.pipe(request);
+      else request.end(body);
+      const response = await new Promise<IncomingMessage>((resolve) => {
+        request.once('response', (head) => resolve(head.on('error', onError)));
+      });
+      if (response.statusCode === 200) return response;
+      throw this.#nodeError(nodeId, JSON.parse(await text(response)));
+    };
+    try {
+      await unlessAborted(work(call), failed.signal);
+    } catch (error) {
+      failed.abort(error);
+      for (const request of requests) request.destroy();
+      if (isSwarmError(error) || signal.aborted) throw error;
+      throw new SwarmError('SWM_UNAVAILABLE', `the transfer failed: ${errorMessage(error)}`);
+    } finally {
+      forget();
+    }
+  }
+
+  #nodeError(nodeId: string, { code, message }: ErrorBody): SwarmError {
+    const name = this.#components.nodeName(nodeId);
+    // The router of an older release.
+    if (message === 'page not found') {
+      const hint = 'Upgrade that node first.';
+      return new SwarmError('SWM_NOT_IMPLEMENTED', `node ${name} cannot move volumes`, { hint });
+    }
+    return new SwarmError(isErrorCode(code) ? code : 'SWM_INTERNAL', `node ${name}: ${message}`);
+  }
+
+  #unreachable(nodeId: string, cause: Error): SwarmError {
+    const name = this.#components.nodeName(nodeId);
+    const message = `no connection to node ${name}: ${cause.message.replaceAll(nodeId, name)}`;
+    return new SwarmError('SWM_UNAVAILABLE', message, { cause });
+  }
+}

@@ -1,0 +1,73 @@
+// The stream of changes from a volume to its staged copy. Nodes of different releases exchange it.
+import { SwarmError } from '../../../common/errors.ts';
+import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { ByteReader } from '../archive/byte-reader.ts';
+import type { Extent } from '../archive/sparse-file.ts';
+import type { Reply } from '../fs-helper/reply.ts';
+import type { Entry } from './entry.ts';
+import type { TreeSize } from './walk.ts';
+
+/** What a copy takes along from its source, beside the files. */
+export interface Origin {
+  readonly labels: Readonly<Record<string, string>>;
+  /** The transfers that led to this copy, oldest first. */
+  readonly transfers: readonly string[];
+}
+
+export interface PassProgress {
+  readonly bytes: number;
+  readonly totalBytes: number;
+  readonly files: number;
+  readonly totalFiles: number;
+}
+
+export type Frame =
+  /** `generation` names the index that the changes apply to. */
+  | { readonly op: 'begin'; readonly generation: string; readonly isFinal: boolean }
+  /** With `isPatch`, the staged file keeps the blocks that are not sent. */
+  | {
+      readonly op: 'entry';
+      readonly entry: Entry;
+      readonly stamp: string;
+      readonly isPatch: boolean;
+    }
+  /** A block of the last entry. The body has the data of `extents`; the rest is a hole. */
+  | {
+      readonly op: 'block';
+      readonly block: number;
+      readonly extents: readonly Extent[];
+      readonly hash?: string | undefined;
+    }
+  | { readonly op: 'remove'; readonly path: string }
+  | { readonly op: 'progress'; readonly progress: PassProgress }
+  | { readonly op: 'error'; readonly reply: Reply }
+  | { readonly op: 'end'; readonly size: TreeSize; readonly origin: Origin };
+
+const PREFIX_BYTES = 8;
+
+/** The lengths of the JSON and of the body, then both. */
+export function encodeFrame(frame: Frame, body: readonly Buffer[] = []): Buffer {
+  const json = Buffer.from(JSON.stringify(frame));
+  const bytes = Buffer.concat([Buffer.alloc(PREFIX_BYTES), json, ...body]);
+  bytes.writeUInt32BE(json.length, 0);
+  bytes.writeUInt32BE(bytes.length - PREFIX_BYTES - json.length, 4);
+  return bytes;
+}
+
+export async function* decodeFrames(
+  input: AsyncIterable<Buffer>,
+): AsyncGenerator<[frame: Frame, body: Buffer]> {
+  const reader = new ByteReader(input, interrupted);
+  while (!(await reader.isAtEnd())) {
+    const prefix = await reader.exactly(PREFIX_BYTES);
+    const [jsonBytes, bodyBytes] = [prefix.readUInt32BE(0), prefix.readUInt32BE(4)];
+    checkLimit(TRANSFER_LIMITS.record, 'volume transfer', jsonBytes + bodyBytes);
+    const frame = JSON.parse((await reader.exactly(jsonBytes)).toString()) as Frame;
+    yield [frame, await reader.exactly(bodyBytes)];
+  }
+}
+
+export function interrupted(): SwarmError {
+  return new SwarmError('SWM_UNAVAILABLE', 'the transfer was interrupted');
+}

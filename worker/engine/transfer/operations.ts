@@ -1,0 +1,51 @@
+import { errorReply } from '../fs-helper/reply.ts';
+import { encodeFrame } from './frames.ts';
+import { receiveChanges } from './receiver.ts';
+import { type SendOptions, sendChanges } from './sender.ts';
+import { readIndex, rebuildIndex } from './staged-index.ts';
+import { summarize, type TreeSummary } from './walk.ts';
+
+export interface Streams {
+  readonly input: AsyncIterable<Buffer>;
+  /** Resolves when the reader can take more. */
+  readonly write: (chunk: Buffer) => Promise<void>;
+}
+
+/** What the transfer process does. All of it uses blocking I/O. */
+export const OPERATIONS = {
+  summarize: async ({ dir }: { dir: string }) => summarize(dir),
+
+  rebuildIndex: ({ staging }: { staging: string }) => rebuildIndex(staging),
+
+  /** A failure travels in the stream, so that the receiver reports its cause. */
+  async send(options: SendOptions, { input, write }: Streams): Promise<TreeSummary | undefined> {
+    const index = await readIndex(input);
+    try {
+      return await drain(sendChanges(options, index), write);
+    } catch (error) {
+      await write(encodeFrame({ op: 'error', reply: errorReply(error) }));
+      return undefined;
+    }
+  },
+
+  receive: ({ staging }: { staging: string }, { input, write }: Streams) =>
+    drain(receiveChanges(staging, input), (progress) =>
+      write(Buffer.from(`${JSON.stringify(progress)}\n`)),
+    ),
+};
+
+export type OperationName = keyof typeof OPERATIONS;
+export type ArgumentsOf<N extends OperationName> = Parameters<(typeof OPERATIONS)[N]>[0];
+export type ResultOf<N extends OperationName> = Awaited<ReturnType<(typeof OPERATIONS)[N]>>;
+
+/** Passes on the values of a generator, and returns its result. */
+export async function drain<T, R>(
+  values: Generator<T, R> | AsyncGenerator<T, R>,
+  each: (value: T) => unknown,
+): Promise<R> {
+  for (;;) {
+    const next = await values.next();
+    if (next.done) return next.value;
+    await each(next.value);
+  }
+}

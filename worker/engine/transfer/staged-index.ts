@@ -1,0 +1,80 @@
+import { randomUUID } from 'node:crypto';
+import { closeSync, constants, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { readJsonLines } from '../../../common/async/json-lines.ts';
+import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
+import { type BlockHashes, dataBlocks, hashOf, readBlock } from './blocks.ts';
+import type { EntryType, OpenEntry } from './entry.ts';
+import { interrupted } from './frames.ts';
+import { type TreeSize, walk } from './walk.ts';
+
+export interface IndexRow {
+  readonly path: string;
+  readonly type: EntryType;
+  /** The source file's stamp when it was read; '' if it must be read again. */
+  readonly stamp: string;
+  /** Of a hard link. */
+  readonly target?: string;
+  /** Of a directory, whose mtime must be restored after its children change. */
+  readonly mtime?: string;
+  readonly hashes?: BlockHashes;
+}
+
+/**
+ * What a staging directory holds, verified and on disk. The file is removed before the first change of
+ * a pass, so it is never stale; after an interruption it is rebuilt from the staged data.
+ */
+export interface StagedIndex {
+  readonly generation: string;
+  /** Of the source, in the last pass. */
+  readonly size?: TreeSize | undefined;
+  readonly rows: Map<string, IndexRow>;
+}
+
+export const dataPath = (staging: string): string => join(staging, '_data');
+export const indexPath = (staging: string): string => join(staging, 'index');
+
+export async function readIndex(input: AsyncIterable<Buffer>): Promise<StagedIndex> {
+  let head: (Omit<StagedIndex, 'rows'> & { count: number }) | undefined;
+  const rows = new Map<string, IndexRow>();
+  for await (const line of readJsonLines<unknown>(input)) {
+    if (head) rows.set((line as IndexRow).path, line as IndexRow);
+    else head = line as typeof head;
+  }
+  if (head?.count !== rows.size) throw interrupted();
+  return { generation: head.generation, size: head.size, rows };
+}
+
+export async function writeIndex(
+  staging: string,
+  { rows, size }: Omit<StagedIndex, 'generation'>,
+): Promise<void> {
+  const head = { generation: randomUUID(), size, count: rows.size };
+  const lines = [head, ...rows.values()].map((line) => Buffer.from(`${JSON.stringify(line)}\n`));
+  await writeFileAtomic(indexPath(staging), Buffer.concat(lines));
+}
+
+/** Hashes what an interrupted pass left, so that the next one does not send it again. */
+export async function rebuildIndex(staging: string): Promise<void> {
+  const rows = new Map<string, IndexRow>();
+  for (const entry of walk(dataPath(staging))) {
+    const { path, type } = entry;
+    rows.set(path, { path, type, stamp: '', ...(type === 'file' && { hashes: hashesOf(entry) }) });
+  }
+  await writeIndex(staging, { rows });
+}
+
+function hashesOf({ file, stats }: OpenEntry): BlockHashes {
+  const hashes: BlockHashes = {};
+  const size = Number(stats.size);
+  const fd = openSync(file.path, constants.O_RDONLY);
+  try {
+    for (const [block] of dataBlocks(fd, size)) {
+      const hash = hashOf(readBlock(fd, block, size));
+      if (hash) hashes[block] = hash;
+    }
+    return hashes;
+  } finally {
+    closeSync(fd);
+  }
+}

@@ -1,0 +1,208 @@
+import { createReadStream } from 'node:fs';
+import { rm, statfs } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { unlessAborted } from '../../../common/async/abort.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
+import { machineFiles } from '../../../common/storage/files.ts';
+import type { Volumes } from '../volume/volumes.ts';
+import { interrupted } from './frames.ts';
+import { lineagePath, readLineage, writeLineage } from './lineage.ts';
+import { dataPath, indexPath } from './staged-index.ts';
+import { moveKey, type Staging } from './staging.ts';
+import { type OperationIo, runOperation } from './transfer-process.ts';
+import type { TreeSize } from './walk.ts';
+
+const EPOCHS_MAX = 10_000;
+const MIB = 1024 * 1024;
+/** Disk space that a move leaves free, or `SPARE_SHARE` of a small filesystem. */
+const SPARE_BYTES = 256 * MIB;
+const SPARE_SHARE = 1 / 20;
+
+export interface TransferRef {
+  readonly id: string;
+  readonly volume: string;
+  /** A fencing token: it grows with each leader that takes the move over. */
+  readonly epoch: number;
+}
+
+/** What the target must know of the source to accept it. */
+export interface VolumeOffer extends TreeSize {
+  readonly transfers: readonly string[];
+}
+
+type Streaming = Required<OperationIo>;
+
+/** This node's side of volume moves, as source or target. See docs/internals/volume-transfer.md. */
+export class VolumeTransfers {
+  readonly #volumes: Volumes;
+  readonly #staging: Staging;
+  /** The highest epoch of each recent transfer, oldest first. */
+  readonly #epochs = new Map<string, number>();
+
+  constructor(components: { readonly volumes: Volumes; readonly staging: Staging }) {
+    this.#volumes = components.volumes;
+    this.#staging = components.staging;
+  }
+
+  /** On the source. */
+  async offer({ volume }: TransferRef, signal: AbortSignal): Promise<VolumeOffer> {
+    const { mountpoint } = this.#volumes.inspectPlain(volume);
+    const { bytes, files } = await runOperation('summarize', { dir: mountpoint }, { signal });
+    return { bytes, files, transfers: (await readLineage(dirname(mountpoint))).transfers };
+  }
+
+  /** On the source: reads the target's index, and writes the changes. */
+  async send(ref: TransferRef, isFinal: boolean, io: Streaming): Promise<void> {
+    const { id, volume } = ref;
+    this.#fence(ref);
+    const pass = async (signal: AbortSignal) => {
+      const { labels, mountpoint: dir } = this.#volumes.inspectPlain(volume);
+      const lineage = await readLineage(dirname(dir));
+      const transfers = [...lineage.transfers, id].slice(-TRANSFER_LIMITS.lineage.max);
+      const options = { dir, isFinal, origin: { labels, transfers } };
+      const summary = await runOperation('send', options, { ...io, signal });
+      if (!isFinal || !summary) return;
+      const sent = { transfer: id, fingerprint: summary.fingerprint };
+      // Best effort: a full disk is a common reason for a move.
+      await writeLineage(dirname(dir), { ...lineage, sent }).catch(() => undefined);
+    };
+    await this.#staging.exclusive(`send-${id}`, io.signal, (signal) =>
+      isFinal ? this.#volumes.whileUnused(volume, () => pass(signal)) : pass(signal),
+    );
+  }
+
+  /** On the target: rejects if the volume would not fit, or would overwrite other data. */
+  async admit(ref: TransferRef, offer: VolumeOffer, signal: AbortSignal): Promise<void> {
+    this.#volumes.checkUnused(ref.volume);
+    await this.#checkReplaceable(ref, offer.transfers, signal);
+    const dir = dataPath(this.#staging.pathOf(moveKey(ref.id)));
+    const staged = (await machineFiles.exists(dir))
+      ? await runOperation('summarize', { dir }, { signal })
+      : { bytes: 0, files: 0 };
+    const { bavail, blocks, bsize, ffree, files } = await statfs(dirname(this.#staging.dir));
+    const free = bavail * bsize;
+    const needed = offer.bytes - staged.bytes + Math.min(SPARE_BYTES, blocks * bsize * SPARE_SHARE);
+    const mib = (bytes: number) => `${Math.ceil(bytes / MIB)} MiB`;
+    if (needed > free) throw noSpace(ref, 'disk space', mib(needed), mib(free));
+    // Some filesystems do not count inodes.
+    const inodes = offer.files - staged.files;
+    if (files > 0 && inodes > ffree) throw noSpace(ref, 'inodes', inodes, ffree);
+  }
+
+  /** On the target: writes the index of what is staged. */
+  async index(ref: TransferRef, { signal, write }: Streaming): Promise<void> {
+    await this.#withStaging(ref, signal, async (staging, stop) => {
+      await this.#staging.create(moveKey(ref.id));
+      if (!(await machineFiles.exists(indexPath(staging)))) {
+        await rm(lineagePath(staging), { force: true });
+        await runOperation('rebuildIndex', { staging }, { signal: stop });
+      }
+      for await (const chunk of createReadStream(indexPath(staging))) {
+        await unlessAborted(write(chunk), stop);
+      }
+    });
+  }
+
+  /** On the target: applies the source's changes, and writes `PassProgress` as JSON lines. */
+  async receive(ref: TransferRef, io: Streaming): Promise<void> {
+    await this.#withStaging(ref, io.signal, async (staging, signal) => {
+      if (!(await machineFiles.exists(indexPath(staging)))) throw interrupted();
+      await rm(lineagePath(staging), { force: true });
+      const { isFinal, origin } = await runOperation('receive', { staging }, { ...io, signal });
+      if (isFinal) await writeLineage(staging, origin);
+    });
+  }
+
+  /** On the target: turns the staged copy of a final pass into the volume. */
+  async install(ref: TransferRef, signal: AbortSignal): Promise<void> {
+    const { id, volume } = ref;
+    await this.#withStaging(ref, signal, async (staging, stop) => {
+      const { labels, transfers } = await readLineage(staging);
+      if (transfers.at(-1) === id && (await machineFiles.exists(indexPath(staging)))) {
+        const dir = this.#volumes.directoryOf(volume);
+        await this.#volumes.whileUnused(volume, async () => {
+          await this.#checkReplaceable(ref, transfers, stop);
+          // Without an index, the replaced directory cannot pass for a staged copy after a crash.
+          await rm(indexPath(dir), { force: true });
+          await this.#volumes.exchange(volume, staging, labels);
+          await rm(indexPath(dir), { force: true });
+        });
+      } else if (!(await this.#isInstalled(ref))) {
+        const message = `no complete copy of volume ${volume} is staged`;
+        throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
+      }
+      await this.#staging.discard(moveKey(id));
+    });
+  }
+
+  /** On the target: removes the staged or installed copy. */
+  async discard(ref: TransferRef, signal: AbortSignal): Promise<void> {
+    const { id, volume } = ref;
+    await this.#withStaging(ref, signal, async (staging) => {
+      await this.#staging.discard(moveKey(id));
+      if (!(await this.#isInstalled(ref))) return;
+      if (this.#volumes.users(volume).length === 0) return this.#volumes.remove(volume, true);
+      // Stopped containers keep the volume from being removed, so it is emptied.
+      await this.#staging.create(moveKey(id));
+      const { labels } = this.#volumes.inspect(volume);
+      await this.#volumes.whileUnused(volume, () =>
+        this.#volumes.exchange(volume, staging, labels),
+      );
+      await this.#staging.discard(moveKey(id));
+    });
+  }
+
+  #withStaging(
+    ref: TransferRef,
+    signal: AbortSignal,
+    action: (staging: string, signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    this.#fence(ref);
+    const key = moveKey(ref.id);
+    return this.#staging.exclusive(key, signal, (stop) => action(this.#staging.pathOf(key), stop));
+  }
+
+  #fence({ epoch, id, volume }: TransferRef): void {
+    if (!(epoch >= (this.#epochs.get(id) ?? 0))) {
+      throw new SwarmError('SWM_CONFLICT', `a newer leader has taken over the move of ${volume}`);
+    }
+    this.#epochs.set(id, epoch);
+    if (this.#epochs.size > EPOCHS_MAX) this.#epochs.delete(this.#epochs.keys().next().value ?? '');
+  }
+
+  async #isInstalled({ id, volume }: TransferRef): Promise<boolean> {
+    if (!this.#volumes.has(volume)) return false;
+    return (await readLineage(this.#volumes.directoryOf(volume))).transfers.at(-1) === id;
+  }
+
+  /** An existing volume must be empty, or an unchanged ancestor of the incoming copy. */
+  async #checkReplaceable(
+    ref: TransferRef,
+    incoming: readonly string[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { volume } = ref;
+    if (!this.#volumes.has(volume) || (await this.#isInstalled(ref))) return;
+    const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    const { files, fingerprint } = await runOperation('summarize', { dir }, { signal });
+    const { sent } = await readLineage(dirname(dir));
+    if (files === 0 || (sent?.fingerprint === fingerprint && incoming.includes(sent.transfer)))
+      return;
+    throw new SwarmError('SWM_CONFLICT', `volume ${volume} already exists, with data of its own`, {
+      hint: 'Back that copy up if you need it, remove it, and repeat the move.',
+    });
+  }
+}
+
+function noSpace(
+  { volume }: TransferRef,
+  resource: string,
+  needed: number | string,
+  free: number | string,
+): SwarmError {
+  const message = `not enough ${resource} for volume ${volume}: ${needed} needed, ${free} free`;
+  return new SwarmError('SWM_RESOURCE_EXHAUSTED', message, {
+    hint: 'Free disk space there, or choose another node.',
+  });
+}
