@@ -34,6 +34,10 @@ const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
     advice: 'Raise --replicas-max-per-node, scale down, or add a node.',
   },
   Volumes: { label: 'cluster volume', advice: 'Use a volume that a node can access.' },
+  VolumeHold: {
+    label: 'volume hold',
+    advice: 'Wait for the move, backup or restore; "swarmctl volume moves" shows moves.',
+  },
   Address: { label: 'address', advice: 'Use a network with a larger subnet.' },
   Capacity: { label: 'task limit', advice: 'Scale down, or add a node.' },
 };

@@ -1,5 +1,7 @@
+import { isVolumeName } from '../../common/docker/volume-name.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { levelOf } from '../../common/feature-level.ts';
+import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../common/limits/volume-move.ts';
 import type { MoveVolumeRequest } from '../../proto/gen/swarm/control.ts';
@@ -30,6 +32,10 @@ type Ends = Pick<VolumeMove, 'fromNodeId' | 'toNodeId'>;
 /** What a new move would take along. Throws a SwarmError for the user if the store rules it out. */
 export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
   const { volume, fromNodeId, toNodeId } = request;
+  checkLimit(ENGINE_LIMITS.pathComponent, 'volume name', volume.length);
+  if (!isVolumeName(volume)) {
+    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid volume name: ${JSON.stringify(volume)}`);
+  }
   if (fromNodeId === toNodeId) {
     throw refusal(`volume ${volume} is already on ${nodeName(tx, toNodeId)}`);
   }

@@ -1,10 +1,10 @@
+import { isVolumeName } from '../../common/docker/volume-name.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { type Random, randomInt } from '../../common/random.ts';
 
 const VALID = /^[a-zA-Z0-9][a-zA-Z0-9_.-]+$/;
-const VOLUME = /^[a-zA-Z0-9][a-zA-Z0-9_.-]*$/;
 
 const QUALITIES =
   'amber brave brisk calm clever crisp daring eager early fair fast fine fluent gentle glad golden grand happy honest humble jolly keen kind lively loyal lucid lucky mellow merry mighty modest nimble noble patient placid plucky polite proud prudent quick quiet rapid ready robust rosy serene sharp shiny silent sincere smooth snappy sober solid spry stable steady sturdy sunny swift tidy vivid warm witty'.split(
@@ -27,7 +27,7 @@ export function checkName(name: string): void {
 /** Throws SWM_INVALID_ARGUMENT. Unlike Docker, accepts one-character names. */
 export function checkVolumeName(name: string): void {
   checkLimit(ENGINE_LIMITS.pathComponent, 'volume name', Buffer.byteLength(name));
-  if (VOLUME.test(name)) return;
+  if (isVolumeName(name)) return;
   const why =
     `"${name}" includes invalid characters for a local volume name, only ` +
     '"[a-zA-Z0-9][a-zA-Z0-9_.-]" are allowed. If you intended to pass a host directory, use ' +
