@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { SwarmError } from '../../../common/errors.ts';
+import { silentLogger } from '../../../common/logger.ts';
+import { claimVolume } from '../../../manager/store/claims.ts';
+import type { VolumeCopier } from '../../../manager/volumes/copier.ts';
+import { VolumeMover } from '../../../manager/volumes/mover.ts';
+import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
+import { addNode } from '../../manager/control/fixture.ts';
+import { hangs } from '../../manager/volumes/move-bench.ts';
+import { apiBench, NODE_ID } from './bench.ts';
+
+/** `host1` has the volume `data`, and `other` is a second node. */
+async function benchWith(t: TestContext, steps: Partial<VolumeCopier>) {
+  const bench = await apiBench();
+  const { store, clock } = bench.control.context;
+  await addNode(bench.control, 'other', NodeRole.WORKER);
+  await store.update((tx) =>
+    claimVolume(tx, { volume: 'data', nodeId: NODE_ID }, [{ service: 'db', slot: 1 }]),
+  );
+  const done = async () => undefined;
+  const volumeCopier = { check: done, copy: done, install: done, discard: done, ...steps };
+  const mover = new VolumeMover({ store, clock, logger: silentLogger, volumeCopier });
+  await mover.start();
+  t.after(() => mover.stop());
+  const create = (Volume: string, To = 'other') =>
+    bench.call('POST', '/volume-moves/create', { Volume, To });
+  return { ...bench, store, create };
+}
+
+test('a move is created once, listed, cancelled, and reported as events', async (t) => {
+  const { call, create, store } = await benchWith(t, { copy: hangs });
+  const phases: string[] = [];
+  store.subscribe((commit) => {
+    for (const { id, attributes } of clusterEvents(commit, 0))
+      phases.push(`${id} ${attributes['phase']}`);
+  });
+  const { status, json } = await create('data');
+  assert.deepEqual([status, json.Volumes, json.From.Name], [201, ['data'], 'host1']);
+  assert.equal((await create('host1/data')).json.ID, json.ID);
+  assert.equal((await call('GET', '/volume-moves')).json.length, 1);
+  await call('POST', `/volume-moves/${json.ID}/cancel`);
+  assert.equal((await call('GET', `/volume-moves/${json.ID}`)).json.Phase, 'cancelled');
+  assert.deepEqual(phases, ['data checking', 'data queued', 'data copying', 'data cancelled']);
+});
+
+test('bad requests are refused, and a volume on its target is left alone', async (t) => {
+  const check = () => Promise.reject(new SwarmError('SWM_RESOURCE_EXHAUSTED', 'no disk space'));
+  const { create } = await benchWith(t, { check });
+  const cases = [
+    ['data', 'other', 400, /no disk space/],
+    ['data', '', 400, /requires a Volume and a target/],
+    ['host1/', 'other', 400, /invalid volume name/],
+    ['host1/..', 'other', 400, /invalid volume name/],
+    [`host1/${'x'.repeat(300)}`, 'other', 400, /over the limit/],
+    ['data', 'nowhere', 404, /node nowhere not found/],
+    ['unclaimed', 'other', 404, /no service has a claim/],
+    ['data', 'host1', 304, /^$/],
+  ] as const;
+  for (const [volume, to, status, text] of cases) {
+    const answer = await create(volume, to);
+    assert.equal(answer.status, status, answer.text);
+    assert.match(answer.text, text);
+  }
+});
