@@ -5,6 +5,7 @@ import { type FaultChoice, Faults } from './cluster/faults.ts';
 import { RegisterClients } from './cluster/register-clients.ts';
 import { ServiceClients } from './cluster/service-clients.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
+import { VolumeClients } from './cluster/volume-clients.ts';
 import { Trace } from './world/trace.ts';
 import { Violation, World } from './world/world.ts';
 
@@ -55,7 +56,11 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
   const users = new ServiceClients({ world, cluster });
   const faults = new Faults({ world, cluster }, { choice });
   const cron = new CronClients({ world, cluster });
-  const failure = await outcomeOf(world, story({ world, cluster, cron, clients, users, faults }));
+  const volumeUsers = new VolumeClients({ world, cluster });
+  const failure = await outcomeOf(
+    world,
+    story({ world, cluster, cron, clients, users, volumeUsers, faults }),
+  );
   return {
     seed: init.seed,
     hash: trace.hash,
@@ -88,6 +93,7 @@ interface Cast {
   readonly clients: RegisterClients;
   readonly users: ServiceClients;
   readonly cron: CronClients;
+  readonly volumeUsers: VolumeClients;
   readonly faults: Faults;
 }
 
@@ -97,6 +103,7 @@ async function story(cast: Cast): Promise<void> {
   clients.start();
   users.start();
   cast.cron.start();
+  cast.volumeUsers.start();
   await world.run(1_000);
   faults.start();
   await world.run(FAULTY_MS);
@@ -105,6 +112,7 @@ async function story(cast: Cast): Promise<void> {
   clients.stop();
   users.stop();
   cast.cron.stop();
+  cast.volumeUsers.stop();
   await world.run(SETTLING_MS);
   if (!(await world.until(() => isSettled(cast), RECOVERY_MS, 100))) {
     throw new Violation('the members do not agree, a minute after the faults');
@@ -138,6 +146,7 @@ async function converge(cast: Cast): Promise<void> {
     faults.keepAlive();
     users.activateAll();
     cast.cron.removeAll();
+    cast.volumeUsers.releaseLost(faults.lost);
     const store = cluster.leader()?.life?.store;
     missing = store ? missingFrom(store, cluster.workers, faults.lost) : 'a leader';
     return missing === '';

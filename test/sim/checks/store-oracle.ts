@@ -11,6 +11,8 @@ import { assertCron } from './cron-oracle.ts';
 /** How often a digest that follows the changes is compared with one of everything. */
 const RECOUNT_EVERY = 50;
 
+type CommitCheck = (tx: ReadTx, changes: readonly StoreChange[]) => void;
+
 /**
  * Sees every commit of every replica. What two replicas hold at one index is the same, tasks make only
  * moves that their owners make, and nothing has two owners.
@@ -19,10 +21,16 @@ export class StoreOracle {
   readonly #world: World;
   /** The digest of the state at each index, as the first replica had it there. */
   readonly #digests = new Map<number, number>();
+  readonly #checks: CommitCheck[] = [];
   #newest = 0;
 
   constructor(world: World) {
     this.#world = world;
+  }
+
+  /** Adds a check that runs once for each commit. */
+  onCommit(check: CommitCheck): void {
+    this.#checks.push(check);
   }
 
   follow(life: ManagerLife): void {
@@ -66,6 +74,7 @@ export class StoreOracle {
     for (const change of changes) store.view((tx) => assertCron(tx, change));
     for (const change of changes) if (change.kind === 'task') assertLegal(change);
     if (changes.some(concernsOwners)) store.view(assertOwners);
+    for (const check of this.#checks) store.view((tx) => check(tx, changes));
   }
 }
 
