@@ -99,6 +99,7 @@ const PROGRAM: Table = {
     description: 'Manage volumes',
     commands: {
       'create ls list inspect rm remove prune': () => import('./commands/volume/volume.ts'),
+      release: () => import('./commands/volume/release.ts'),
       'move moves': () => import('./commands/volume/move.ts'),
     },
   },

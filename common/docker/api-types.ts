@@ -153,6 +153,8 @@ export interface TaskObject extends Versioned {
   }[];
   readonly GenericResources?: readonly GenericResource[];
   readonly Volumes?: null;
+  /** The task started without the data of a volume. */
+  readonly Warnings?: readonly string[];
   /** Why each node was rejected for a pending task. */
   readonly Rejections?: readonly {
     readonly NodeID: string;

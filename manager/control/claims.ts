@@ -24,6 +24,11 @@ export async function releaseVolume(
 
 /** A live task would go on writing data that no claim covers. */
 function refuseInUse(tx: ReadTx, claim: VolumeClaim): void {
+  const hold = tx.get('hold', claim.id);
+  if (hold) {
+    const message = `volume ${claimName(tx, claim)} is held for ${hold.reason}`;
+    throw new SwarmError('SWM_CONFLICT', message, { hint: 'Wait for that to end, or cancel it.' });
+  }
   const task = tasksUsing(tx, claim).find(isLive);
   if (!task) return;
   throw new SwarmError(

@@ -2,6 +2,7 @@ import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/
 import { ApiError, filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import { nodeName, pullProgressNote, pullProgressOf } from '../service/preparing.ts';
+import { printVolumeNotes } from '../service/volume-notes.ts';
 import { ago, ellipsis, naturalCompare } from './human.ts';
 import { type Column, printList } from './list.ts';
 import { bindTargetsText } from './ports.ts';
@@ -49,6 +50,7 @@ export async function printTasks(
   const id = ({ task }: TaskRow) =>
     flags.trunc && !flags.quiet ? task.ID.slice(0, ID_LENGTH) : task.ID;
   printList(context, rows, columns(flags, id), flags, id);
+  if (!flags.quiet) printVolumeNotes(context, rows);
 }
 
 function columns(flags: TaskListFlags, id: (row: TaskRow) => string): Column<TaskRow>[] {

@@ -8,6 +8,7 @@ import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
+import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
 
 const POLL_MS = 200;
 const POLL_PAUSE_FACTOR = 2;
@@ -50,17 +51,24 @@ export async function waitUntilConverged(
       if (done) return;
     } else {
       const count = countRunning(service, tasks, nodes);
-      const overall = overallLine(service, count, waitingReason(tasks));
+      const volumeLines = volumeWaitLines(tasks);
+      const overall = overallLine(
+        service,
+        count,
+        volumeLines.length > 0 ? '' : waitingReason(tasks),
+      );
       if (count === undefined || count.done !== count.wanted) {
         const failed = convergedAt === undefined ? [] : ['verify: Detected task failure'];
-        screen.show([overall, ...preparing, ...failed]);
+        screen.show([overall, ...volumeLines, ...preparing, ...failed]);
         convergedAt = undefined;
       } else {
         convergedAt ??= performance.now();
         const monitorMs = (service.Spec.UpdateConfig?.Monitor ?? DEFAULT_MONITOR_NS) / 1e6;
         const left = convergedAt + monitorMs - performance.now();
         if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
-          return screen.show([overall, `verify: Service ${serviceId} converged`]);
+          screen.show([overall, `verify: Service ${serviceId} converged`]);
+          const named = tasks.map((task) => ({ task, name: `${service.Spec.Name}.${task.Slot}` }));
+          return printVolumeNotes(context, named);
         }
         const seconds = Math.ceil(left / 1000);
         const waiting = `verify: Waiting ${seconds} seconds to verify that tasks are stable...`;

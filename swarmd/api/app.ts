@@ -34,6 +34,7 @@ import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
 import { systemRoutes } from './routes/system.ts';
 import { taskRoutes } from './routes/tasks.ts';
+import { volumeClaimRoutes } from './routes/volume-claims.ts';
 import { volumeMoveRoutes } from './routes/volume-moves.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
@@ -61,6 +62,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   buildRoutes,
   distributionRoutes,
   volumeRoutes,
+  volumeClaimRoutes,
   volumeMoveRoutes,
   pluginRoutes,
 ];

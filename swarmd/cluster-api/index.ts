@@ -29,6 +29,7 @@ import { imageRoutes } from './routes/images.ts';
 import { networkRoutes } from './routes/networks.ts';
 import { systemRoutes } from './routes/system.ts';
 import { usageRoutes } from './routes/usage.ts';
+import { volumeCopyRoutes } from './routes/volume-copies.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 
 export type { WantedImage } from '../node-rpc/protocol.ts';
@@ -41,6 +42,7 @@ const ROUTES = [
   networkDoctorRoutes,
   networkTraceRoutes,
   volumeRoutes,
+  volumeCopyRoutes,
   eventRoutes,
   usageRoutes,
 ] as const;

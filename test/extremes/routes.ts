@@ -34,7 +34,7 @@ export const OTHER_ROUTES = {
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
-    ...['/volume-moves/create', '/volume-moves/:id/cancel'],
+    ...['/volume-moves/create', '/volume-moves/:id/cancel', '/volume-claims/release'],
   ],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'take an archive': ['/containers/:name/archive', '/images/load', '/swarm/recover'],

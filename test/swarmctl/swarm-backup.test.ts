@@ -65,6 +65,7 @@ test('a backup is verified, for its owner alone, and replaces nothing', async (t
   assert.match(saved.stdout, /cluster c1, from manager n1 at .* \(log index 77\)/);
   assert.match(saved.stdout, /2 nodes, 1 service\n/);
   assert.match(saved.stderr, /The backup is not encrypted/);
+  assert.match(saved.stderr, /The backup holds no volumes/);
   assert.deepEqual(await readFile(path), body);
   assert.equal((await stat(path)).mode & 0o777, 0o600);
   const again = await run(engine, args);
@@ -101,6 +102,7 @@ test('recovering shows its plan, and asks', async (t) => {
   assert.match(refused.stdout, /becomes the only manager of the swarm in the backup/);
   assert.match(refused.stdout, /manager n2 \(10\.0\.0\.2:2377\) is removed from the Raft cluster/);
   assert.match(refused.stdout, /moves to 10\.9\.0\.1;/);
+  assert.match(refused.stdout, /WARNING: nodes removed and join tokens rotated .* valid again/);
   assert.deepEqual(engine.asked, ['GET /info']);
   assert.deepEqual([refused.code, refused.stderr], [1, 'Nothing was changed.\n']);
 

@@ -38,6 +38,9 @@ async function backup(context: Context, flags: BackupFlags): Promise<void> {
   print(context, `Saved and verified ${path} (${humanSize(size)}):`);
   for (const line of describeBackup(manifest)) print(context, `  ${line}`);
   context.err.write(
+    'The backup holds no volumes: back up their data with `swarmctl volume backup`.\n',
+  );
+  context.err.write(
     manifest.locked
       ? 'The backup is encrypted: recovery requires the current unlock key.\n'
       : 'The backup is not encrypted: anyone with this file can read every secret in the swarm. Enable --autolock to encrypt backups.\n',

@@ -16,6 +16,9 @@ interface RecoverFlags {
   yes?: boolean;
 }
 
+const REVOCATIONS_UNDONE =
+  'WARNING: nodes removed and join tokens rotated since the backup are valid again. Remove those nodes and rotate the tokens after the recovery.';
+
 /** `swarm recover`: from a backup on a new machine, or from the manager that survived. */
 export function register(swarm: Command, context: Context): void {
   swarm
@@ -48,6 +51,7 @@ async function fromBackup(context: Context, file: string, flags: RecoverFlags): 
   for (const line of [...describeBackup(manifest), ...consequences(manifest, flags)]) {
     print(context, `  - ${line}`);
   }
+  print(context, REVOCATIONS_UNDONE);
   await confirm(context, flags);
   const key = manifest.locked ? await promptSecret(context, 'Enter unlock key: ') : '';
   const answer = await context.api.upload(
@@ -73,6 +77,7 @@ function consequences({ membership, nodeId }: BackupManifest, flags: RecoverFlag
       (member) => `manager ${member.nodeId} (${member.addr}) is removed from the Raft cluster`,
     ),
     'changes made after the backup are lost; tasks still running on other nodes are reconciled',
+    'the backup holds no volumes, and does not know of volumes moved since it was taken',
     'workers reconnect automatically if a manager is at an address they know; other workers must rejoin',
   ];
 }

@@ -7,6 +7,7 @@ import { naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, printList } from '../../output/list.ts';
 import { addPrune, reclaimed } from '../../prune.ts';
+import { listClusterVolumes } from './list-cluster.ts';
 
 interface VolumeObject {
   readonly Name: string;
@@ -53,10 +54,16 @@ export function register(volume: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List volumes')
-    .option('-f, --filter <key=value>', 'filter by name, label, driver or dangling', collect, [])
+    .option('--cluster', 'list the volumes of all nodes, with their owners and sizes')
+    .option(
+      '-f, --filter <key=value>',
+      'filter by name, label, driver or dangling; with --cluster, by name, node or service',
+      collect,
+      [],
+    )
     .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
     .option('-q, --quiet', 'print names only')
-    .action((flags) => list(context, flags));
+    .action((flags) => (flags.cluster ? listClusterVolumes : list)(context, flags));
   addInspect(volume, context, {
     kind: 'volume',
     fetch: (name) => context.api.get(volumePath(name)),

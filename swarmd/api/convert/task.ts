@@ -49,6 +49,7 @@ export function taskToApi(task: Task): Api.TaskObject {
     ...nonEmptyList('GenericResources', genericResourcesToApi(task.assignedGenericResources)),
     ...optional('JobIteration', task.jobIteration && { Index: task.jobIteration.index }),
     Volumes: null,
+    ...nonEmptyList('Warnings', task.volumePlacement?.warnings ?? []),
     ...nonEmptyList('Rejections', task.rejections.map(rejectionToApi)),
   };
 }

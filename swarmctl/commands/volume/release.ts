@@ -1,0 +1,30 @@
+import type { Command } from 'commander';
+import { type Context, forEachName, print } from '../../context.ts';
+import { ownersText } from './list-cluster.ts';
+
+interface Released {
+  readonly Volume: string;
+  readonly FormerOwners: readonly string[];
+}
+
+export function register(volume: Command, context: Context): void {
+  volume
+    .command('release')
+    .description(
+      "Give up a volume's data, so that its tasks can start elsewhere with an empty volume",
+    )
+    .argument('<volume...>', 'NAME, or NODE/NAME')
+    .action((names: string[]) => forEachName(context, names, (name) => release(context, name)));
+}
+
+async function release(context: Context, name: string): Promise<void> {
+  const { Volume, FormerOwners } = await context.api.post<Released>('/volume-claims/release', {
+    body: { Volume: name },
+  });
+  print(context, Volume);
+  context.err.write(
+    FormerOwners.length > 0
+      ? `${ownersText(FormerOwners)} can now start on any node, with an empty volume. No files were removed.\n`
+      : 'The volume had no owner.\n',
+  );
+}

@@ -1,0 +1,18 @@
+import { claimName, ownerName, resolveClaim } from '../../../manager/index.ts';
+import type { RouteGroup } from '../components.ts';
+import { requireManager } from '../guards.ts';
+import { badRequest } from '../http/errors.ts';
+import { readJson } from '../http/json-body.ts';
+
+/** The claims of service slots on local volumes. */
+export const volumeClaimRoutes: RouteGroup = (app, { node }) => {
+  app.post('/volume-claims/release', async (request) => {
+    const manager = requireManager(node);
+    const reference = (await readJson(request)).string('Volume');
+    if (!reference) throw badRequest('a release requires a Volume, as NAME or NODE/NAME');
+    const claim = await manager.read((tx) => resolveClaim(tx, reference));
+    const Volume = manager.readLocal((tx) => claimName(tx, claim));
+    await manager.control.releaseVolume({ volume: claim.volume, nodeId: claim.nodeId });
+    return { Volume, FormerOwners: claim.owners.map(ownerName) };
+  });
+};
