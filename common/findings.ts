@@ -20,6 +20,12 @@ export type FindingKind =
   | 'restarts-exhausted'
   | 'job-failed'
   | 'task-stopped'
+  // Local volumes.
+  | 'volume-unavailable'
+  | 'volume-held'
+  | 'volume-moving'
+  | 'volume-move-failed'
+  | 'data-left-behind'
   // Updates.
   | 'updating'
   | 'update-paused'

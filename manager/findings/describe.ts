@@ -67,3 +67,12 @@ export function timestamp(ms: number | undefined): string | undefined {
 export function createdAt(task: Task): number {
   return task.meta?.createdAt?.getTime() ?? 0;
 }
+
+/** Splits a message of the form `problem: remedy`, and makes the remedy a sentence. */
+export function splitRemedy(message: string): { problem: string; advice: string } {
+  const at = message.lastIndexOf(': ');
+  if (at < 0) return { problem: message, advice: '' };
+  const remedy = message.slice(at + 2);
+  const advice = `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`;
+  return { problem: message.slice(0, at), advice };
+}

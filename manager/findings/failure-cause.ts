@@ -3,6 +3,7 @@ import type { FindingKind } from '../../common/findings.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../orchestrator/facts.ts';
+import { splitRemedy } from './describe.ts';
 
 /** Why a task ended by itself. */
 export interface FailureCause {
@@ -101,6 +102,10 @@ function exitCause({ status }: Task, service: string): FailureCause {
 }
 
 function startCause(error: string): FailureCause {
+  if (/^volume \S+ is missing on /.test(error)) {
+    const { problem, advice } = splitRemedy(error);
+    return { kind: 'volume-unavailable', text: `could not start: ${problem}`, details: [], advice };
+  }
   const known = START_ERRORS.find(({ pattern }) => pattern.test(error));
   return {
     kind: 'task-rejected',

@@ -12,6 +12,8 @@ const LINES_PER_FILTER = 3;
 
 /** By the name of the scheduler's filter. */
 const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
+  VolumeHold: { label: 'volume hold', advice: 'Wait for the move, backup or restore to end.' },
+  VolumeClaim: { label: 'pinned volume', advice: '' },
   Ready: { label: 'node state', advice: 'Bring back or activate an unavailable node.' },
   Resource: {
     label: 'reservation',
@@ -87,7 +89,7 @@ function adviceFor(task: Task, byFilter: readonly NodeRejection[][]): string {
   if (unknown) {
     return `Replace ${unknown} with ${suggestAttribute(unknown)}, using --constraint-rm and --constraint-add of "swarmctl service update".`;
   }
-  return byFilter.flatMap(([first]) => FILTERS[first?.filter ?? '']?.advice ?? []).join(' ');
+  return byFilter.flatMap(([first]) => FILTERS[first?.filter ?? '']?.advice || []).join(' ');
 }
 
 function largestFirst<T>(groups: ReadonlyMap<string, T[]>): T[][] {

@@ -11,6 +11,7 @@ import { explainPending } from './placement.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
 import { taskFindings } from './task-findings.ts';
 import { updateFinding } from './update-findings.ts';
+import { moveFindings } from './volume-findings.ts';
 
 type Slots = readonly (readonly Task[])[];
 
@@ -22,6 +23,7 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     updateFinding(context, service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
     taskFindings(context, object, problems),
+    moveFindings(context, service),
   ].flat();
   return { object, status: statusOf(service, slots), findings };
 }

@@ -1,5 +1,4 @@
 import { isOomKill } from '../../common/docker/task-errors.ts';
-import type { FindingKind, Severity } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
@@ -17,27 +16,15 @@ import {
 import { acceptsTasks } from '../orchestrator/global.ts';
 import { isExhausted } from '../orchestrator/restart.ts';
 import type { Context } from './context.ts';
-import { createdAt, plural, serviceRef, stateName } from './describe.ts';
+import { createdAt, plural, serviceRef } from './describe.ts';
 import { failureCause, oomAdvice } from './failure-cause.ts';
+import type { SlotProblem } from './slot-problem.ts';
+import { startProblem, unplacedProblem } from './waiting-tasks.ts';
 
 /** A task that has run for this long ends a crash loop. */
 const STABLE_MS = 10 * 60_000;
 /** The least that a task must run before its slot counts as recovering. */
 const RECOVERING_MS = 30_000;
-const SLOW_START_MS = 30_000;
-
-/** What is wrong with one slot. Slots with the same kind, severity and text share a finding. */
-export interface SlotProblem {
-  readonly kind: FindingKind;
-  readonly severity: Severity;
-  readonly task: Task;
-  /** Milliseconds since the epoch. */
-  readonly since: number;
-  /** Follows the names of the tasks, so it must suit one and several. */
-  readonly text: string;
-  readonly details: readonly string[];
-  readonly advice: string;
-}
 
 /** The tasks of each slot, oldest first, without those of removed slots and earlier job runs. */
 export function slotsOf({ tx }: Pick<Context, 'tx'>, service: Service): Task[][] {
@@ -59,10 +46,11 @@ export function slotProblem(
   if (!current) return stoppedProblem(context, service, slot);
   if (isJob(service) && stateOf(current) === TaskState.COMPLETE) return undefined;
   const state = stateOf(current);
-  if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(current);
+  if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(context, current);
   return (
     silentNodeProblem(context, current) ??
     failureProblem(context, service, slot, current) ??
+    dataLeftBehind(current) ??
     (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current))
   );
 }
@@ -71,21 +59,6 @@ export function slotProblem(
 export function endedProblem(service: Service, task: Task): SlotProblem {
   const cause = failureCause(task, serviceRef(service).name);
   return { ...cause, severity: 'error', task, since: stateSince(task) };
-}
-
-function unplacedProblem(task: Task): SlotProblem {
-  const error = task.status?.err ?? '';
-  const base = { severity: 'error', task, since: createdAt(task), details: [] } as const;
-  if (stateOf(task) === TaskState.PENDING) {
-    // The details and the advice are computed once for all such tasks of a service.
-    return { ...base, kind: 'unschedulable', text: `cannot be scheduled: ${error}`, advice: '' };
-  }
-  return {
-    ...base,
-    kind: 'unallocated',
-    text: `cannot get a network address: ${error}`,
-    advice: 'Free addresses on the network, or use one with a larger subnet.',
-  };
 }
 
 function silentNodeProblem({ tx }: Context, task: Task): SlotProblem | undefined {
@@ -135,7 +108,7 @@ function failureProblem(
 /** The failures that led up to `current`, with its spec, oldest first. */
 function consecutiveFailures(slot: readonly Task[], current: Task): Task[] {
   const failures: Task[] = [];
-  for (const task of slot.toReversed()) {
+  for (const task of slot.slice(0, slot.indexOf(current) + 1).reverse()) {
     if (task === current && !endedByItself(task)) continue;
     if (!endedByItself(task) || task.specVersion?.index !== current.specVersion?.index) break;
     failures.unshift(task);
@@ -148,42 +121,20 @@ function lifetime(task: Task): number {
   return stateSince(task) - createdAt(task);
 }
 
-function startProblem({ now }: Context, task: Task): SlotProblem {
-  const since = createdAt(task);
-  const isSlow = now - since >= SLOW_START_MS;
-  const { text, advice } = startPhase(task);
-  const message = task.status?.message ?? '';
-  const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
+/** The task was placed away from a volume that it prefers. */
+function dataLeftBehind(task: Task): SlotProblem | undefined {
+  const [first, ...details] = task.volumePlacement?.warnings ?? [];
+  if (!first) return undefined;
   return {
-    kind: isSlow ? 'slow-start' : 'starting',
-    severity: isSlow ? 'warning' : 'info',
+    kind: 'data-left-behind',
+    severity: 'warning',
     task,
-    since,
-    text: `not running yet: ${text}`,
-    details: hasProgress ? [message] : [],
-    advice: isSlow ? advice : '',
+    since: createdAt(task),
+    text: first,
+    details,
+    advice:
+      '"swarmctl volume ls --cluster" shows the copies. The volume label swarm.volume.policy=pin makes tasks wait for their data instead.',
   };
-}
-
-function startPhase(task: Task): { text: string; advice: string } {
-  const state = stateOf(task);
-  if (state === TaskState.PREPARING) {
-    return {
-      text: 'pulling the image and creating the container',
-      advice: 'If this makes no progress, check that the node reaches the registry.',
-    };
-  }
-  if (state === TaskState.STARTING) {
-    const container = task.status?.container?.containerId.slice(0, 12);
-    return {
-      text: 'waiting for the health check to pass',
-      advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
-    };
-  }
-  if (task.desiredState === TaskState.READY) {
-    return { text: 'waiting for the previous task to stop, or for the restart delay', advice: '' };
-  }
-  return { text: stateName(task), advice: 'Check the nodes with "swarmctl why".' };
 }
 
 /** The OOM killer chose a child process, and the container kept running. */

@@ -15,7 +15,8 @@ import {
   timestamp,
 } from './describe.ts';
 import { explainPending } from './placement.ts';
-import { endedProblem, type SlotProblem, slotProblem, slotsOf } from './slot-problems.ts';
+import type { SlotProblem } from './slot-problem.ts';
+import { endedProblem, slotProblem, slotsOf } from './slot-problems.ts';
 
 /** Each explanation runs the scheduler's filters over all nodes. */
 const EXPLAINED_GROUPS = 10;

@@ -1,0 +1,80 @@
+import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { stateOf } from '../orchestrator/facts.ts';
+import { volumeAffinity } from '../scheduler/volume-affinity.ts';
+import { holdAgainst } from '../store/holds.ts';
+import type { Context } from './context.ts';
+import { createdAt, splitRemedy, stateName } from './describe.ts';
+import type { SlotProblem } from './slot-problem.ts';
+
+const SLOW_START_MS = 30_000;
+
+/** A task that the allocator or the scheduler has refused. */
+export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
+  const error = task.status?.err ?? '';
+  const base = { severity: 'error', task, since: createdAt(task), details: [] } as const;
+  if (stateOf(task) !== TaskState.PENDING) {
+    return {
+      ...base,
+      kind: 'unallocated',
+      text: `cannot get a network address: ${error}`,
+      advice: 'Free addresses on the network, or use one with a larger subnet.',
+    };
+  }
+  const [pin] = volumeAffinity(tx, task).pins;
+  const hold = holdAgainst(tx, task, pin?.nodeId ?? task.nodeId);
+  if (hold) {
+    return {
+      ...base,
+      kind: 'volume-held',
+      severity: 'warning',
+      text: `must wait: volume ${hold.volume} is held for ${hold.reason}`,
+      advice: 'The wait ends by itself when that is over.',
+    };
+  }
+  if (pin && !error.startsWith('no suitable node')) {
+    const { problem, advice } = splitRemedy(error);
+    return { ...base, kind: 'volume-unavailable', text: `must wait: ${problem}`, advice };
+  }
+  // The details and the advice are computed once for all such tasks of a service.
+  return { ...base, kind: 'unschedulable', text: `cannot be scheduled: ${error}`, advice: '' };
+}
+
+export function startProblem({ now }: Context, task: Task): SlotProblem {
+  const since = createdAt(task);
+  const isSlow = now - since >= SLOW_START_MS;
+  const { text, advice } = startPhase(task);
+  const message = task.status?.message ?? '';
+  const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
+  return {
+    kind: isSlow ? 'slow-start' : 'starting',
+    severity: isSlow ? 'warning' : 'info',
+    task,
+    since,
+    text: `not running yet: ${text}`,
+    details: hasProgress ? [message] : [],
+    advice: isSlow ? advice : '',
+  };
+}
+
+function startPhase(task: Task): { text: string; advice: string } {
+  const state = stateOf(task);
+  if (state === TaskState.PREPARING) {
+    return {
+      text: 'pulling the image and creating the container',
+      advice: 'If this makes no progress, check that the node reaches the registry.',
+    };
+  }
+  if (state === TaskState.STARTING) {
+    const container = task.status?.container?.containerId.slice(0, 12);
+    return {
+      text: 'waiting for the health check to pass',
+      advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
+    };
+  }
+  if (task.desiredState === TaskState.READY) {
+    return { text: 'waiting for the previous task to stop, or for the restart delay', advice: '' };
+  }
+  return { text: stateName(task), advice: 'Check the nodes with "swarmctl why".' };
+}
+
