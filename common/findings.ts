@@ -26,6 +26,10 @@ export type FindingKind =
   | 'volume-moving'
   | 'volume-move-failed'
   | 'data-left-behind'
+  // Cron jobs.
+  | 'cron-run-failed'
+  | 'cron-run-skipped'
+  | 'cron-suspended'
   // Updates.
   | 'updating'
   | 'update-paused'

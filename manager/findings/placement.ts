@@ -12,7 +12,6 @@ const LINES_PER_FILTER = 3;
 
 /** By the name of the scheduler's filter. */
 const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
-  VolumeHold: { label: 'volume hold', advice: 'Wait for the move, backup or restore to end.' },
   VolumeClaim: { label: 'pinned volume', advice: '' },
   Ready: { label: 'node state', advice: 'Bring back or activate an unavailable node.' },
   Resource: {

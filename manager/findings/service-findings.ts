@@ -6,6 +6,7 @@ import { acceptsTasks } from '../orchestrator/global.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Context } from './context.ts';
+import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { plural, serviceRef, timestamp } from './describe.ts';
 import { explainPending } from './placement.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
@@ -24,6 +25,7 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     missingTasksFinding(context, service, slots) ?? [],
     taskFindings(context, object, problems),
     moveFindings(context, service),
+    cronFindings(context, service),
   ].flat();
   return { object, status: statusOf(service, slots), findings };
 }
@@ -35,6 +37,7 @@ export function needsNodes(tx: ReadTx, service: Service): boolean {
 }
 
 function statusOf(service: Service, slots: Slots): string {
+  if (service.cronStatus) return cronStatusOf(service);
   const count = (state: TaskState) =>
     slots.filter((slot) => slot.some((task) => isRunnable(task) && stateOf(task) === state)).length;
   const running = count(TaskState.RUNNING);

@@ -14,8 +14,10 @@ import {
   stateSince,
 } from '../orchestrator/facts.ts';
 import { acceptsTasks } from '../orchestrator/global.ts';
+import { iterationOf } from '../orchestrator/jobs.ts';
 import { isExhausted } from '../orchestrator/restart.ts';
 import type { Context } from './context.ts';
+import { activeRuns } from './cron-findings.ts';
 import { createdAt, plural, serviceRef } from './describe.ts';
 import { failureCause, oomAdvice } from './failure-cause.ts';
 import type { SlotProblem } from './slot-problem.ts';
@@ -26,14 +28,17 @@ const STABLE_MS = 10 * 60_000;
 /** The least that a task must run before its slot counts as recovering. */
 const RECOVERING_MS = 30_000;
 
-/** The tasks of each slot, oldest first, without those of removed slots and earlier job runs. */
+/** The tasks of each slot, oldest first, without those of removed slots and finished job runs. */
 export function slotsOf({ tx }: Pick<Context, 'tx'>, service: Service): Task[][] {
-  const iteration = service.jobStatus?.jobIteration?.index;
+  const latest = service.jobStatus?.jobIteration?.index ?? 0;
+  const iterations = service.cronStatus ? activeRuns(service) : [latest];
   const tasks = tx
     .find('task', { serviceId: service.id })
     .filter(({ desiredState }) => desiredState !== TaskState.REMOVE)
-    .filter((task) => iteration === undefined || task.jobIteration?.index === iteration);
-  const slots = [...groupBy(tasks, (task) => slotKey(service, task)).values()];
+    .filter((task) => !isJob(service) || iterations.includes(iterationOf(task)));
+  const slots = [
+    ...groupBy(tasks, (task) => `${iterationOf(task)} ${slotKey(service, task)}`).values(),
+  ];
   return slots.map((slot) => slot.sort(byAge));
 }
 
@@ -172,7 +177,8 @@ function stoppedProblem(
   const policy = isCounted
     ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
     : 'the restart condition allows no restart';
-  const retry = `To run it again: "swarmctl service update --force ${serviceRef(service).name}".`;
+  const command = service.cronStatus ? 'job run' : 'service update --force';
+  const retry = `To run it again: "swarmctl ${command} ${serviceRef(service).name}".`;
   const isIntended = state === TaskState.COMPLETE && !isCounted;
   return {
     ...problem,

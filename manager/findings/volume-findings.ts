@@ -31,7 +31,11 @@ export function moveFindings(context: Context, service: Service): Finding[] {
   });
 }
 
-function moveFinding({ tx, now }: Context, service: Service, move: VolumeMove): Finding | undefined {
+function moveFinding(
+  { tx, now }: Context,
+  service: Service,
+  move: VolumeMove,
+): Finding | undefined {
   const object = serviceRef(service);
   const [from, to] = [nodeName(tx, move.fromNodeId), nodeName(tx, move.toNodeId)];
   const what = `volume ${move.volumes.join(', ')} from ${from} to ${to}`;
@@ -43,7 +47,8 @@ function moveFinding({ tx, now }: Context, service: Service, move: VolumeMove): 
       object,
       since: timestamp(move.meta?.createdAt?.getTime()),
       summary: `moving ${what}: ${phaseName(move)}`,
-      details: totalBytes > 0 ? [`${humanSize(bytes)} of ${humanSize(totalBytes)} in this pass`] : [],
+      details:
+        totalBytes > 0 ? [`${humanSize(bytes)} of ${humanSize(totalBytes)} in this pass`] : [],
       advice: '"swarmctl volume moves" shows the progress.',
     };
   }

@@ -77,4 +77,3 @@ function startPhase(task: Task): { text: string; advice: string } {
   }
   return { text: stateName(task), advice: 'Check the nodes with "swarmctl why".' };
 }
-

@@ -102,6 +102,20 @@ test('exhausted restarts and failed jobs', { skip }, async (t) => {
   await swarmctl('service rm tired job');
 });
 
+test('a failed run of a cron job', { skip }, async (t) => {
+  const schedule = ['--schedule', '0 0 29 2 *'];
+  await create(
+    'nightly',
+    '--mode cron --restart-condition none',
+    'echo no bucket; exit 7',
+    ...schedule,
+  );
+  await why(t, 'nightly', /is healthy: no run yet, next at/);
+  await lab.trySwarmctl(MANAGER, 'job', 'run', 'nightly');
+  await why(t, 'nightly', /run 1 failed: task: non-zero exit \(7\)/, /\| no bucket/);
+  await swarmctl('service rm nightly');
+});
+
 test('paused and rolled-back updates', { skip }, async (t) => {
   const script = `[ -z "$BAD" ] || { echo bad release; exit 6; }; ${IDLE}`;
   for (const action of ['pause', 'rollback']) {

@@ -1,0 +1,81 @@
+import type { Finding } from '../../common/findings.ts';
+import { type JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
+import { cronSettingsOf, nextRunOf } from '../cron/advance.ts';
+import { isActive } from '../cron/history.ts';
+import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import type { Context } from './context.ts';
+import { evidenceOf, plural, serviceRef, timestamp } from './describe.ts';
+
+/** A cron job is judged by its run records: between runs it has no tasks, and is healthy. */
+export function cronFindings(context: Context, service: Service): Finding[] {
+  return [failedRunFinding(context, service) ?? [], scheduleFinding(service) ?? []].flat();
+}
+
+export function cronStatusOf(service: Service): string {
+  const run = runsOf(service).findLast(({ state }) => state !== State.SKIPPED);
+  const last = run ? `run ${run.number} ${stateName(run)}` : 'no run yet';
+  const next = nextRunOf(service);
+  return Number.isFinite(next) ? `${last}, next at ${timestamp(next)?.replace('.000', '')}` : last;
+}
+
+/** The iterations whose tasks can still succeed. */
+export function activeRuns(service: Service): number[] {
+  return runsOf(service)
+    .filter(isActive)
+    .map(({ number }) => number);
+}
+
+function failedRunFinding({ tx }: Context, service: Service): Finding | undefined {
+  const results = [State.SUCCEEDED, State.FAILED, State.TIMED_OUT];
+  const finished = runsOf(service).filter(({ state }) => results.includes(state));
+  const failures = finished.slice(
+    finished.findLastIndex(({ state }) => state === State.SUCCEEDED) + 1,
+  );
+  const last = failures.at(-1);
+  if (!last) return undefined;
+  const object = serviceRef(service);
+  const { failedTask } = jobOutcome(tx, service, last.number);
+  return {
+    kind: 'cron-run-failed',
+    severity: 'error',
+    object,
+    since: timestamp(failures[0]?.endedAt?.getTime()),
+    summary: `run ${last.number} ${stateName(last)}: ${last.message}`,
+    details: failures.length > 1 ? [`none of the last ${failures.length} runs succeeded`] : [],
+    advice: `Read "swarmctl job logs ${object.name}", and retry with "swarmctl job run ${object.name}".`,
+    task: failedTask && evidenceOf(tx, failedTask),
+  };
+}
+
+function scheduleFinding(service: Service): Finding | undefined {
+  const object = serviceRef(service);
+  if (cronSettingsOf(service)?.isSuspended) {
+    return {
+      kind: 'cron-suspended',
+      severity: 'info',
+      object,
+      summary: 'the schedule is suspended',
+      details: [],
+      advice: `To run it again: "swarmctl job resume ${object.name}".`,
+    };
+  }
+  const last = runsOf(service).at(-1);
+  if (last?.state !== State.SKIPPED) return undefined;
+  return {
+    kind: 'cron-run-skipped',
+    severity: 'warning',
+    object,
+    since: timestamp(last.scheduledAt?.getTime()),
+    summary: `skipped ${plural(last.skippedCount, 'run')}: ${last.message}`,
+    details: [],
+    advice: `See "swarmctl job history ${object.name}". --overlap, --timeout and --catch-up decide what is skipped.`,
+  };
+}
+
+function runsOf({ cronStatus }: Service): readonly JobRun[] {
+  return cronStatus?.runs ?? [];
+}
+
+function stateName({ state }: JobRun): string {
+  return State[state].toLowerCase().replace('_', ' ');
+}

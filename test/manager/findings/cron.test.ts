@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type JobRun, JobRun_State as State } from '../../../proto/gen/swarm/objects.ts';
+import { webWorld } from './world.ts';
+
+function cronWorld(runs: Partial<JobRun>[], labels: Record<string, string> = {}) {
+  const annotations = { name: 'web', labels: { 'swarm.cron.schedule': '0 2 * * *', ...labels } };
+  const replicatedJob = { totalCompletions: 1, maxConcurrent: 1 };
+  return webWorld({
+    spec: { annotations, mode: { $case: 'replicatedJob', replicatedJob } },
+    cronStatus: { cursor: new Date('2026-01-01T00:00:00Z'), runs },
+  });
+}
+
+const FAILED = { number: 1, state: State.FAILED, message: 'exit (3)' };
+
+test('a cron job is healthy between runs, once a run has succeeded', async () => {
+  const world = await cronWorld([FAILED, { number: 2, state: State.SUCCEEDED }]);
+  await world.failed('web', 'exit (3)', { jobIteration: { index: 1 }, spec: { restart: {} } });
+  const { status, findings } = await world.why('web');
+  assert.deepEqual([status, findings], ['run 2 succeeded, next at 2026-01-01T02:00:00Z', []]);
+});
+
+test('a failed run stays an error while the next one runs, and skipped runs are a warning', async () => {
+  const skipped = { state: State.SKIPPED, skippedCount: 2, message: 'run 2 is active' };
+  const world = await cronWorld([FAILED, { number: 2, state: State.RUNNING }, skipped]);
+  assert.deepEqual(await world.summaries('web'), [
+    'error cron-run-failed: run 1 failed: exit (3)',
+    'warning cron-run-skipped: skipped 2 runs: run 2 is active',
+  ]);
+});
+
+test('a suspended job says so', async () => {
+  const world = await cronWorld([], { 'swarm.cron.suspend': 'true' });
+  assert.deepEqual(await world.summaries('web'), [
+    'info cron-suspended: the schedule is suspended',
+  ]);
+});
