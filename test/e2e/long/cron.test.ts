@@ -21,7 +21,7 @@ const create = (flags: string, script: string, ...more: string[]) => [
   ...[image('alpine'), 'sh', '-c', script],
 ];
 const history = async (job: string) =>
-  lines(await swarmctl('job', 'history', '--format', '{{.Run}} {{.State}} {{.Message}}', job));
+  lines(await swarmctl('job', 'history', '--format', '{{.Run}} {{.State}}', job));
 
 test('a cron job runs by hand, and keeps the logs of each run', { skip }, async (t) => {
   const flags = '--name backup --mode cron --timezone Europe/Berlin --history 2 --env N=1';
