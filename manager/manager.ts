@@ -352,10 +352,10 @@ export class Manager implements ManagerApi {
   }
 
   #controlContext(): ControlContext {
-    const { clock, random, securityConfig } = this.#components;
+    const { clock, random, securityConfig, yieldTurn } = this.#components;
     const { clusterId } = securityConfig.identity;
     const external = this.#external();
-    return { store: this.#store, members: this, clock, random, clusterId, external };
+    return { store: this.#store, members: this, clock, random, clusterId, external, yieldTurn };
   }
 
   #external(): ExternalCaComponents {

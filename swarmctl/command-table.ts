@@ -64,6 +64,7 @@ const PROGRAM: Table = {
       'update rollback': () => import('./commands/service/update.ts'),
       'ls list ps inspect rm remove scale': () => import('./commands/service/service.ts'),
       logs: () => import('./commands/service/logs.ts'),
+      rebalance: () => import('./commands/service/rebalance.ts'),
       stats: () => import('./commands/service/stats.ts'),
     },
   },

@@ -52,4 +52,13 @@ export class TimeSlices {
     await this.#yieldTurn(this.#what);
     this.begin();
   }
+
+  /** Runs a generator to its end, checking the slice at each `yield`. */
+  async run<T>(steps: Iterator<void, T, void>): Promise<T> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      if (this.isUsedUp) await this.next();
+    }
+  }
 }

@@ -104,6 +104,8 @@ export interface NodeSpec {
 
 export interface NodeObject extends Versioned {
   readonly Spec: NodeSpec;
+  /** Not Docker's: present during a graceful drain, while availability is `pause`. */
+  readonly Drain?: { readonly MoveVolumes: boolean; readonly StartedAt: string };
   /** Almost empty for a node that has never registered. */
   readonly Description: {
     readonly Hostname?: string;
@@ -132,6 +134,10 @@ export interface TaskObject extends Versioned {
   readonly ServiceID?: string;
   readonly NodeID?: string;
   readonly Slot?: number;
+  /** Not Docker's: the node to which a rebalance moves the task. */
+  readonly PlannedNodeID?: string;
+  /** Not Docker's: the task that this one replaces in a drain or a rebalance. */
+  readonly Replaces?: string;
   readonly DesiredState: string;
   readonly Spec: TaskTemplate;
   readonly Status: {

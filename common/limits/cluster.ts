@@ -177,6 +177,11 @@ export const CLUSTER_LIMITS = {
     hint: UNUSED,
   },
   totalPorts: { subject: 'published ports of all services in a swarm', max: 200_000 },
+  rebalanceMoves: {
+    subject: 'moves of one rebalance',
+    max: 10_000,
+    hint: 'Rebalance again for more.',
+  },
   storedTasks: {
     subject: 'tasks in the store; beyond it task history is dropped and no service grows',
     max: 160_000,

@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Random } from '../../common/random.ts';
 import type { ExternalCaComponents } from '../ca/index.ts';
@@ -8,7 +9,7 @@ import type { Kind, ObjectTypes, ReadTx, RequestId, Store, WriteTx } from '../st
 import { admitFeatures } from './feature-gate.ts';
 
 /** What the control operations of a leader work with. */
-export interface ControlContext {
+export interface ControlContext extends Pacing {
   readonly store: Store;
   readonly members: Pick<ConsensusApi, 'members' | 'confirmRemoval'>;
   readonly clock: Clock;

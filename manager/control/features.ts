@@ -1,6 +1,7 @@
 import { hasSchedule } from '../../common/cron/labels.ts';
 import { devicesIn } from '../../common/docker/devices.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
+import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
@@ -27,6 +28,11 @@ export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
   feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),
   feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
+  feature(2, 'managers', 'node', 'a graceful drain', ({ drain }) => drain !== undefined),
+  feature(2, 'managers', 'task', 'a rebalance', ({ plannedMove }) => plannedMove !== undefined),
+  feature(2, 'managers', 'service', 'automatic rebalancing', ({ spec }) =>
+    rebalancesAutomatically(spec?.annotations?.labels),
+  ),
   ...logFeatures('a log driver other than json-file', isNewLogDriver),
   ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
   feature(2, 'managers', 'service', 'a cron job', ({ spec }) =>

@@ -14,6 +14,7 @@ import {
 import { checkPromotion } from './feature-gate.ts';
 import { nodeOverLimits } from './object-limits.ts';
 import { losesQuorum } from './quorum.ts';
+import { drainAfterUpdate } from './task-moves.ts';
 import { refuseNew } from './violations.ts';
 
 /** How long a removed node stays refused after its certificate has ended. */
@@ -36,7 +37,7 @@ export async function updateNode(
     refuseNew(nodeOverLimits(spec), nodeOverLimits(node.spec));
     if (isDemotion(node, spec)) refuseDemotion(context, tx, node);
     checkPromotion(tx, node, spec);
-    return { ...node, spec };
+    return { ...node, spec, drain: drainAfterUpdate(tx, node, spec) };
   });
 }
 

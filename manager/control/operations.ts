@@ -2,6 +2,7 @@ import type { OperationApi, OperationName } from '../types.ts';
 import { releaseVolume } from './claims.ts';
 import type { ControlContext } from './control-context.ts';
 import { runJob } from './jobs.ts';
+import { drainNode, rebalanceServices } from './task-moves.ts';
 import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
 import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
 
@@ -15,6 +16,8 @@ type Handlers = {
 /** The leader's handler of each `Control` RPC that is called with its request message. */
 const HANDLERS: Handlers = {
   runJob,
+  drainNode,
+  rebalanceServices,
   releaseVolume,
   moveVolume,
   cancelVolumeMove,

@@ -1,4 +1,5 @@
 import { checkAlias } from '../../common/docker/container-names.ts';
+import { checkRebalanceLabel, REBALANCE_LABEL } from '../../common/docker/rebalance-label.ts';
 import { bindTargetsOf, isBindTarget, isIngressPort } from '../../common/net/published-ports.ts';
 import {
   type EndpointSpec,
@@ -45,6 +46,8 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   }
   yield* volumePolicyViolations(spec);
   yield* attempt(() => validateCron(spec));
+  const rebalance = spec.annotations?.labels[REBALANCE_LABEL];
+  yield* attempt(checkRebalanceLabel, rebalance, spec.mode?.$case === 'replicated');
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
 }

@@ -14,6 +14,8 @@ import { CronScheduler } from '../cron/cron-scheduler.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
 import { LogBroker } from '../logbroker/log-broker.ts';
+import { AutoRebalancer } from '../maintenance/auto-rebalancer.ts';
+import { Drainer } from '../maintenance/drainer.ts';
 import type { ManagerComponents } from '../manager-init.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
@@ -36,7 +38,7 @@ export interface LeaderRoleComponents extends ManagerComponents {
   /** How CAs outside of the swarm are asked to sign. */
   readonly external: ExternalCaComponents;
   /** The operations of users, here at the leader. */
-  readonly control: Pick<ControlApi, 'removeNode'>;
+  readonly control: Pick<ControlApi, 'removeNode' | 'rebalanceServices'>;
 }
 
 export interface LeaderRoleInit {
@@ -86,6 +88,8 @@ export class LeaderRole implements Startable {
       ['volume-mover', new VolumeMover(named('volumes'))],
       ['hold-expiry', holdExpiry(named('volumes'))],
       ['manager-status', new ManagerStatusWriter(named('managers'))],
+      ['drainer', new Drainer(named('drain'))],
+      ['auto-rebalancer', new AutoRebalancer(named('rebalance'))],
       ['roles', new RoleManager(named('roles'))],
       ['root-rotator', new RootRotator(named('ca'), { clusterId })],
       [

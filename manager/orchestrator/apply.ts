@@ -17,6 +17,11 @@ export function applyAction(tx: WriteTx, action: Action): void {
       tx.update('task', { ...task, desiredState: action.state });
       break;
     }
+    case 'unplan': {
+      const task = tx.get('task', action.taskId);
+      if (task?.plannedMove) tx.update('task', { ...task, plannedMove: undefined });
+      break;
+    }
     case 'remove':
       if (tx.get('task', action.taskId)) tx.remove('task', action.taskId);
       break;

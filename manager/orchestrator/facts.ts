@@ -1,5 +1,6 @@
 import { durationMs } from '../../common/docker/duration.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { isIngressPort } from '../../common/net/published-ports.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,
@@ -7,7 +8,7 @@ import {
   type RestartPolicy,
 } from '../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import { taskTime } from '../store/logical-time.ts';
+import { taskTime, updateTime } from '../store/logical-time.ts';
 
 /** What the decisions of the orchestrators are made of: small questions to tasks and nodes. */
 
@@ -20,6 +21,37 @@ export function stateOf(task: Task): TaskState {
 /** It is meant to run, now or later; a task of a job, to run to its end. */
 export function isRunnable(task: Task): boolean {
   return task.desiredState <= TaskState.COMPLETE;
+}
+
+export function isRunning(task: Task): boolean {
+  return stateOf(task) === TaskState.RUNNING;
+}
+
+/** The scheduler found no node for it, or the allocator no address. */
+export function isUnplaced(task: Task): boolean {
+  return isRunnable(task) && stateOf(task) < TaskState.ASSIGNED && Boolean(task.status?.err);
+}
+
+/** By version, not by content: an earlier update may have wanted the same. */
+export function isOfThisUpdate(service: Service, task: Task): boolean {
+  return (
+    task.specVersion?.index === service.specVersion?.index && taskTime(task) >= updateTime(service)
+  );
+}
+
+/** A task that a drain or a rebalance is moving, and its replacement. */
+export interface Move {
+  readonly old: Task;
+  readonly next: Task;
+}
+
+/** The move in flight among the runnable tasks of a slot. */
+export function moveIn(runnable: readonly Task[]): Move | undefined {
+  for (const next of runnable) {
+    const old = next.replaces && runnable.find(({ id }) => id === next.replaces);
+    if (old) return { old, next };
+  }
+  return undefined;
 }
 
 /** Its observed state will not change any more. */
@@ -56,6 +88,17 @@ export function isDown(node: Node | undefined): boolean {
 
 function isDrained(node: Node | undefined): boolean {
   return node?.spec?.availability === Availability.DRAIN;
+}
+
+/** A graceful drain is in progress. */
+export function isDraining(node: Node | undefined): boolean {
+  return node?.drain !== undefined;
+}
+
+/** The scheduler may place tasks on it. */
+export function isActive({ status, spec }: Node): boolean {
+  const availability = spec?.availability ?? Availability.ACTIVE;
+  return status?.state === NodeState.READY && availability === Availability.ACTIVE;
 }
 
 /** Tasks do not stay there. Nodes that are unknown, disconnected or paused keep theirs. */
@@ -96,6 +139,12 @@ export function isJob(service: Service): boolean {
 /** What the tasks of a service are meant for once they may start. */
 export function targetStateOf(service: Service): TaskState {
   return isJob(service) ? TaskState.COMPLETE : TaskState.RUNNING;
+}
+
+export function hasHostPorts({ spec }: Service): boolean {
+  return (
+    spec?.endpoint?.ports.some((port) => !isIngressPort(port) && port.publishedPort !== 0) ?? false
+  );
 }
 
 export function isGlobal(service: Service): boolean {

@@ -9,7 +9,7 @@ import { isHeld } from '../store/holds.ts';
 import { removedReferences } from '../store/references.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
 import { applyAction } from './apply.ts';
-import { isGlobal } from './facts.ts';
+import { isDraining, isGlobal } from './facts.ts';
 import type { Plan, ServiceView, Steps } from './plan.ts';
 import { reconcileService, removeService, ServiceMemory } from './reconcile.ts';
 import { isRelevantNodeChange, isRelevantTaskChange } from './relevance.ts';
@@ -105,6 +105,13 @@ export class Orchestrator implements Startable {
       case 'hold':
         if (change.type === 'create') this.#dueNodes.add(change.object.nodeId);
         break;
+      case 'claim': {
+        // A task that loses its claim no longer blocks a drain.
+        const { nodeId } = change.object;
+        const node = this.#components.store.view((tx) => tx.get('node', nodeId));
+        if (isDraining(node)) this.#dueNodes.add(nodeId);
+        break;
+      }
       default:
     }
   }
@@ -225,6 +232,7 @@ export class Orchestrator implements Startable {
       claimSlots: (wanted) => this.#quota.claim(service.id, wanted),
       node: (id) => store.view((now) => now.get('node', id)),
       nodes: () => store.view((now) => [...now.all('node')]),
+      read: (read) => store.view(read),
       now: this.#components.clock.monotonic(),
       ledSince: this.#ledSince,
       wallTime: this.#components.clock.now(),

@@ -5,6 +5,7 @@ import { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
+import type { Store } from '../store/types.ts';
 import { byAge, isRunnable, slotKey, stateSince } from './facts.ts';
 
 /** What one service looks like, as its reconciliation sees it. */
@@ -14,6 +15,8 @@ export interface ServiceView {
   readonly cluster: Cluster | undefined;
   readonly node: (id: string) => Node | undefined;
   readonly nodes: () => Iterable<Node>;
+  /** Reads the committed state, for decisions that depend on other services' tasks or on claims. */
+  readonly read: Store['view'];
   /** Milliseconds of the monotonic clock, as all times here that are waited for. */
   readonly now: number;
   /** The same moment in milliseconds since the epoch, as the store has times. */
@@ -35,6 +38,7 @@ export type Steps<T = void> = Generator<void, T, void>;
 export type Action =
   | { readonly kind: 'create'; readonly task: Task }
   | { readonly kind: 'desire'; readonly taskId: string; readonly state: TaskState }
+  | { readonly kind: 'unplan'; readonly taskId: string }
   | { readonly kind: 'remove'; readonly taskId: string }
   /** Applies only while the service has the spec and the update status of `base`. */
   | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
@@ -49,6 +53,8 @@ export interface Placement {
   readonly slot: number;
   /** Of a global service; '' lets the scheduler choose. */
   readonly nodeId: string;
+  /** The id of the task that it replaces in a move. */
+  readonly replaces?: string;
 }
 
 /**
@@ -116,8 +122,14 @@ export class Plan {
   desire(task: Task, state: TaskState): void {
     if (task.desiredState >= state) return;
     this.actions.push({ kind: 'desire', taskId: task.id, state });
-    const slot = this.#slot(task);
-    slot[slot.findIndex(({ id }) => id === task.id)] = { ...task, desiredState: state };
+    this.#change(task, { desiredState: state });
+  }
+
+  /** Abandons the move that a rebalance planned for the task, if any. */
+  unplan(task: Task): void {
+    if (!task.plannedMove) return;
+    this.actions.push({ kind: 'unplan', taskId: task.id });
+    this.#change(task, { plannedMove: undefined });
   }
 
   changeService(change: Partial<Service>): void {
@@ -176,6 +188,11 @@ export class Plan {
     return this.#endpoint;
   }
 
+  #change(task: Task, change: Partial<Task>): void {
+    const slot = this.#slot(task);
+    slot[slot.findIndex(({ id }) => id === task.id)] = { ...task, ...change };
+  }
+
   #slot(task: Task): Task[] {
     const key = slotKey(this.service, task);
     const slot = this.slots.get(key) ?? [];
@@ -203,6 +220,7 @@ function newTask(
     spec,
     specVersion: service.specVersion,
     endpoint: init.endpoint,
+    replaces: init.replaces,
     logDriver: spec?.logDriver ?? cluster?.spec?.taskDefaults?.logDriver,
     jobIteration: service.jobStatus?.jobIteration,
     status: {

@@ -4,6 +4,7 @@ import { mayRestartOn, spreadGlobally } from './global.ts';
 import { holdTasks } from './hold.ts';
 import { reconcileRuns } from './job-runs.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
+import { advanceMoves, MoveMemory, startMoves } from './moves.ts';
 import { type MonotonicTimes, Plan, type ServiceView, type Steps } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
@@ -14,6 +15,7 @@ import { UpdateMemory, updateTasks } from './update.ts';
 export class ServiceMemory {
   readonly starts: StartTimes = new Map();
   readonly update = new UpdateMemory();
+  readonly moves = new MoveMemory();
   monotonicTimes: MonotonicTimes = new Map();
 }
 
@@ -33,8 +35,10 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
   switch (modeOf(view.service)) {
     case 'replicated':
       yield* restartTasks(plan, memory.starts);
+      yield* advanceMoves(plan, memory.starts);
       yield* scaleReplicas(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
+      yield* startMoves(plan, memory.starts, memory.moves);
       break;
     case 'global':
       yield* restartTasks(plan, memory.starts, (place) => mayRestartOn(plan, place));

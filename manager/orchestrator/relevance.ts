@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { StoreChange } from '../store/types.ts';
-import { stateOf } from './facts.ts';
+import { isUnplaced, stateOf } from './facts.ts';
 
 /** Which changes can make a decision come out differently. The rest, most of them, is progress. */
 
@@ -11,7 +11,11 @@ export function isRelevantTaskChange(change: StoreChange & { kind: 'task' }): bo
   if (change.type === 'create') return false;
   const { object, old } = change;
   if (object.desiredState !== old.desiredState) return true;
-  return stateOf(object) !== stateOf(old) && stateOf(object) >= TaskState.RUNNING;
+  if (!isDeepStrictEqual(object.plannedMove, old.plannedMove)) return true;
+  if (isUnplaced(object) !== isUnplaced(old)) return true;
+  // A task that is held at READY may be what its predecessor's shutdown waits for.
+  const first = object.desiredState === TaskState.READY ? TaskState.READY : TaskState.RUNNING;
+  return stateOf(object) !== stateOf(old) && stateOf(object) >= first;
 }
 
 export function isRelevantNodeChange(change: StoreChange & { kind: 'node' }): boolean {
@@ -21,6 +25,7 @@ export function isRelevantNodeChange(change: StoreChange & { kind: 'node' }): bo
     object.status?.state !== old.status?.state ||
     object.status?.addr !== old.status?.addr ||
     object.role !== old.role ||
+    !isDeepStrictEqual(object.drain, old.drain) ||
     !isDeepStrictEqual(object.spec, old.spec) ||
     !isDeepStrictEqual(object.description, old.description)
   );

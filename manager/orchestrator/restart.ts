@@ -1,10 +1,8 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
-import {
-  UpdateConfig_UpdateOrder as Order,
-  TaskState,
-  UpdateStatus_UpdateState as UpdateState,
-} from '../../proto/gen/swarm/types.ts';
+import { UpdateConfig_UpdateOrder as Order, TaskState } from '../../proto/gen/swarm/types.ts';
+import { mustStopFirst } from '../store/local-volumes.ts';
+import { isUpdatePaused } from './budget.ts';
 import { isDirty } from './dirty.ts';
 import {
   endedByItself,
@@ -79,6 +77,7 @@ function restartTask(
 /** A drained node gives its tasks time to be replaced first, if updates of the service do so too. */
 function startsFirst(plan: Plan, task: Task): boolean {
   if (plan.service.spec?.update?.order !== Order.START_FIRST) return false;
+  if (mustStopFirst(plan.service)) return false;
   return stateOf(task) === TaskState.RUNNING && !isDown(plan.nodeOf(task));
 }
 
@@ -103,8 +102,7 @@ function move(
  * tried again while the update is not halted; the old one goes on meanwhile.
  */
 function replaceBeside(plan: Plan, task: Task, siblings: readonly Task[]): boolean {
-  const state = plan.service.updateStatus?.state;
-  if (state === UpdateState.PAUSED || state === UpdateState.ROLLBACK_PAUSED) return false;
+  if (isUpdatePaused(plan.service)) return false;
   return (
     !isBeingReplaced(plan, task) && siblings.every((sibling) => isBeingReplaced(plan, sibling))
   );

@@ -1,13 +1,17 @@
 import { durationMs } from '../../common/docker/duration.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isUpdating } from './budget.ts';
 import {
   endedByItself,
+  hasHostPorts,
   isDown,
   isRunnable,
   mayBeRunning,
+  moveIn,
   restartOf,
   slotKey,
+  stateOf,
   targetStateOf,
 } from './facts.ts';
 import type { Plan, Steps } from './plan.ts';
@@ -27,8 +31,9 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
   const { now } = plan.view;
   for (const [key] of plan.slots) {
     yield;
-    for (const task of plan.runnable(key)) {
-      if (task.desiredState !== TaskState.READY) continue;
+    const runnable = plan.runnable(key);
+    for (const task of runnable) {
+      if (task.desiredState !== TaskState.READY || moveIn(runnable)?.next === task) continue;
       const due = startTime(plan, starts, task);
       if (due > now) plan.wake(due);
       else if (predecessorsStopped(plan, task)) {
@@ -56,13 +61,23 @@ export function mustWait(plan: Plan, old: Task): boolean {
 }
 
 function predecessorsStopped(plan: Plan, task: Task): boolean {
-  const slot = plan.slots.get(slotKey(plan.service, task)) ?? [];
-  const running = slot.filter(
+  const { service, view } = plan;
+  // In an update, a pending task may get the node of another slot's task, which still holds the port.
+  const needsPort = isUpdating(service) && hasHostPorts(service);
+  if (needsPort && stateOf(task) < TaskState.ASSIGNED) return false;
+  const neighbours = needsPort ? view.read((tx) => tx.find('task', { nodeId: task.nodeId })) : [];
+  const predecessors = [
+    ...(plan.slots.get(slotKey(service, task)) ?? []),
+    ...neighbours.filter(({ serviceId }) => serviceId === service.id),
+  ];
+  const running = predecessors.filter(
     (other) => other.id !== task.id && !isRunnable(other) && mustWait(plan, other),
   );
   if (running.length === 0) return true;
   const timeoutMs = Math.max(...running.map(stopTimeoutMs));
-  const until = plan.watchedSince(task) + timeoutMs;
+  // Such a task may have waited long for a node before its predecessor was told to stop.
+  const readyAt = needsPort || task.replaces ? plan.stateSince(task) : 0;
+  const until = Math.max(plan.watchedSince(task), readyAt) + timeoutMs;
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
 }

@@ -1,42 +1,48 @@
-import { durationMs } from '../../common/docker/duration.ts';
-import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
 import {
   UpdateConfig_FailureAction as FailureAction,
   UpdateConfig_UpdateOrder as Order,
   TaskState,
-  UpdateConfig,
   UpdateStatus_UpdateState as UpdateState,
   type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
-import { taskTime, updateTime } from '../store/logical-time.ts';
+import { mustStopFirst } from '../store/local-volumes.ts';
+import {
+  budgetLeft,
+  configOf,
+  delayMs,
+  isUpdating,
+  monitorMs,
+  PROGRESS_DEADLINE_MS,
+} from './budget.ts';
 import { isDirty } from './dirty.ts';
-import { endedByItself, hasEnded, isRunnable, stateOf } from './facts.ts';
+import {
+  endedByItself,
+  hasEnded,
+  hasHostPorts,
+  isOfThisUpdate,
+  isRunnable,
+  isUnplaced,
+  moveIn,
+  stateOf,
+} from './facts.ts';
 import type { Plan, Steps } from './plan.ts';
 import { isBeingReplaced, isExhausted, placementOf } from './restart.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
+import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';
 
 /** What an update remembers between two looks at its service; lost with the leader, and derived again. */
 export class UpdateMemory {
   /** By task id: when it was first seen running. */
   readonly runningSince = new Map<string, number>();
   readonly failed = new Set<string>();
+  readonly placement = new PlacementMemory();
 
   clear(): void {
     this.runningSince.clear();
     this.failed.clear();
+    this.placement.clear();
   }
-}
-
-const DEFAULT_CONFIG = UpdateConfig.fromPartial({ parallelism: 1 });
-const DEFAULT_MONITOR_MS = 5_000;
-/** A task of an update that does not run by then counts as failed. */
-const PROGRESS_DEADLINE_MS = 10 * 60_000;
-
-/** Where one slot of the service stands. `created` is the task that takes the place of the old. */
-interface Progress {
-  readonly key: string;
-  readonly dirty: readonly Task[];
-  readonly created: Task | undefined;
 }
 
 /**
@@ -46,7 +52,7 @@ interface Progress {
 export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
   const state = plan.service.updateStatus?.state ?? UpdateState.UNKNOWN;
   yield* retireReplaced(plan);
-  if (!isUnderWay(state)) {
+  if (!isUpdating(plan.service)) {
     memory.clear();
     if (
       state !== UpdateState.UNKNOWN ||
@@ -56,31 +62,35 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     }
     setStatus(plan, UpdateState.UPDATING, 'update in progress');
   }
+  const startsFirst =
+    configOf(plan.service).order === Order.START_FIRST && !mustStopFirst(plan.service);
+  if (startsFirst) yield* fallBackToStopFirst(plan, starts);
   const slots = yield* progressOf(plan);
+  const waiting = slots.filter(({ dirty, created }) => dirty.length > 0 && !created);
+  const [next] = waiting.sort(brokenFirst);
+  const exempt = yield* exemptTasks(plan, { slots, next }, memory.placement);
   yield* observe(plan, slots, memory);
   if (haltOnFailure(plan, slots, memory)) return;
   let busy = 0;
   for (const slot of slots) {
-    if (isBusy(plan, slot, memory)) busy++;
+    if (!exempt.has(slot.created?.id ?? '') && isBusy(plan, slot, memory)) busy++;
     yield;
   }
-  const { parallelism } = configOf(plan.service);
-  const room = parallelism === 0 ? Infinity : parallelism - busy;
-  const waiting = slots.filter(({ dirty, created }) => dirty.length > 0 && !created);
-  for (const slot of waiting.sort(brokenFirst).slice(0, Math.max(0, room))) {
-    replace(plan, starts, slot);
+  for (const slot of waiting.slice(0, budgetLeft(plan.service, busy))) {
+    replace(plan, starts, slot, startsFirst);
     yield;
   }
   if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, memory);
 }
 
-function isUnderWay(state: UpdateState): boolean {
-  return state === UpdateState.UPDATING || state === UpdateState.ROLLBACK_STARTED;
-}
-
-function configOf(service: Service): UpdateConfig {
-  const rollingBack = service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
-  return (rollingBack ? service.spec?.rollback : service.spec?.update) ?? DEFAULT_CONFIG;
+/** A new task that only fits where the old one runs would wait for ever, so the old one stops first. */
+function* fallBackToStopFirst(plan: Plan, starts: StartTimes): Steps {
+  if (!plan.view.tasks.some(isUnplaced)) return;
+  for (const slot of yield* progressOf(plan)) {
+    if (!slot.created || !(yield* needsOldPlace(plan, slot))) continue;
+    plan.desire(slot.created, TaskState.SHUTDOWN);
+    replace(plan, starts, slot, false);
+  }
 }
 
 /**
@@ -91,7 +101,7 @@ function* retireReplaced(plan: Plan): Steps {
   for (const key of plan.slots.keys()) {
     yield;
     const runnable = plan.runnable(key);
-    if (runnable.length < 2) continue;
+    if (runnable.length < 2 || moveIn(runnable)) continue;
     const fit = runnable.filter((task) => !isBeingReplaced(plan, task));
     const running = fit.find((task) => stateOf(task) === TaskState.RUNNING);
     for (const task of runnable) {
@@ -124,13 +134,6 @@ function successorIn(plan: Plan, slot: readonly Task[], dirty: readonly Task[]):
   return slot.find((task) => isRunnable(task) && !isBeingReplaced(plan, task));
 }
 
-/** By version, not by content: an earlier update may have wanted the same. */
-function isOfThisUpdate(service: Service, task: Task): boolean {
-  return (
-    task.specVersion?.index === service.specVersion?.index && taskTime(task) >= updateTime(service)
-  );
-}
-
 /** It was told to end before it could: its successor tells how the slot fares. */
 function wasCalledOff(task: Task): boolean {
   return !isRunnable(task) && !endedByItself(task);
@@ -142,7 +145,7 @@ function isDirtyNow(plan: Plan, task: Task): boolean {
 
 /** Notes which of the new tasks run, and which failed within the time they are monitored. */
 function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): Steps {
-  const monitor = durationMs(configOf(plan.service).monitor, DEFAULT_MONITOR_MS);
+  const monitor = monitorMs(plan.service);
   for (const { created } of slots) {
     yield;
     if (!created || memory.failed.has(created.id)) continue;
@@ -153,7 +156,8 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
       if (ran === undefined || plan.stateSince(created) - ran <= monitor)
         memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
-      const deadline = plan.watchedSince(created) + PROGRESS_DEADLINE_MS;
+      const start = memory.placement.deadlineStarts.get(created.id) ?? plan.watchedSince(created);
+      const deadline = start + PROGRESS_DEADLINE_MS;
       if (deadline <= plan.view.now) memory.failed.add(created.id);
       else plan.wake(deadline);
     }
@@ -167,7 +171,7 @@ function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMem
   if (failureAction === FailureAction.CONTINUE || memory.failed.size === 0) return false;
   if (memory.failed.size / total <= maxFailureRatio) return false;
 
-  const cause = `due to failure or early termination of task ${[...memory.failed].at(-1)}`;
+  const cause = causeOf(slots, [...memory.failed].at(-1));
   memory.clear();
   const { updateStatus } = plan.service;
   const obstacle = failureAction === FailureAction.ROLLBACK ? rollbackObstacle(plan) : undefined;
@@ -180,6 +184,13 @@ function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMem
     setStatus(plan, UpdateState.PAUSED, `update paused ${cause}${lacks}`);
   }
   return true;
+}
+
+function causeOf(slots: readonly Progress[], taskId: string | undefined): string {
+  const task = slots.find(({ created }) => created?.id === taskId)?.created;
+  return task && isUnplaced(task)
+    ? `because task ${taskId} could not be scheduled: ${task.status?.err}`
+    : `due to failure or early termination of task ${taskId}`;
 }
 
 /** Why no task of the previous spec could run. */
@@ -211,7 +222,7 @@ function isBusy(plan: Plan, { created }: Progress, memory: UpdateMemory): boolea
     return !memory.failed.has(created.id);
   }
   const since = memory.runningSince.get(created.id) ?? plan.stateSince(created);
-  const until = since + durationMs(configOf(plan.service).delay, 0);
+  const until = since + delayMs(plan.service);
   if (until > plan.view.now) plan.wake(until);
   return until > plan.view.now;
 }
@@ -227,14 +238,14 @@ function dirtySlot({ dirty }: Progress): number {
   return dirty[0]?.slot ?? 0;
 }
 
-function replace(plan: Plan, starts: StartTimes, { dirty }: Progress): void {
+function replace(plan: Plan, starts: StartTimes, { dirty }: Progress, startFirst: boolean): void {
   const [first] = dirty;
   if (!first) return;
-  const startFirst = configOf(plan.service).order === Order.START_FIRST;
   for (const task of dirty) {
     if (!startFirst || stateOf(task) !== TaskState.RUNNING) plan.desire(task, TaskState.SHUTDOWN);
   }
-  const waits = !startFirst && dirty.some((task) => mustWait(plan, task));
+  const waits =
+    hasHostPorts(plan.service) || (!startFirst && dirty.some((task) => mustWait(plan, task)));
   const created = plan.create(
     placementOf(plan, first),
     waits ? TaskState.READY : TaskState.RUNNING,
@@ -244,11 +255,10 @@ function replace(plan: Plan, starts: StartTimes, { dirty }: Progress): void {
 
 /** True when all new tasks have been watched for as long as they are to be. */
 function isQuiet(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): boolean {
-  const { failureAction, monitor } = configOf(plan.service);
-  if (failureAction === FailureAction.CONTINUE) return true;
+  if (configOf(plan.service).failureAction === FailureAction.CONTINUE) return true;
   const lasts = slots.flatMap(({ created }) => {
     const since = created && memory.runningSince.get(created.id);
-    return since === undefined ? [] : [since + durationMs(monitor, DEFAULT_MONITOR_MS)];
+    return since === undefined ? [] : [since + monitorMs(plan.service)];
   });
   const until = lasts.reduce((latest, last) => Math.max(latest, last), 0);
   if (until > plan.view.now) plan.wake(until);
@@ -273,6 +283,7 @@ function setStatus(plan: Plan, state: UpdateState, message: string): void {
 
 function newStatus(plan: Plan, state: UpdateState, message: string): UpdateStatus {
   const { logicalTime, service, view } = plan;
-  if (!isUnderWay(state)) return { ...service.updateStatus, state, message };
+  const begins = state === UpdateState.UPDATING || state === UpdateState.ROLLBACK_STARTED;
+  if (!begins) return { ...service.updateStatus, state, message };
   return { state, message, startedAt: new Date(view.wallTime), logicalTime };
 }

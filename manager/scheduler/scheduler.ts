@@ -175,7 +175,8 @@ export class Scheduler implements Startable {
     const current = tx.get('task', task.id);
     if (!current || !isWaiting(current)) return { current, tryAtOnce: true };
     const node = tx.get('node', info.node.id);
-    if (!node || !acceptsTask(node, current)) return { current, tryAtOnce: true };
+    const affinity = () => volumeAffinity(tx, current);
+    if (!node || !acceptsTask(node, current, affinity)) return { current, tryAtOnce: true };
     if (holdAgainst(tx, current, node.id)) return { current, tryAtOnce: true };
     if (this.#hasNewClaims(tx, current, node.id)) return { current, tryAtOnce: true };
     try {

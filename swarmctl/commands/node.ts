@@ -11,6 +11,7 @@ import { type Column, printList } from '../output/list.ts';
 import { printNode } from '../output/node-pretty.ts';
 import { printTasks } from '../output/task-list.ts';
 import { printVersionWarnings } from '../output/version-warnings.ts';
+import { type DrainFlags, drain } from './node-drain.ts';
 
 interface NodeRow {
   readonly node: NodeObject;
@@ -31,7 +32,7 @@ const COLUMNS: readonly Column<NodeRow>[] = [
   {
     key: 'Availability',
     header: 'AVAILABILITY',
-    value: ({ node }) => capital(node.Spec.Availability),
+    value: ({ node }) => (node.Drain ? 'Draining' : capital(node.Spec.Availability)),
   },
   { key: 'ManagerStatus', header: 'MANAGER STATUS', value: ({ node }) => managerStatus(node) },
   {
@@ -94,6 +95,16 @@ export function register(program: Command, context: Context): void {
     .option('--label-rm <key>', 'remove a label', collect, [])
     .option('--role <role>', 'node role: worker or manager', parseRole)
     .action((name: string, flags) => update(context, name, flags));
+  node
+    .command('drain')
+    .description('Move all tasks off a node, starting replacements first where possible')
+    .argument('<node>', 'node name or ID, or "self" for this node')
+    .option('--dry-run', 'show what would move and what would block, and change nothing')
+    .option('--move-volumes', 'also move the local volumes of services to other nodes')
+    .option('--wait', 'wait until the node is drained; exit 1 if the drain is blocked')
+    .action(async (name: string, flags: DrainFlags) =>
+      drain(context, { node: name, path: `/nodes/${await resolveSelf(context, name)}` }, flags),
+    );
   addRoleCommand(node, context, 'promote', 'manager');
   addRoleCommand(node, context, 'demote', 'worker');
   node

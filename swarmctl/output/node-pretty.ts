@@ -15,7 +15,7 @@ export function printNode(context: Context, node: NodeObject): void {
     'Status:',
     ` State:\t\t\t${capital(status.State)}`,
     ...(status.Message ? [` Message:              \t${status.Message}`] : []),
-    ` Availability:         \t${capital(spec.Availability)}`,
+    ` Availability:         \t${node.Drain ? 'Draining' : capital(spec.Availability)}`,
     ` Address:\t\t${status.Addr}`,
     ...managerLines(node),
     'Platform:',

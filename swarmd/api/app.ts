@@ -24,6 +24,7 @@ import { execRoutes } from './routes/exec.ts';
 import { findingRoutes } from './routes/findings.ts';
 import { imageRoutes } from './routes/images.ts';
 import { jobRoutes } from './routes/jobs.ts';
+import { maintenanceRoutes } from './routes/maintenance.ts';
 import { networkRoutes } from './routes/networks.ts';
 import { nodeRoutes } from './routes/nodes.ts';
 import { pluginRoutes } from './routes/plugins.ts';
@@ -46,6 +47,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   swarmRoutes,
   swarmBackupRoutes,
   nodeRoutes,
+  maintenanceRoutes,
   serviceRoutes,
   serviceLogRoutes,
   jobRoutes,

@@ -33,6 +33,7 @@ export const OTHER_ROUTES = {
       (action) => `/containers/:name/${action}`,
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
+    ...['/nodes/:id/drain', '/services/rebalance'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel', '/volume-claims/release'],
   ],

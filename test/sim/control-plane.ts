@@ -2,18 +2,23 @@ import type { Startable } from '../../common/async/startable.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Allocator } from '../../manager/allocator/allocator.ts';
+import { leaderControl } from '../../manager/control/leader-control.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../manager/logbroker/log-broker.ts';
+import { AutoRebalancer } from '../../manager/maintenance/auto-rebalancer.ts';
+import { Drainer } from '../../manager/maintenance/drainer.ts';
 import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
 import type { StoreChange } from '../../manager/store/types.ts';
+import type { ControlApi } from '../../manager/types.ts';
 import { ClaimKeeper } from '../../manager/volumes/claim-keeper.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { localStore } from '../support/local-store.ts';
+import { noExternalCa } from '../support/no-external-ca.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 import { SimNode } from './sim-node.ts';
@@ -27,6 +32,7 @@ export class ControlPlane {
   readonly clock = new VirtualClock();
   readonly random: Random;
   readonly store: MemoryStore;
+  readonly control: ControlApi;
   readonly nodes: SimNode[] = [];
   dispatcher!: Dispatcher;
   broker!: LogBroker;
@@ -36,6 +42,14 @@ export class ControlPlane {
   constructor(seed: number) {
     this.random = seededRandom(seed);
     this.store = localStore(this.clock).store;
+    this.control = leaderControl({
+      store: this.store,
+      clock: this.clock,
+      random: this.random,
+      clusterId: 'cluster',
+      members: { members: () => [], confirmRemoval: async () => undefined },
+      external: noExternalCa,
+    });
     this.store.subscribe(({ changes }) => {
       for (const change of changes) if (change.kind === 'task') this.#check(change);
     });
@@ -152,6 +166,8 @@ export class ControlPlane {
       new TaskReaper(world),
       new ConstraintEnforcer(world),
       new Scheduler(world),
+      new Drainer(world),
+      new AutoRebalancer({ ...world, control: this.control }),
     ];
     for (const part of this.#parts) await part.start();
   }

@@ -17,6 +17,7 @@ import {
   Reachability,
 } from '../../../proto/gen/swarm/types.ts';
 import { badRequest } from '../http/errors.ts';
+import { rfc3339 } from '../http/time.ts';
 import {
   annotationsFromApi,
   annotationsToApi,
@@ -62,6 +63,13 @@ export function nodeToApi(node: Node, member?: MemberStatus): Api.NodeObject {
     ID: node.id,
     ...metaToApi(node.meta),
     Spec: nodeSpecToApi(node),
+    ...optional(
+      'Drain',
+      node.drain && {
+        MoveVolumes: node.drain.moveVolumes,
+        StartedAt: rfc3339(node.drain.startedAt),
+      },
+    ),
     Description: descriptionToApi(node.description),
     Status: {
       State: states.toWord(node.status?.state ?? NodeState.UNKNOWN),

@@ -48,6 +48,8 @@ export function taskToApi(task: Task): Api.TaskObject {
     ...nonEmptyList('NetworksAttachments', task.networks.map(attachmentToApi)),
     ...nonEmptyList('GenericResources', genericResourcesToApi(task.assignedGenericResources)),
     ...optional('JobIteration', task.jobIteration && { Index: task.jobIteration.index }),
+    ...optional('PlannedNodeID', task.plannedMove?.nodeId),
+    ...optional('Replaces', task.replaces),
     Volumes: null,
     ...nonEmptyList('Warnings', task.volumePlacement?.warnings ?? []),
     ...nonEmptyList('Rejections', task.rejections.map(rejectionToApi)),

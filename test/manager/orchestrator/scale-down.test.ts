@@ -46,6 +46,7 @@ function kept(
     ledSince: 0,
     random: seededRandom(1),
     removedReferences: () => [],
+    read: () => assert.fail('scaling down reads no other objects'),
     claimSlots: (wanted) => wanted,
   });
   finish(plan.load());

@@ -1,0 +1,42 @@
+import { durationMs } from '../../common/docker/duration.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import {
+  UpdateConfig,
+  UpdateStatus_UpdateState as UpdateState,
+} from '../../proto/gen/swarm/types.ts';
+
+/** A service's disruption budget is its update config. Updates, drains and rebalances share it. */
+
+const DEFAULT_CONFIG = UpdateConfig.fromPartial({ parallelism: 1 });
+const DEFAULT_MONITOR_MS = 5_000;
+/** A replacement that does not run by then counts as failed. */
+export const PROGRESS_DEADLINE_MS = 10 * 60_000;
+
+export function configOf(service: Service): UpdateConfig {
+  const rollingBack = service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
+  return (rollingBack ? service.spec?.rollback : service.spec?.update) ?? DEFAULT_CONFIG;
+}
+
+export function monitorMs(service: Service): number {
+  return durationMs(configOf(service).monitor, DEFAULT_MONITOR_MS);
+}
+
+export function delayMs(service: Service): number {
+  return durationMs(configOf(service).delay, 0);
+}
+
+/** How many more slots may be disrupted while `busy` slots are. */
+export function budgetLeft(service: Service, busy: number): number {
+  const { parallelism } = configOf(service);
+  return parallelism === 0 ? Infinity : Math.max(0, parallelism - busy);
+}
+
+export function isUpdating({ updateStatus }: Service): boolean {
+  const state = updateStatus?.state;
+  return state === UpdateState.UPDATING || state === UpdateState.ROLLBACK_STARTED;
+}
+
+export function isUpdatePaused({ updateStatus }: Service): boolean {
+  const state = updateStatus?.state;
+  return state === UpdateState.PAUSED || state === UpdateState.ROLLBACK_PAUSED;
+}

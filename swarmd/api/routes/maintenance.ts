@@ -1,0 +1,80 @@
+import { TimeSlices } from '../../../common/async/time-slices.ts';
+import type { DrainStatus, RebalancePlan } from '../../../common/docker/api-maintenance.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import {
+  drainStatus,
+  drainSteps,
+  loadNodes,
+  nodeName,
+  type ReadTx,
+} from '../../../manager/index.ts';
+import type { RebalanceResponse } from '../../../proto/gen/swarm/control.ts';
+import type { RouteGroup } from '../components.ts';
+import { requireManager } from '../guards.ts';
+import { badRequest, fromManager } from '../http/errors.ts';
+import { Query } from '../http/query.ts';
+import { lookUp } from '../lookup.ts';
+
+interface ById {
+  Params: { id: string };
+}
+
+export const maintenanceRoutes: RouteGroup = (app, components) => {
+  const { node } = components;
+
+  app.get<ById>('/nodes/:id/drain', (request) =>
+    requireManager(node).read((tx) => drainStatus(tx, lookUp(tx, 'node', request.params.id))),
+  );
+
+  app.post<ById>('/nodes/:id/drain', async (request): Promise<DrainStatus> => {
+    const manager = requireManager(node);
+    const query = new Query(request);
+    const [moveVolumes, dryRun] = [query.flag('moveVolumes'), query.flag('dryRun')];
+    const nodeId = await manager.read((tx) => lookUp(tx, 'node', request.params.id).id);
+    const slices = new TimeSlices(components, 'drain: load nodes');
+    const all = await slices.run(loadNodes((read) => manager.readLocal(read)));
+    const nodes = all.filter((info) => info.node.id !== nodeId);
+    const Steps = manager.readLocal((tx) =>
+      drainSteps(tx, lookUp(tx, 'node', nodeId), { moveVolumes, nodes }),
+    );
+    if (!dryRun) await fromManager(manager.control.drainNode({ nodeId, moveVolumes }));
+    const { State } = manager.readLocal((tx) => drainStatus(tx, lookUp(tx, 'node', nodeId)));
+    return { State, Steps };
+  });
+
+  app.post('/services/rebalance', async (request): Promise<RebalancePlan> => {
+    const manager = requireManager(node);
+    const query = new Query(request);
+    const [names, dryRun] = [query.strings('service'), query.flag('dryRun')];
+    const maxMoves = query.integer('maxMoves');
+    if (maxMoves !== undefined && maxMoves < 0) throw badRequest('maxMoves must not be negative');
+    checkLimit(CLUSTER_LIMITS.rebalanceMoves, 'maxMoves', maxMoves ?? 0);
+    const serviceIds = await manager.read((tx) =>
+      names.map((name) => lookUp(tx, 'service', name).id),
+    );
+    const plan = await fromManager(
+      manager.control.rebalanceServices({ serviceIds, maxMoves, dryRun, excludedNodeIds: [] }),
+    );
+    return manager.readLocal((tx) => planToApi(tx, plan));
+  });
+};
+
+function planToApi(tx: ReadTx, { moves, skipped }: RebalanceResponse): RebalancePlan {
+  const nameOf = (id: string) => tx.get('service', id)?.spec?.annotations?.name ?? id;
+  return {
+    Moves: moves.map(({ taskId, serviceId, slot, fromNodeId, toNodeId }) => ({
+      TaskID: taskId,
+      ServiceID: serviceId,
+      Service: nameOf(serviceId),
+      Slot: slot,
+      From: nodeName(tx, fromNodeId),
+      To: nodeName(tx, toNodeId),
+      ToNodeID: toNodeId,
+    })),
+    Skipped: skipped.map(({ serviceId, reason }) => ({
+      Service: nameOf(serviceId),
+      Reason: reason,
+    })),
+  };
+}
