@@ -2,6 +2,7 @@ import { randomInt } from '../../common/random.ts';
 import { missingFrom } from './checks/convergence.ts';
 import { CronClients } from './cluster/cron-clients.ts';
 import { type FaultChoice, Faults } from './cluster/faults.ts';
+import { MaintenanceClient } from './cluster/maintenance-client.ts';
 import { RegisterClients } from './cluster/register-clients.ts';
 import { ServiceClients } from './cluster/service-clients.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
@@ -55,11 +56,12 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
   });
   const users = new ServiceClients({ world, cluster });
   const faults = new Faults({ world, cluster }, { choice });
+  const operator = new MaintenanceClient({ world, cluster });
   const cron = new CronClients({ world, cluster });
   const volumeUsers = new VolumeClients({ world, cluster });
   const failure = await outcomeOf(
     world,
-    story({ world, cluster, cron, clients, users, volumeUsers, faults }),
+    story({ world, cluster, cron, clients, users, volumeUsers, operator, faults }),
   );
   return {
     seed: init.seed,
@@ -94,6 +96,7 @@ interface Cast {
   readonly users: ServiceClients;
   readonly cron: CronClients;
   readonly volumeUsers: VolumeClients;
+  readonly operator: MaintenanceClient;
   readonly faults: Faults;
 }
 
@@ -102,6 +105,7 @@ async function story(cast: Cast): Promise<void> {
   await cluster.boot();
   clients.start();
   users.start();
+  cast.operator.start();
   cast.cron.start();
   cast.volumeUsers.start();
   await world.run(1_000);
@@ -111,6 +115,7 @@ async function story(cast: Cast): Promise<void> {
   await recover(cast);
   clients.stop();
   users.stop();
+  cast.operator.stop();
   cast.cron.stop();
   cast.volumeUsers.stop();
   await world.run(SETTLING_MS);
@@ -149,6 +154,7 @@ async function converge(cast: Cast): Promise<void> {
     cast.volumeUsers.releaseLost(faults.lost);
     const store = cluster.leader()?.life?.store;
     missing = store ? missingFrom(store, cluster.workers, faults.lost) : 'a leader';
+    missing ||= cast.operator.missing(cluster.leader()!.life!);
     return missing === '';
   };
   // What is there must also stay.

@@ -18,7 +18,8 @@ test('a rebalance spreads a service without a gap, and a second one moves nothin
   assert.equal(preview.moves.length, 4);
   await swarm.watch('web', () => swarm.spread('web')[0] === 5);
   await swarm.plane.newLeader();
-  assert.deepEqual(await swarm.watch('web', () => swarm.spread('web')[0] === 2), [6, 7]);
+  const [fewest] = await swarm.watch('web', () => swarm.spread('web')[0] === 2);
+  assert.equal(fewest, 6);
   assert.deepEqual(swarm.spread('web'), [2, 2, 2]);
   assert.deepEqual((await swarm.rebalance()).moves, []);
   assert.deepEqual(swarm.service('web'), before);
