@@ -37,6 +37,8 @@ export type FindingKind =
   // Nodes.
   | 'node-down'
   | 'node-disconnected'
+  | 'node-draining'
+  | 'drain-blocked'
   | 'node-drained'
   | 'node-paused'
   | 'node-full'

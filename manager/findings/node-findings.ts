@@ -1,18 +1,22 @@
+import type { DrainStep } from '../../common/docker/api-maintenance.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import type { Diagnosis, Finding } from '../../common/findings.ts';
+import { groupBy } from '../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
+import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { isConntrackFull } from '../dispatcher/node-condition.ts';
+import { drainStatus } from '../maintenance/drain-steps.ts';
 import { mayBeRunning, stateOf } from '../orchestrator/facts.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { Context } from './context.ts';
-import { listOf, nodeRef, plural, slotName, timestamp } from './describe.ts';
+import { listOf, nodeRef, plural, timestamp } from './describe.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
 
 /** The share of a node's CPUs or memory that is reserved when the node counts as full. */
 const FULL_RATIO = 0.95;
+const DRAIN_LINES = 5;
 
 /** The node's own problems, without those of its tasks. */
 export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omitted'> {
@@ -23,7 +27,7 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
   const findings = [
     stateFinding(node) ?? [],
     unreachableManagerFinding(context, node) ?? [],
-    availabilityFinding(context, node, tasks) ?? [],
+    availabilityFinding(context, node) ?? [],
     (info && fullFinding(info)) ?? [],
   ].flat();
   const state = NodeState[node.status?.state ?? NodeState.UNKNOWN];
@@ -66,30 +70,34 @@ function stateFinding(node: Node): Finding | undefined {
   };
 }
 
-function availabilityFinding(
-  { tx }: Context,
-  node: Node,
-  tasks: readonly Task[],
-): Finding | undefined {
+function availabilityFinding({ tx }: Context, node: Node): Finding | undefined {
   const availability = node.spec?.availability ?? Availability.ACTIVE;
   if (availability === Availability.ACTIVE) return undefined;
+  const drain = drainStatus(tx, node);
+  if (drain.State === 'draining') return drainFinding(node, drain.Steps);
   const object = nodeRef(node);
   const advice = `To use it again: "swarmctl node update --availability active ${object.name}".`;
   const base = { severity: 'info', object, details: [], advice } as const;
-  if (availability === Availability.PAUSE) {
-    const summary = 'the node is paused: it keeps its tasks and gets no new ones';
-    return { ...base, kind: 'node-paused', summary };
-  }
-  if (tasks.length === 0 || node.status?.state === NodeState.DOWN) {
-    return { ...base, kind: 'node-drained', summary: 'the node is drained: it gets no tasks' };
-  }
-  return {
-    ...base,
-    kind: 'node-drained',
-    severity: 'warning',
-    summary: `the node is draining, and still has ${listOf(tasks, (task) => slotName(tx, task))}`,
-    advice: '"swarmctl why SERVICE" shows what their replacements wait for.',
-  };
+  return drain.State === 'drained'
+    ? { ...base, kind: 'node-drained', summary: 'the node is drained: it gets no tasks' }
+    : { ...base, kind: 'node-paused', summary: 'the node is paused: it gets no new tasks' };
+}
+
+function drainFinding(node: Node, steps: readonly DrainStep[]): Finding {
+  const blocked = steps.filter(({ State }) => State === 'blocked');
+  const relevant = blocked.length > 0 ? blocked : steps;
+  const groups = [...groupBy(relevant, ({ Message }) => Message)];
+  const shown = groups.slice(0, DRAIN_LINES);
+  const details = shown.map(
+    ([message, group]) => `${listOf(group, ({ Name }) => Name)}: ${message}`,
+  );
+  if (groups.length > shown.length) details.push(`and ${groups.length - shown.length} more`);
+  const hints = new Set(shown.flatMap(([, [step]]) => step?.Hint ?? []));
+  const since = timestamp(node.drain?.startedAt?.getTime());
+  const base = { object: nodeRef(node), since, details, advice: [...hints].join(' ') };
+  return blocked.length > 0
+    ? { ...base, kind: 'drain-blocked', severity: 'error', summary: 'the drain is blocked' }
+    : { ...base, kind: 'node-draining', severity: 'info', summary: 'the node is draining' };
 }
 
 function fullFinding(info: NodeInfo): Finding | undefined {

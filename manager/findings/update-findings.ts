@@ -7,7 +7,9 @@ import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 import { failureCause } from './failure-cause.ts';
 
 /** The orchestrator records the task that halted an update only in the status message. */
-const CULPRIT = /termination of task (\w+)/;
+const CULPRIT = /(?:termination of|because) task (\w+)/;
+/** The end of the message, if the update paused because it could not roll back. */
+const ROLLBACK_OBSTACLE = /; ((?:there is no|the) previous spec.*)$/;
 
 export function updateFinding(context: Context, service: Service): Finding | undefined {
   const { updateStatus: status } = service;
@@ -55,12 +57,12 @@ function blame(
   const culprit = culpritOf(context, service);
   if (!culprit) return undefined;
   const task = evidenceOf(context.tx, culprit);
+  const stalled = culprit.nodeId ? 'did not start in time' : 'could not be scheduled';
   const { text, details } = endedByItself(culprit)
     ? failureCause(culprit, serviceRef(service).name)
-    : { text: 'did not start in time', details: task.error ? [task.error] : [] };
+    : { text: stalled, details: task.error ? [task.error] : [] };
   const where = task.node ? ` on ${task.node}` : '';
-  // What follows the semicolon says why there was no rollback.
-  const [, ...obstacles] = service.updateStatus?.message.split('; ') ?? [];
+  const obstacles = ROLLBACK_OBSTACLE.exec(service.updateStatus?.message ?? '')?.slice(1) ?? [];
   return {
     summary: `${summary}: task ${task.id.slice(0, 12)} (${task.name}${where}) ${text}`,
     details: [...details, ...obstacles],

@@ -37,7 +37,11 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
     return { ...base, kind: 'volume-unavailable', text: `must wait: ${problem}`, advice };
   }
   // The details and the advice are computed once for all such tasks of a service.
-  return { ...base, kind: 'unschedulable', text: `cannot be scheduled: ${error}`, advice: '' };
+  const problem = { ...base, kind: 'unschedulable', advice: '' } as const;
+  const replaced = task.replaces ? tx.get('task', task.replaces) : undefined;
+  return replaced && stateOf(replaced) === TaskState.RUNNING
+    ? { ...problem, severity: 'warning', text: `cannot move, and will keep running: ${error}` }
+    : { ...problem, text: `cannot be scheduled: ${error}` };
 }
 
 export function startProblem({ now }: Context, task: Task): SlotProblem {

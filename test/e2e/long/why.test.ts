@@ -147,6 +147,18 @@ test('full and drained nodes', { skip }, async (t) => {
   await why(t, '', /is healthy/);
 });
 
+test('a pinned volume blocks a drain, and its task waits for the node', { skip }, async (t) => {
+  await create('db', `--mount src=data,dst=/data --constraint node.hostname==${WORKER}`);
+  await why(t, 'db', /is healthy/);
+  await swarmctl(`node drain ${WORKER}`);
+  await why(t, WORKER, /the drain is blocked/, /volume data/);
+  await swarmctl(`node update --availability drain ${WORKER}`);
+  await why(t, 'db', /db.1 must wait: volume data is on worker-1, which is drained/);
+  await swarmctl(`node update --availability active ${WORKER}`);
+  await why(t, '', /is healthy/);
+  await swarmctl('service rm db');
+});
+
 for (const [fault, repair] of [
   ['partition', 'heal'],
   ['freeze', 'thaw'],
