@@ -1,0 +1,169 @@
+// Stacks in the Engine API: the resolved model that a client sends, and what the managers make of it.
+import type { ContainerSpec, Driver, ServiceSpec } from './api-service-spec.ts';
+
+type StringMap = Readonly<Record<string, string>>;
+
+/** Docker's label on every object of a stack; its value is the stack's name. */
+export const STACK_LABEL = 'com.docker.stack.namespace';
+/** Docker's service label for the image as written in the file. */
+export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
+
+/**
+ * Every object that a stack owns, with its final name and labels. Services refer to networks, secrets
+ * and configs by name; a name that is not listed here is external, and must exist.
+ */
+export interface StackSpec {
+  readonly Services: readonly StackService[];
+  readonly Networks: readonly StackNetwork[];
+  readonly Secrets: readonly StackFile[];
+  readonly Configs: readonly StackFile[];
+}
+
+export interface StackService {
+  /** Its name in the Compose file. */
+  readonly Key: string;
+  /** A replicated service without `Replicas` keeps its current number, or starts with one. */
+  readonly Spec: ServiceSpec;
+  readonly DependsOn?: readonly StackDependency[];
+  /** Containers that run to completion, in order, before the service is created or its tasks are replaced. */
+  readonly PreStart?: readonly ContainerSpec[];
+}
+
+export interface StackDependency {
+  readonly Key: string;
+  readonly Condition: 'started' | 'healthy' | 'completed';
+  /** A failure of the dependency does not stop this service's deploy. */
+  readonly Optional?: boolean;
+  /** This service's tasks are replaced whenever a deploy replaces the dependency's. */
+  readonly Restart?: boolean;
+}
+
+/** The body of `POST /networks/create`. */
+export interface StackNetwork {
+  readonly Name: string;
+  readonly Driver?: string;
+  readonly Options?: StringMap;
+  readonly Labels?: StringMap;
+  readonly Internal?: boolean;
+  readonly Attachable?: boolean;
+  readonly EnableIPv4?: boolean;
+  readonly EnableIPv6?: boolean;
+  readonly IPAM?: {
+    readonly Driver?: string;
+    readonly Options?: StringMap;
+    readonly Config?: readonly {
+      readonly Subnet?: string;
+      readonly IPRange?: string;
+      readonly Gateway?: string;
+      readonly AuxiliaryAddresses?: StringMap;
+    }[];
+  };
+}
+
+/** A secret or config. The managers store changed data as a new version, under a suffixed name. */
+export interface StackFile {
+  readonly Name: string;
+  readonly Labels?: StringMap;
+  /** Base64. */
+  readonly Data: string;
+  readonly Templating?: Driver;
+}
+
+/** The body of `POST /stacks/{name}/deploy`, which returns a `StackPlan`. */
+export interface StackDeployRequest extends StackApplyOptions {
+  readonly Spec: StackSpec;
+  /** Keys of the services to deploy; the others stay as they are. Default: all. */
+  readonly Only?: readonly string[];
+  /** Remove the stack's services and networks that `Spec` lacks, after everything else succeeded. */
+  readonly Prune?: boolean;
+  readonly RollbackOnFailure?: boolean;
+}
+
+/** The body of `POST /stacks/{name}/rollback`, which returns a `StackPlan`. */
+export interface StackRollbackRequest extends StackApplyOptions {
+  /** Default: the last successful revision before the current one. */
+  readonly Revision?: number;
+}
+
+export interface StackApplyOptions {
+  /** Validate and plan, but change nothing. */
+  readonly DryRun?: boolean;
+  /** Fail with 409 unless this is still the stack's revision; 0 for a new stack. */
+  readonly BaseRevision?: number;
+  /** Seconds that each service may take to become healthy. */
+  readonly Timeout?: number;
+}
+
+export interface StackPlan {
+  /** The stack's revision when the plan was made. */
+  readonly BaseRevision: number;
+  /** The revision that applies the plan; `BaseRevision` for a dry run and when nothing changes. */
+  readonly Revision: number;
+  /** In the order of application. Unchanged objects are not listed. */
+  readonly Changes: readonly StackChange[];
+  readonly Warnings: readonly string[];
+}
+
+export interface StackChange {
+  readonly Kind: 'network' | 'secret' | 'config' | 'pre-start' | 'service';
+  readonly Name: string;
+  readonly Action: 'create' | 'update' | 'replace' | 'run' | 'remove';
+  /** Running tasks are replaced. */
+  readonly Restarts?: boolean;
+  readonly Fields?: readonly FieldChange[];
+}
+
+/** Values are display text. They never contain secret data or environment values. */
+export interface FieldChange {
+  readonly Path: string;
+  readonly From?: string;
+  readonly To?: string;
+  readonly Restarts?: boolean;
+}
+
+export type StackState =
+  | 'deploying'
+  | 'deployed'
+  | 'failed'
+  | 'rolling-back'
+  | 'rolled-back'
+  | 'removing'
+  /** Made by `docker stack deploy`: labelled services without a stack object. */
+  | 'unmanaged';
+
+/** `GET /stacks` and `GET /stacks/{name}`. */
+export interface StackObject {
+  readonly Name: string;
+  readonly State: StackState;
+  /** 0 while unmanaged. */
+  readonly Revision: number;
+  readonly UpdatedAt?: string;
+  /** Why the deploy failed or was rolled back. */
+  readonly Message?: string;
+  readonly Services: readonly StackServiceStatus[];
+}
+
+export interface StackServiceStatus {
+  readonly Key: string;
+  readonly Name: string;
+  readonly ID?: string;
+  readonly State: 'waiting' | 'pre-start' | 'updating' | 'ready' | 'failed' | 'removing';
+  /** What it waits for, or why it failed. */
+  readonly Message?: string;
+  /** Running tasks that have the wanted spec. */
+  readonly UpToDate: number;
+  readonly Desired: number;
+  /** The task whose logs explain a failure. */
+  readonly FailedTask?: string;
+}
+
+/** `GET /stacks/{name}/revisions`, oldest first. */
+export interface StackRevision {
+  readonly Revision: number;
+  readonly CreatedAt: string;
+  readonly State: 'deploying' | 'deployed' | 'failed' | 'superseded';
+  readonly Message?: string;
+  /** The revision that this one restored. */
+  readonly RollbackOf?: number;
+  readonly Changes: readonly StackChange[];
+}
