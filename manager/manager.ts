@@ -10,7 +10,9 @@ import {
   formatUnlockKey,
   httpsPost,
   type KeyFile,
+  NodeSigner,
   unlockKeyOf,
+  type Validity,
 } from './ca/index.ts';
 import type { Consensus, MemberStatus } from './consensus/index.ts';
 import {
@@ -220,6 +222,16 @@ export class Manager implements ManagerApi {
     if (!key) return '';
     this.#autolock?.told(key);
     return formatUnlockKey(key);
+  }
+
+  /** Signs with the CA in the local store: managers with expired certificates cannot elect a leader. */
+  async signOwnCertificate(csrPem: string, covering: Validity): Promise<string> {
+    const { clock, securityConfig } = this.#components;
+    const { identity } = securityConfig;
+    const cluster = this.readLocal((tx) => tx.get('cluster', identity.clusterId));
+    if (!cluster) throw new SwarmError('SWM_UNAVAILABLE', 'This manager is starting.');
+    const signer = new NodeSigner({ clock, external: this.#external() });
+    return signer.sign(cluster, csrPem, identity, covering);
   }
 
   async backup(options: { readonly local: boolean }): Promise<AsyncIterable<Buffer>> {

@@ -10,6 +10,7 @@ import type {
   IssueNodeCertificateRequest,
   IssueNodeCertificateResponse,
   NodeCAServer,
+  RenewExpiredCertificateRequest,
 } from '../../proto/gen/swarm/ca.ts';
 import { type Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability, NodeSpec_Membership } from '../../proto/gen/swarm/specs.ts';
@@ -18,6 +19,7 @@ import { removedFromSwarm } from '../rpc/removed-node.ts';
 import type { ReadTx, Store } from '../store/types.ts';
 import { type Caller, callerOf, findCaller } from './caller.ts';
 import { signingRootOf, trustBundleOf } from './cluster-root.ts';
+import { authenticateRenewal, requireRenewable } from './expired-certificate.ts';
 import type { ExternalCaComponents } from './external-ca.ts';
 import { constantTimeEqual } from './join-token.ts';
 import { NodeSigner } from './node-signer.ts';
@@ -67,10 +69,30 @@ export class CertificateAuthority {
     caller: Caller | undefined,
   ): Promise<IssueNodeCertificateResponse> {
     if (request.token === '' && !caller) throw tokenNeeded();
-    const { id: nodeId, certificate } =
+    const node =
       request.token === '' && caller
-        ? await this.#renew(request, caller)
+        ? await this.#renew(request, caller.nodeId)
         : await this.#admit(request, request.token);
+    return this.#response(node);
+  }
+
+  /**
+   * Renews the certificate of a node that cannot pass a TLS handshake with it. The node must be in the
+   * store: the blacklist forgets a removed node before the grace period ends.
+   */
+  async renewExpired(
+    request: RenewExpiredCertificateRequest,
+  ): Promise<IssueNodeCertificateResponse> {
+    const { clock, logger, store } = this.#components;
+    const nodeId = authenticateRenewal(request, this.#cluster());
+    const node = store.view((tx) => memberIn(tx, nodeId));
+    requireRenewable(request.certificate.toString(), node, clock.now());
+    const renewed = await this.#renew(request, nodeId);
+    logger.info({ nodeId }, 'renewed the expired certificate of a node');
+    return this.#response(renewed);
+  }
+
+  #response({ id: nodeId, certificate }: Node): IssueNodeCertificateResponse {
     const pem = certificate?.certificate ?? Buffer.alloc(0);
     return { nodeId, certificate: pem, rootCaBundle: trustBundleOf(this.#cluster().rootCa) };
   }
@@ -111,9 +133,8 @@ export class CertificateAuthority {
     return admitted;
   }
 
-  async #renew(request: IssueNodeCertificateRequest, caller: Caller): Promise<Node> {
+  async #renew(request: { readonly csr: Buffer }, nodeId: string): Promise<Node> {
     const { store } = this.#components;
-    const { nodeId } = caller;
     const role = store.view((tx) => memberIn(tx, nodeId).role);
     const { certificate, root } = await this.#sign(request, nodeId, role);
     return store.update((tx) => {
@@ -130,7 +151,7 @@ export class CertificateAuthority {
 
   /** Also says which root signed: another may have taken its place meanwhile. */
   async #sign(
-    request: IssueNodeCertificateRequest,
+    request: { readonly csr: Buffer },
     nodeId: string,
     role: NodeRole,
   ): Promise<{ readonly certificate: Certificate; readonly root: string }> {
@@ -183,11 +204,15 @@ export interface NodeCaServiceComponents {
 export function nodeCaService({
   authority,
   forget,
-}: NodeCaServiceComponents): Pick<NodeCAServer, 'issueNodeCertificate' | 'withdraw'> {
+}: NodeCaServiceComponents): Pick<
+  NodeCAServer,
+  'issueNodeCertificate' | 'renewExpiredCertificate' | 'withdraw'
+> {
   return {
     issueNodeCertificate: unaryHandler(async (call) =>
       authority().issue(call.request, findCaller(call)),
     ),
+    renewExpiredCertificate: unaryHandler(async (call) => authority().renewExpired(call.request)),
     withdraw: unaryHandler(async (call) => {
       await forget(callerOf(call).nodeId);
       return {};

@@ -81,3 +81,7 @@ function twoUnits(ms: number, big: number, bigName: string, small: number, name:
 function iso(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19)}Z`;
 }
+
+export function isValidAt({ notBefore, notAfter }: Validity, now: number): boolean {
+  return now >= notBefore && now <= notAfter;
+}

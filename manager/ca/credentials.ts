@@ -1,5 +1,10 @@
-import { type ChannelCredentials, experimental, type ServerCredentials } from '@grpc/grpc-js';
-import type { NodeRole } from '../../proto/gen/swarm/types.ts';
+import {
+  type ChannelCredentials,
+  experimental,
+  credentials as grpcCredentials,
+  type ServerCredentials,
+} from '@grpc/grpc-js';
+import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity } from '../types.ts';
 import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
 import type { NodeFiles } from './state-files.ts';
@@ -88,6 +93,16 @@ export function createClientCredentials(
       checkPeer(identityOfSubject(peer.subject as Subject), wanted),
   });
   return withServerName(credentials, roleToOu(wanted.role));
+}
+
+/** TLS without a client certificate, to a manager that is verified against `rootCaPem`. */
+export function anonymousCredentials(rootCaPem: string, clusterId = ''): ChannelCredentials {
+  const wanted = { role: NodeRole.MANAGER, clusterId, nodeId: '' };
+  const verified = grpcCredentials.createSsl(Buffer.from(rootCaPem), null, null, {
+    checkServerIdentity: (_host, peer) =>
+      checkPeer(identityOfSubject(peer.subject as Subject), wanted),
+  });
+  return withServerName(verified, roleToOu(NodeRole.MANAGER));
 }
 
 /**

@@ -10,8 +10,8 @@ import type { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { callUnary } from '../rpc/unary.ts';
 import { type Clocks, requireValid, skewWarning, validityOf } from './clock-skew.ts';
-import { checkPeer, withServerName } from './credentials.ts';
-import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
+import { anonymousCredentials, withServerName } from './credentials.ts';
+import { roleToOu } from './identity.ts';
 import { type JoinToken, parseJoinToken } from './join-token.ts';
 import { obtainCertificate } from './obtain-certificate.ts';
 import { peerCertificate } from './peer-certificate.ts';
@@ -215,17 +215,4 @@ async function fetchRootCa(
   } finally {
     client.close();
   }
-}
-
-/** TLS without a client certificate; the manager is verified against `rootCaPem`. */
-function anonymousCredentials(rootCaPem: string) {
-  const verified = grpcCredentials.createSsl(Buffer.from(rootCaPem), null, null, {
-    checkServerIdentity: (_host, peer) =>
-      checkPeer(identityOfSubject(peer.subject as Subject), {
-        role: NodeRole.MANAGER,
-        clusterId: '',
-        nodeId: '',
-      }),
-  });
-  return withServerName(verified, roleToOu(NodeRole.MANAGER));
 }

@@ -34,6 +34,8 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/swarm.CA/GetUnlockKey': { who: 'manager', about: 'the swarm', bytes: SMALL },
   // With a join token, or with the certificate that is to be renewed.
   '/swarm.NodeCA/IssueNodeCertificate': { who: 'anyone', about: 'itself', bytes: 16 * KIB },
+  // The request proves possession of the expired certificate's key.
+  '/swarm.NodeCA/RenewExpiredCertificate': { who: 'anyone', about: 'itself', bytes: 16 * KIB },
   // Always refused. Only a joining node knows the id of its record before it registers.
   '/swarm.NodeCA/NodeCertificateStatus': { who: 'anyone', about: 'itself', bytes: SMALL },
   '/swarm.NodeCA/Withdraw': { who: 'node', about: 'itself', bytes: SMALL },

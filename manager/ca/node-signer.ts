@@ -3,6 +3,7 @@ import { durationMs } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
 import type { CertificateIdentity } from '../types.ts';
+import type { Validity } from './clock-skew.ts';
 import { externalCasFor, type SigningRoot, signingRootOf } from './cluster-root.ts';
 import { ExternalCa, type ExternalCaComponents } from './external-ca.ts';
 import { DEFAULT_CERTIFICATE_VALIDITY_MS, parseRequest, RootCa } from './root-ca.ts';
@@ -25,9 +26,14 @@ export class NodeSigner {
   /**
    * PEM of the certificate, with the cross-signed root behind it while the root is rotated.
    * Throws SWM_INVALID_ARGUMENT for a bad request, SWM_UNAVAILABLE when no external CA signs, and
-   * SWM_FAILED_PRECONDITION when nobody could.
+   * SWM_FAILED_PRECONDITION when nobody could. An external CA ignores `covering`: see `IssueRequest`.
    */
-  async sign(cluster: Cluster, csrPem: string, identity: CertificateIdentity): Promise<string> {
+  async sign(
+    cluster: Cluster,
+    csrPem: string,
+    identity: CertificateIdentity,
+    covering?: Validity,
+  ): Promise<string> {
     const root = signingRootOf(cluster.rootCa);
     const external = externalCasFor(cluster, root.certificatePem);
     await parseRequest(csrPem);
@@ -37,6 +43,7 @@ export class NodeSigner {
         : await this.#load(root).issue({
             csrPem,
             identity,
+            covering,
             validityMs: validityMsOf(cluster),
             now: this.#components.clock.now(),
           });

@@ -7,6 +7,7 @@ import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import { NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import { callUnary, targetOf } from '../rpc/unary.ts';
+import { expiredRenewalRequest } from './expired-certificate.ts';
 import { identityOfCertificate } from './identity.ts';
 import { RootCa } from './root-ca.ts';
 import type { NodeFiles } from './state-files.ts';
@@ -57,6 +58,28 @@ export async function obtainCertificate(
   }
   checkIssued(files, nodeId);
   return files;
+}
+
+/** Exchanges the expired certificate in `files` for a new one. `client` presents no certificate. */
+export async function exchangeExpiredCertificate(
+  client: Client,
+  files: NodeFiles,
+  { clock, signal }: Pick<ObtainOptions, 'clock' | 'signal'>,
+): Promise<NodeFiles> {
+  const { csrPem, privateKeyPem } = await createCertificateRequest();
+  const { response } = await callUnary(
+    client,
+    NodeCAService.renewExpiredCertificate,
+    expiredRenewalRequest(files, csrPem),
+    { clock, timeoutMs: ISSUE_TIMEOUT_MS, signal },
+  );
+  const renewed = {
+    rootCaPem: response.rootCaBundle.toString(),
+    certificatePem: response.certificate.toString(),
+    keyPem: privateKeyPem,
+  };
+  checkIssued(renewed, identityOfCertificate(files.certificatePem).nodeId);
+  return renewed;
 }
 
 /** As release 582bb62b does. If that manager only forwards, a newer leader removes the node and refuses. */

@@ -6,7 +6,7 @@ const RENEW_UNTIL = 0.8;
 const BACKOFF_BASE_MS = 5_000;
 const BACKOFF_MAX_MS = 3_600_000;
 const CHECKS = 20;
-const CHECK_SOON_MS = 600_000;
+export const CHECK_SOON_MS = 600_000;
 
 /**
  * When a certificate is renewed, in milliseconds since the epoch: a uniformly random point in 50-80 % of
@@ -33,4 +33,9 @@ export function checkDelay({ notBefore, notAfter }: Validity, now: number): numb
 export function retryDelay(failures: number, random: Random): number {
   const ceiling = Math.min(BACKOFF_MAX_MS, BACKOFF_BASE_MS * 2 ** (failures - 1));
   return ceiling * (0.5 + random.float() / 2);
+}
+
+/** Like `retryDelay`, but at most 10 s: a node with an expired certificate is down until it renews. */
+export function urgentRetryDelay(failures: number, random: Random): number {
+  return retryDelay(Math.min(failures, 2), random);
 }

@@ -1,6 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { SwarmError } from '../../common/errors.ts';
 import type { CertificateIdentity } from '../types.ts';
+import type { Validity } from './clock-skew.ts';
 import { roleToOu } from './identity.ts';
 import { hasSigned } from './issuer.ts';
 import {
@@ -27,6 +28,8 @@ export interface IssueRequest {
   readonly validityMs: number;
   /** Milliseconds since the epoch. */
   readonly now: number;
+  /** A period that the certificate is also valid for. */
+  readonly covering?: Validity | undefined;
 }
 
 /**
@@ -63,6 +66,14 @@ export class RootCa {
     return splitPemBundle(this.certificatePem).some((pem) => hasSigned(pem, certificate));
   }
 
+  /** Like `signed`, but also through the cross-signed root that follows the certificate. */
+  signedChain(chainPem: string): boolean {
+    if (this.signed(chainPem)) return true;
+    const [, intermediate] = splitPemBundle(chainPem);
+    if (!intermediate || !new X509Certificate(intermediate).ca) return false;
+    return this.signed(intermediate) && hasSigned(intermediate, new X509Certificate(chainPem));
+  }
+
   /**
    * Signs a node certificate and returns it as PEM.
    * Throws SWM_INVALID_ARGUMENT when the request is malformed or not signed by its own key, and
@@ -72,6 +83,7 @@ export class RootCa {
     const { certificate: issuer, key, algorithm } = await this.#loadSigner();
     const csr = await parseRequest(request.csrPem);
     const { nodeId, role, clusterId } = request.identity;
+    const { now, validityMs, covering } = request;
     const unit = roleToOu(role);
     const certificate = await x509.X509CertificateGenerator.create({
       subject: [{ CN: [nodeId] }, { OU: [unit] }, { O: [clusterId] }],
@@ -79,8 +91,8 @@ export class RootCa {
       publicKey: csr.publicKey,
       signingKey: key,
       signingAlgorithm: algorithm,
-      notBefore: new Date(request.now - BACKDATE_MS),
-      notAfter: new Date(request.now + request.validityMs),
+      notBefore: new Date(Math.min(now - BACKDATE_MS, covering?.notBefore ?? now)),
+      notAfter: new Date(Math.max(now + validityMs, covering?.notAfter ?? -Infinity)),
       extensions: [
         new x509.BasicConstraintsExtension(false, undefined, true),
         new x509.KeyUsagesExtension(

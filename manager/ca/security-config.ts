@@ -1,13 +1,12 @@
-import { type ChannelCredentials, Client, type ServerCredentials } from '@grpc/grpc-js';
+import type { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import type { Timer } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
+import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { shuffled } from '../../common/random.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity, SecurityConfigApi } from '../types.ts';
-import { type Validity, validityOf } from './clock-skew.ts';
+import { isValidAt, type Validity, validityOf } from './clock-skew.ts';
 import {
   CredentialSource,
   createClientCredentials,
@@ -16,12 +15,11 @@ import {
 import { type EnrollmentRequest, enroll } from './enrollment.ts';
 import { identityOfCertificate } from './identity.ts';
 import { type Issuer, issuerOfChain } from './issuer.ts';
-import { obtainCertificate } from './obtain-certificate.ts';
+import { type LocalSigner, nextCertificate } from './next-certificate.ts';
 import { decryptKey, encryptKey, isEncryptedKey } from './private-key.ts';
-import { checkDelay, renewalTime, retryDelay } from './renewal.ts';
+import { CHECK_SOON_MS, checkDelay, renewalTime, retryDelay, urgentRetryDelay } from './renewal.ts';
 import { createRootCa, DEFAULT_CERTIFICATE_VALIDITY_MS, RootCa } from './root-ca.ts';
 import { type NodeFiles, readNodeFiles, writeNodeFiles } from './state-files.ts';
-import { tryEach } from './try-each.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
 import { createCertificateRequest } from './x509.ts';
 
@@ -66,6 +64,10 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   #failures = 0;
   /** Somebody asked for a renewal, which has not succeeded since. */
   #isRequested = false;
+  #renewalError: unknown;
+  /** Monotonic time before which `renewIfInvalid` does nothing. */
+  #holdUntil = -Infinity;
+  #localSigner: () => LocalSigner | undefined = () => undefined;
   #renewal: Promise<void> | undefined;
   #passphrase: string | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -163,6 +165,11 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     return this.#validity().notAfter;
   }
 
+  /** Why the last scheduled renewal failed; undefined after a success. */
+  get renewalError(): unknown {
+    return this.#renewalError;
+  }
+
   serverCredentials(): ServerCredentials {
     return createServerCredentials(this.#source);
   }
@@ -236,6 +243,17 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     this.#renewOnSchedule();
   }
 
+  /** Call when a connection fails: timers miss an expiry during a suspend or a clock step. */
+  renewIfInvalid(): void {
+    const isHeld = this.#components.clock.monotonic() < this.#holdUntil;
+    if (!isHeld && !this.#isValid()) this.requestRenewal();
+  }
+
+  /** Sets the fallback for an invalid certificate that no leader renews. */
+  signLocallyWith(signer: () => LocalSigner | undefined): void {
+    this.#localSigner = signer;
+  }
+
   /**
    * Has the managers forget this node, and its certificate be void: to be called where joining failed
    * after `join`. Takes 5 s at most, and where no manager can be told it is only logged.
@@ -254,19 +272,24 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
 
   async #renewOnce(): Promise<void> {
     const { clock, random, remotes, logger } = this.#components;
-    const files = await tryEach(shuffled(random, remotes()), async (remote) => {
-      const client = new Client(remote, this.clientCredentials(NodeRole.MANAGER), GRPC_OPTIONS);
-      try {
-        const { signal } = this.#abort;
-        return await obtainCertificate(client, this.#files.rootCaPem, { clock, signal });
-      } finally {
-        client.close();
-      }
-    });
+    const sources = {
+      clock,
+      signal: this.#abort.signal,
+      remotes: shuffled(random, remotes()),
+      credentials: () => this.clientCredentials(NodeRole.MANAGER),
+      localSigner: this.#localSigner,
+    };
+    const { files, isProvisional } = await nextCertificate(sources, this.#files);
     await this.#install(() => files);
-    logger.info({ notAfter: new Date(this.notAfter) }, 'renewed the certificate of this node');
+    const details = { notAfter: new Date(this.notAfter), isProvisional };
+    logger.info(details, 'renewed the certificate of this node');
     this.#failures = 0;
+    this.#renewalError = undefined;
     this.#isRequested = false;
+    // If the local clock rejects a fresh certificate, renewing again will not help.
+    if (!this.#isValid()) this.#holdUntil = clock.monotonic() + CHECK_SOON_MS;
+    // The blacklist takes a removed node's expiry from the store, so the leader must issue one too.
+    if (isProvisional) return this.#schedule(retryDelay(1, random));
     // Not at once: by a clock that is far ahead, each new certificate is due already.
     const due = renewalTime(this.#validity(), random);
     this.#schedule(checkDelay(this.#validity(), clock.now()), () => this.#renewAt(due));
@@ -315,11 +338,18 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     this.renew().catch((error) => {
       if (this.#abort.signal.aborted) return;
       this.#failures++;
-      const delayMs = retryDelay(this.#failures, this.#components.random);
+      this.#renewalError = error;
+      const isUrgent = !this.#isValid() && !isSwarmError(error, 'SWM_PERMISSION_DENIED');
+      const delay = isUrgent ? urgentRetryDelay : retryDelay;
+      const delayMs = delay(this.#failures, this.#components.random);
       const details = { err: errorMessage(error), retryMs: Math.round(delayMs) };
       this.#components.logger.warn(details, 'failed to renew the certificate of this node');
       this.#schedule(delayMs);
     });
+  }
+
+  #isValid(): boolean {
+    return isValidAt(this.#validity(), this.#components.clock.now());
   }
 
   #validity(): Validity {

@@ -1,26 +1,27 @@
-import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import type { SecurityConfig } from '../../manager/index.ts';
 
 export const REJOIN_HINT = 'leave with "swarmctl leave --force", then join the swarm again';
 
-const MANAGER_HINT =
-  'if the swarm has other managers, leave with "swarmctl leave --force" and join again; if not, back it up with ' +
-  '"swarmctl swarm backup --local", leave, and restore it with "swarmctl swarm recover FILE"';
-
-/**
- * Why a node's certificate is invalid at `now`, with the remedy; '' if it is valid. Peers reject such a
- * node, so it cannot renew the certificate either. Times are milliseconds since the epoch.
- */
+/** Why a node's certificate is invalid at `now`, and the state of its renewal; '' if it is valid. */
 export function certificateProblem(
-  { notBefore, notAfter }: { readonly notBefore: number; readonly notAfter: number },
-  role: NodeRole,
+  certificate: Pick<SecurityConfig, 'notBefore' | 'notAfter' | 'renewalError'>,
   now: number,
 ): string {
+  const { notBefore, notAfter, renewalError } = certificate;
   if (now >= notBefore && now <= notAfter) return '';
   const iso = (time: number) => new Date(time).toISOString();
   const what =
     now < notBefore ? `is not valid before ${iso(notBefore)}` : `has expired (${iso(notAfter)})`;
   // Suggest the clock first: correcting it is free, while leaving costs the node its tasks.
   const clock = `the system clock reads ${iso(now)}: if that is wrong, correct it and the node will reconnect`;
-  const remedy = role === NodeRole.MANAGER ? MANAGER_HINT : REJOIN_HINT;
-  return `the certificate of this node ${what}; ${clock}. Otherwise, ${remedy}`;
+  return `the certificate of this node ${what}; ${clock}. Otherwise, ${remedy(renewalError)}`;
+}
+
+function remedy(renewalError: unknown): string {
+  if (renewalError === undefined) return 'wait for its automatic renewal';
+  const reason = errorMessage(renewalError);
+  return isSwarmError(renewalError, 'SWM_PERMISSION_DENIED')
+    ? `${REJOIN_HINT}. The managers refuse to renew it: ${reason}`
+    : `start and unlock a majority of the managers, and it is renewed automatically unless this node was removed. The last attempt failed: ${reason}`;
 }

@@ -165,13 +165,14 @@ export class Membership {
   async start(): Promise<void> {
     const { clock, engine, logger, random } = this.#components;
     const err = this.#certificateProblem();
-    if (err) logger.error({ err }, 'invalid node certificate: cannot connect to other nodes');
+    if (err) logger.warn({ err }, 'invalid node certificate: cannot connect until it is renewed');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
     this.#components.netdriver.onEspNonce(() => this.refreshDescription());
     this.#components.netdriver.onHostChange(() => this.refreshDescription());
     this.#components.tunnels?.dialWith((nodeId, signal) => this.#dialTunnel(nodeId, signal));
     await this.#joinGossip();
     this.#recalling = clock.setTimer(RECALL_AFTER_MS, () => this.#queue.add(() => this.#recall()));
+    this.securityConfig.signLocallyWith(() => this.manager);
     await this.securityConfig.start();
     await this.#supervisor.start(this.#init.managerMode);
     this.#agent = await this.#createAgent();
@@ -179,6 +180,8 @@ export class Membership {
       this.#agent.onSession((state) => this.#onSession(state)),
       this.securityConfig.onChange(() => this.#onCertificate()),
     ];
+    // An expired certificate may have been renewed, with another role, while the manager started.
+    if (err) this.#onCertificate();
     await this.#agent.start();
     engine.setSwarmAttacher(this.#agent.attacher);
   }
@@ -281,6 +284,7 @@ export class Membership {
         localManager: () => (this.manager ? dialable(this.#record.listenAddr) : undefined),
         isConntrackFull: () => netdriver.isConntrackFull(),
         onRefused: (reason) => this.#onRefused(reason),
+        onSessionFailed: () => this.securityConfig.renewIfInvalid(),
         onPeers: (peers) => this.#queue.add(() => this.#remember(peers.map((peer) => peer.addr))),
       },
     );
@@ -302,7 +306,7 @@ export class Membership {
   }
 
   #certificateProblem(): string {
-    return certificateProblem(this.securityConfig, this.role, this.#components.clock.now());
+    return certificateProblem(this.securityConfig, this.#components.clock.now());
   }
 
   #onSession(state: SessionState): void {

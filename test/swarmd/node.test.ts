@@ -53,7 +53,7 @@ test('a certificate that is not valid by the clock is told, and what helps', asy
   later = 91 * 24 * 3_600_000;
   assert.match(
     node.state().error,
-    /^the certificate of this node has expired \(.*Z\); .*backup --local.*recover FILE"$/,
+    /^the certificate of this node has expired \(.*Z\); .*wait for its automatic renewal$/,
   );
   later = -24 * 3_600_000;
   assert.match(

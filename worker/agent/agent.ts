@@ -56,6 +56,8 @@ export interface AgentInit {
   readonly isConntrackFull?: () => boolean;
   /** Why the managers will not hear of this node; undefined once they do again. */
   readonly onRefused?: (reason: string | undefined) => void;
+  /** A session ended, or could not be opened. */
+  readonly onSessionFailed?: () => void;
   /** The managers changed: to be kept for the next start. */
   readonly onPeers?: (peers: readonly Peer[]) => void;
 }
@@ -201,6 +203,7 @@ export class Agent implements AgentApi {
         if (error instanceof Redescribed) continue;
         if (target !== undefined) this.#remotes.failed(target);
         if (isSwarmError(error, 'SWM_PERMISSION_DENIED')) this.#init.onRefused?.(error.message);
+        this.#init.onSessionFailed?.();
         this.#localFailed = target === this.#init.localManager?.() && !this.#localFailed;
         logger.info({ manager: target, err: errorMessage(error) }, 'session ended');
       }

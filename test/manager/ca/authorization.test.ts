@@ -48,6 +48,7 @@ const TABLE = `
 CA/GetRootCACertificate                yes      yes    yes     yes     yes      no      no      yes
 CA/GetUnlockKey                        no       no     yes     no      no       no      no      no
 NodeCA/IssueNodeCertificate            yes      yes    yes     yes     yes      no      no      yes
+NodeCA/RenewExpiredCertificate         yes      yes    yes     yes     yes      no      no      yes
 NodeCA/NodeCertificateStatus           yes      yes    yes     yes     yes      no      no      yes
 NodeCA/Withdraw                        no       yes    yes     yes     yes      no      no      no
 Dispatcher/Session                     no       yes    yes     yes     yes      no      no      no

@@ -1,0 +1,83 @@
+import { sign, verify, X509Certificate } from 'node:crypto';
+import { SwarmError } from '../../common/errors.ts';
+import type { RenewExpiredCertificateRequest } from '../../proto/gen/swarm/ca.ts';
+import type { Cluster, Node } from '../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../proto/gen/swarm/types.ts';
+import { isValidAt, validityOf } from './clock-skew.ts';
+import { trustBundleOf } from './cluster-root.ts';
+import { identityOfCertificate } from './identity.ts';
+import { RootCa } from './root-ca.ts';
+import type { NodeFiles } from './state-files.ts';
+
+const DAY_MS = 24 * 3_600_000;
+/** How long after its expiry a certificate can still be exchanged for a new one. */
+export const RENEWAL_GRACE_MS = 180 * DAY_MS;
+
+/** Keeps a signature that the key made for another purpose from counting as proof. */
+const SIGNATURE_CONTEXT = Buffer.from('swarm-ts expired certificate renewal\0');
+
+/** The signature covers the CSR, so a replay yields only a certificate for the same new key. */
+export function expiredRenewalRequest(
+  { certificatePem, keyPem }: NodeFiles,
+  csrPem: string,
+): RenewExpiredCertificateRequest {
+  const csr = Buffer.from(csrPem);
+  const signature = sign('sha256', Buffer.concat([SIGNATURE_CONTEXT, csr]), keyPem);
+  return { csr, certificate: Buffer.from(certificatePem), signature };
+}
+
+/**
+ * The ID of the node that sent `request`. Throws SWM_PERMISSION_DENIED unless this swarm issued the
+ * certificate and its key signed the request.
+ */
+export function authenticateRenewal(
+  request: RenewExpiredCertificateRequest,
+  cluster: Cluster,
+): string {
+  const nodeId = provenNodeId(request, cluster);
+  if (nodeId !== undefined) return nodeId;
+  throw new SwarmError(
+    'SWM_PERMISSION_DENIED',
+    'the certificate was not issued by the current root CA of this swarm, or the request is not signed with its key',
+  );
+}
+
+/**
+ * Throws SWM_PERMISSION_DENIED after the grace period, and SWM_UNAVAILABLE while the node is connected
+ * with a newer certificate. An older certificate is not refused as such: the response to a renewal may
+ * have been lost, or the swarm restored from a backup.
+ */
+export function requireRenewable(certificatePem: string, node: Node, now: number): void {
+  const { notAfter } = validityOf(certificatePem);
+  if (now > notAfter + RENEWAL_GRACE_MS) {
+    throw new SwarmError(
+      'SWM_PERMISSION_DENIED',
+      `the certificate of node ${node.id} expired more than ${RENEWAL_GRACE_MS / DAY_MS} days ago, which is the grace period for renewal`,
+    );
+  }
+  const latest = node.certificate?.certificate.toString() ?? '';
+  const isSuperseded =
+    latest !== '' && latest !== certificatePem && isValidAt(validityOf(latest), now);
+  if (isSuperseded && node.status?.state === NodeState.READY) {
+    const message = `node ${node.id} is connected, and has a newer certificate`;
+    throw new SwarmError('SWM_UNAVAILABLE', message);
+  }
+}
+
+function provenNodeId(
+  { certificate, csr, signature }: RenewExpiredCertificateRequest,
+  cluster: Cluster,
+): string | undefined {
+  const pem = certificate.toString();
+  const roots = new RootCa(trustBundleOf(cluster.rootCa).toString());
+  try {
+    if (!roots.signedChain(pem)) return undefined;
+    const { nodeId, clusterId } = identityOfCertificate(pem);
+    const signed = Buffer.concat([SIGNATURE_CONTEXT, csr]);
+    const isProven = verify('sha256', signed, new X509Certificate(pem).publicKey, signature);
+    return isProven && clusterId === cluster.id ? nodeId : undefined;
+  } catch {
+    // A malformed certificate proves nothing.
+    return undefined;
+  }
+}
