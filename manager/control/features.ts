@@ -2,6 +2,7 @@ import { hasSchedule } from '../../common/cron/labels.ts';
 import { devicesIn } from '../../common/docker/devices.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
+import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
@@ -43,6 +44,7 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'managers', 'move', 'a volume move', () => true),
   feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
   feature(2, 'managers', 'service', 'a volume policy', usesVolumePolicies),
+  feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -96,6 +98,11 @@ function hasTmpfsOptions({ spec }: Service): boolean {
   const runtime = spec?.task?.runtime;
   if (runtime?.$case !== 'container') return false;
   return runtime.container.mounts.some(({ tmpfsOptions }) => tmpfsOptions?.options);
+}
+
+function listsUnreadyTasks({ spec }: Service): boolean {
+  const runtime = spec?.task?.runtime;
+  return runtime?.$case === 'container' && includesUnready(runtime.container.labels);
 }
 
 function hasFixedVip({ spec }: Service): boolean {

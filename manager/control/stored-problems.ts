@@ -1,5 +1,6 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { DEVICES_LABEL } from '../../common/docker/devices.ts';
+import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { constraintWarnings } from '../scheduler/unknown-attributes.ts';
 import { isFrozen } from '../store/footprint.ts';
@@ -88,8 +89,9 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   }
   const runtime = spec.task?.runtime;
   if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);
-  if (spec.annotations?.labels[DEVICES_LABEL]) {
-    yield `The service label ${DEVICES_LABEL} is ignored: set it as a container label`;
+  for (const label of [DEVICES_LABEL, INCLUDE_UNREADY_LABEL]) {
+    if (!spec.annotations?.labels[label]) continue;
+    yield `The service label ${label} is ignored: set it as a container label`;
   }
   yield* volumePolicyWarnings(tx, spec);
   yield* constraintWarnings(spec.task?.placement?.constraints ?? []);

@@ -8,6 +8,7 @@ import { DEVICES_LABEL, deviceSource, devicesIn } from '../../common/docker/devi
 import { durationMs } from '../../common/docker/duration.ts';
 import { parseSeccompProfile } from '../../common/docker/seccomp-parser.ts';
 import { isTmpfsOption } from '../../common/docker/tmpfs-options.ts';
+import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
@@ -36,6 +37,7 @@ export function* containerViolations(spec: ContainerSpec): Violations {
   yield* nameViolations(spec);
   yield* mountViolations(spec.mounts);
   yield* deviceViolations(devicesIn(spec.labels));
+  yield* attempt(validateIncludeUnready, spec.labels[INCLUDE_UNREADY_LABEL]);
   yield* attempt(validateHealth, spec.healthcheck);
   const seccomp = spec.privileges?.seccomp;
   if (seccomp?.mode === SeccompMode.CUSTOM) {
@@ -193,4 +195,11 @@ function validateTargets(kind: string, targets: readonly Target[]): void {
     }
     taken.set(path, name);
   }
+}
+
+function validateIncludeUnready(value: string | undefined): void {
+  if (value === undefined || value === 'true' || value === 'false') return;
+  throw invalid(
+    `ContainerSpec: the label ${INCLUDE_UNREADY_LABEL} must be "true" or "false", not ${JSON.stringify(value)}`,
+  );
 }

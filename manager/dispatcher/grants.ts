@@ -1,5 +1,6 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { GrantSigner } from '../../common/crypto/grants.ts';
+import { includesUnready } from '../../common/docker/unready-tasks.ts';
 import { ordinalOf } from '../../common/net/dual-stack.ts';
 import { bindTargetsOf, isIngressPort, toGossipPort } from '../../common/net/published-ports.ts';
 import type { AssignmentChange } from '../../proto/gen/swarm/dispatcher.ts';
@@ -134,12 +135,14 @@ function serviceGrant(
     ? ingressPorts(task).filter((port) => held.has(portKey(port)))
     : [];
   const plain = ports.filter(({ proxyProtocol }) => !proxyProtocol);
+  const runtime = task.spec?.runtime;
   return {
     id: task.serviceId,
     name: task.serviceAnnotations?.name ?? '',
     taskName: taskName(task),
     virtualIp: network && vip === vipOf(service) ? numbered(network, vip) : '',
     aliases,
+    includeUnready: runtime?.$case === 'container' && includesUnready(runtime.container.labels),
     ingressPorts: plain.filter((port) => !bindTargetsOf(port)).map(toGossipPort),
     ingressPortsOn: plain.filter(bindTargetsOf).map(toGossipPort),
     ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),

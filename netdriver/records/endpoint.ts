@@ -27,6 +27,10 @@ export interface Endpoint {
   readonly serviceDisabled: boolean;
   /** It does not listen yet. */
   readonly serviceStarting: boolean;
+  /** The task has not been ready yet: it has DNS names, but is in no load balancer. */
+  readonly unready: boolean;
+  /** `tasks.<service>` lists the task while it is unready. */
+  readonly includeUnready: boolean;
   /** On the ingress network: it answers there by IPv6 too. */
   readonly ipv6: boolean;
 }
@@ -90,6 +94,8 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     hostname,
     serviceDisabled,
     serviceStarting,
+    unready: record.unready,
+    includeUnready: service?.includeUnready ?? false,
     ipv6,
   };
 }

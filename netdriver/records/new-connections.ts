@@ -7,6 +7,7 @@ import { type Endpoint, type EndpointEntry, slotOf } from './endpoint.ts';
  * it is only this node that cannot hear the others.
  *
  * Old connections go on, since only the daemon may be away. What is both silent and replaced is gone.
+ * Unready tasks are left out.
  */
 export function forNewConnections(
   rows: readonly EndpointEntry[],
@@ -20,10 +21,32 @@ export function forNewConnections(
   const served = new Set(rows.filter(isOpen).map(({ record }) => record.serviceId));
   return rows.flatMap((row) => {
     const { owner, record } = row;
+    if (record.unready) return [];
     const isSilent = silent.has(owner);
     if (!served.has(record.serviceId) || (!isSilent && !isReplaced(row))) return [row];
     if (isSilent && isReplaced(row)) return [];
     return [{ ...row, record: { ...record, serviceDisabled: true } }];
+  });
+}
+
+/** An endpoint with its precedence for a DNS name that several endpoints have. */
+export interface NameHolder extends EndpointEntry {
+  /** Draining, on a silent node, or unready and already replaced: it yields its names to any other. */
+  readonly retiring: boolean;
+}
+
+/** The entries that have DNS names: those of `forNewConnections`, and the unready tasks. */
+export function forNames(
+  rows: readonly EndpointEntry[],
+  silent: ReadonlySet<string>,
+): NameHolder[] {
+  const latest = latestOfSlots(rows.filter(({ owner }) => !silent.has(owner)));
+  const unready = rows.filter(({ record }) => record.unready);
+  return [...forNewConnections(rows, silent), ...unready].map((row) => {
+    const { owner, record } = row;
+    const isReplaced = record.version < (latest.get(slotKey(row)) ?? 0);
+    const isLeaving = record.unready ? isReplaced : record.serviceDisabled;
+    return { ...row, retiring: isLeaving || silent.has(owner) };
   });
 }
 
@@ -39,8 +62,8 @@ export function withoutStarting(rows: readonly EndpointEntry[]): EndpointEntry[]
   });
 }
 
-function isServing({ serviceDisabled, serviceStarting }: Endpoint): boolean {
-  return !serviceDisabled && !serviceStarting;
+function isServing({ serviceDisabled, serviceStarting, unready }: Endpoint): boolean {
+  return !serviceDisabled && !serviceStarting && !unready;
 }
 
 /** By slot the version of its latest task. */

@@ -11,7 +11,7 @@ import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { GossipApi, GossipChange, GossipTable, GossipTableEntry } from '../gossip/types.ts';
 import { holdingTheirAddress, withoutConflicts } from './conflicts.ts';
 import { type Endpoint, type EndpointEntry, endpointOf, type PeerEntry } from './endpoint.ts';
-import { forNewConnections } from './new-connections.ts';
+import { forNames, forNewConnections, type NameHolder } from './new-connections.ts';
 
 interface Components {
   readonly gossip: Pick<GossipApi, 'rows' | 'members'>;
@@ -90,6 +90,11 @@ export class Records {
   /** Those that are `serviceDisabled` get no new connections: see `forNewConnections`. */
   endpoints(networkId: string): EndpointEntry[] {
     return forNewConnections(this.lingeringEndpoints(networkId), this.#silent());
+  }
+
+  /** The endpoints that have DNS names, including unready tasks. */
+  nameHolders(networkId: string): NameHolder[] {
+    return forNames(this.lingeringEndpoints(networkId), this.#silent());
   }
 
   /** As their nodes announced them, also those of silent nodes: who may still be talking. */

@@ -7,6 +7,8 @@ export interface NamedEndpoint {
   readonly names: readonly string[];
   /** It drains, or its node is silent: found under its own names where no other has them. */
   readonly retiring?: boolean;
+  /** A task that has not been ready yet: its own names resolve, its service's do not. */
+  readonly unready?: boolean;
   readonly service?: {
     readonly name: string;
     readonly aliases: readonly string[];
@@ -16,6 +18,8 @@ export interface NamedEndpoint {
     readonly slot: string;
     /** Drains: not to be found by new clients. */
     readonly disabled: boolean;
+    /** `tasks.<service>` lists the task while it is unready. */
+    readonly includeUnready?: boolean;
     /** Named ports for SRV. */
     readonly ports: readonly { name: string; protocol: string; port: number }[];
   };
@@ -51,23 +55,23 @@ export interface NameTable {
 export type AddressPairing = Pick<NameTable, 'ipv6Of' | 'ipv4Of'>;
 const NO_PAIRING: AddressPairing = { ipv6Of: () => undefined, ipv4Of: () => undefined };
 
+/** A name that several endpoints have resolves to those of the first rank only. */
+const RANKS = ['ready', 'unready', 'retiring'] as const;
+
 export function buildNameTable(
   network: string,
   endpoints: readonly NamedEndpoint[],
   pairing = NO_PAIRING,
 ): NameTable {
   const table = new TableBuilder(network);
+  const ranks = RANKS.map((rank) => endpoints.filter((endpoint) => rankOf(endpoint) === rank));
+  for (const peers of ranks) addSlots(table, peers);
   for (const endpoint of endpoints) {
-    if (endpoint.service) addService(table, endpoint, endpoint.service);
+    if (!endpoint.service) continue;
+    if (endpoint.unready) addUnreadyTask(table, endpoint, endpoint.service);
+    else addService(table, endpoint, endpoint.service);
   }
-  for (const isRetiring of [false, true]) {
-    const taken = table.names();
-    for (const { ip, names, retiring = false } of endpoints) {
-      if (retiring !== isRetiring) continue;
-      for (const name of names) if (!taken.has(name.toLowerCase())) table.add(name, ip);
-      table.point(ip, names[0] ?? '');
-    }
-  }
+  for (const peers of ranks) addOwnNames(table, peers);
   return { ...table.finish(), ...pairing };
 }
 
@@ -78,6 +82,51 @@ export function linkTable(network: NameTable, links: Readonly<Record<string, str
     return found ? [[alias.toLowerCase(), found] as const] : [];
   });
   return { ...buildNameTable(network.network, [], network), addresses: new Map(addresses) };
+}
+
+function rankOf({ retiring, unready }: NamedEndpoint): (typeof RANKS)[number] {
+  if (retiring) return 'retiring';
+  return unready ? 'unready' : 'ready';
+}
+
+function serviceNames({ service }: NamedEndpoint): string[] {
+  return service ? [service.name, ...service.aliases].map((name) => name.toLowerCase()) : [];
+}
+
+/** Adds `SLOT.SERVICE` for endpoints of one rank. */
+function addSlots(table: TableBuilder, endpoints: readonly NamedEndpoint[]): void {
+  const taken = table.names();
+  for (const endpoint of endpoints) {
+    const { ip, service, unready } = endpoint;
+    if (!service?.slot || (service.disabled && !unready)) continue;
+    for (const name of serviceNames(endpoint)) {
+      const slotName = `${service.slot}.${name}`;
+      if (!taken.has(slotName)) table.add(slotName, ip);
+    }
+  }
+}
+
+/** Adds the container names, aliases and hostnames of endpoints of one rank. */
+function addOwnNames(table: TableBuilder, endpoints: readonly NamedEndpoint[]): void {
+  const taken = table.names();
+  for (const endpoint of endpoints) {
+    const { ip, names } = endpoint;
+    // A hostname that equals the service's name must not make that name resolve early.
+    const reserved = serviceNames(endpoint);
+    for (const name of names.map((own) => own.toLowerCase())) {
+      if (!taken.has(name) && !reserved.includes(name)) table.add(name, ip);
+    }
+    table.point(ip, names[0] ?? '');
+  }
+}
+
+function addUnreadyTask(
+  table: TableBuilder,
+  endpoint: NamedEndpoint,
+  service: NonNullable<NamedEndpoint['service']>,
+): void {
+  if (!service.includeUnready || endpoint.retiring) return;
+  for (const name of serviceNames(endpoint)) table.add(`tasks.${name}`, endpoint.ip);
 }
 
 function addService(
@@ -93,7 +142,6 @@ function addService(
     if (service.disabled) continue;
     if (!service.virtualIp) table.add(name, endpoint.ip);
     table.add(`tasks.${name}`, endpoint.ip);
-    if (service.slot) table.add(`${service.slot}.${name}`, endpoint.ip);
     const target = endpoint.names[0] ?? '';
     table.addTask(name, target);
     for (const { name: label, protocol, port } of service.ports) {

@@ -1,5 +1,6 @@
 import { protocolName } from '../kernel/protocol.ts';
 import { type EndpointEntry, slotOf } from '../records/endpoint.ts';
+import type { NameHolder } from '../records/new-connections.ts';
 import type { NamedEndpoint } from './name-table.ts';
 
 const SHORT_ID_LENGTH = 12;
@@ -9,7 +10,7 @@ const SHORT_ID_LENGTH = 12;
  * ingress network, under the same container.
  */
 export function namedEndpoints(
-  rows: readonly EndpointEntry[],
+  rows: readonly NameHolder[],
   ingressRows: readonly EndpointEntry[],
 ): NamedEndpoint[] {
   const ports = new Map(
@@ -17,7 +18,7 @@ export function namedEndpoints(
   );
   return rows
     .filter(({ record }) => record.containerId !== '')
-    .map(({ record }) => ({
+    .map(({ record, retiring }) => ({
       ip: record.endpointIp,
       names: [
         ...new Set([
@@ -27,7 +28,8 @@ export function namedEndpoints(
           record.hostname,
         ]),
       ].filter(Boolean),
-      retiring: record.serviceDisabled,
+      retiring,
+      unready: record.unready,
       ...(record.serviceId
         ? {
             service: {
@@ -36,6 +38,7 @@ export function namedEndpoints(
               virtualIp: record.virtualIp,
               slot: slotOf(record.name, record.serviceName),
               disabled: record.serviceDisabled,
+              includeUnready: record.includeUnready,
               ports: (ports.get(record.containerId) ?? [])
                 .filter(({ name }) => name)
                 .map((port) => ({

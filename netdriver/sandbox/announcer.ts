@@ -23,12 +23,12 @@ export class Announcer {
     this.#components = components;
   }
 
-  /** A task is nobody's business until its service sends it traffic. */
   announce(sandbox: Sandbox, endpoint: SandboxEndpoint): void {
     const { gossip, overlays } = this.#components;
     const { network, endpointId, service } = endpoint.config;
     if (network.driver !== 'overlay' || !overlays.identity) return;
-    if (service && !sandbox.serviceAnnounced) return;
+    // An unready task is announced for its DNS names, and the ingress network has none.
+    if (service && !sandbox.wasReady && network.ingress) return;
     const value = EndpointRecord.encode(endpointRecordOf(sandbox, endpoint)).finish();
     gossip.put(network.id, 'endpoints', endpointId, value);
   }
@@ -62,7 +62,7 @@ export class Announcer {
   enableService(sandbox: Sandbox, { starting }: { starting: boolean }): void {
     sandbox.serviceStarting = starting;
     sandbox.serviceEnabled = true;
-    sandbox.serviceAnnounced = true;
+    sandbox.wasReady = true;
     this.announceAll(sandbox);
   }
 

@@ -13,6 +13,7 @@ export function endpointRecordOf(sandbox: Sandbox, endpoint: SandboxEndpoint): E
     aliases: [...aliases],
     serviceDisabled: service !== undefined && !sandbox.serviceEnabled,
     serviceStarting: service !== undefined && sandbox.serviceStarting,
+    unready: service !== undefined && !sandbox.wasReady,
     containerId: sandbox.id,
     hostname: sandbox.config.hostname,
     // Answers are made for the way outside before they take the one back.

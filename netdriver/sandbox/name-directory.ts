@@ -9,7 +9,7 @@ import type { NetworkConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
 
 interface Components {
-  readonly records: Pick<Records, 'endpoints'>;
+  readonly records: Pick<Records, 'endpoints' | 'nameHolders'>;
   /** Every sandbox of this node. */
   readonly sandboxes: () => Iterable<Sandbox>;
   /** The ingress network, where published ports have their names. */
@@ -62,7 +62,7 @@ export class NameDirectory {
     const { records, ingressId } = this.#components;
     const ingress = ingressId();
     const ingressRows: EndpointEntry[] = ingress ? records.endpoints(ingress) : [];
-    const endpoints = namedEndpoints(records.endpoints(network.id), ingressRows);
+    const endpoints = namedEndpoints(records.nameHolders(network.id), ingressRows);
     return buildNameTable(network.name, endpoints, {
       ipv6Of: (ip) => ipv6For(network, ip),
       ipv4Of: (ip) => ipv4For(network, ip),

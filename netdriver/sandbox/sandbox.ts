@@ -63,8 +63,8 @@ export class Sandbox {
   egress: DefaultGateway | undefined;
   serviceEnabled = false;
   serviceStarting = false;
-  /** Its services' rows exist, whether they send it traffic or let it drain. */
-  serviceAnnounced = false;
+  /** The task has been in its service's load balancers, and may be draining now. */
+  wasReady = false;
   resolver: { server: Resolver; udpPort: number; tcpPort: number } | undefined;
   rules: TableWriter | undefined;
   /** The address that the rules lead datagrams of the mesh to. */
@@ -88,7 +88,7 @@ export class Sandbox {
       : host.isHostDnsOnLoopback;
     const sandbox = new Sandbox(config, { isHostDnsOnLoopback });
     sandbox.serviceEnabled = serviceEnabled;
-    sandbox.serviceAnnounced = serviceEnabled;
+    sandbox.wasReady = serviceEnabled;
     return sandbox;
   }
 

@@ -23,6 +23,7 @@ export interface CommonFlags extends HealthFlags, CronFlags {
   containerLabel?: string[];
   detach?: boolean;
   quiet?: boolean;
+  dnsIncludeUnready?: boolean;
   endpointMode?: string;
   entrypoint?: string;
   hostname?: string;
@@ -75,6 +76,7 @@ export function addCommonFlags(command: Command): Command {
         ['vip', 'dnsrr'],
       ),
     )
+    .option('--dns-include-unready', 'list tasks in tasks.SERVICE before they are healthy')
     .option('--entrypoint <command>', "override the image's ENTRYPOINT")
     .option('--hostname <name>', 'hostname of the containers')
     .option('--init', 'run an init process in each container to reap zombies')

@@ -5,6 +5,7 @@ import type {
   TaskTemplate,
   UpdateConfig,
 } from '../../common/docker/api-types.ts';
+import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import { CliError } from '../cli-error.ts';
 import { definedOnly } from '../options/defined.ts';
 import { healthcheckOf } from '../options/health.ts';
@@ -70,6 +71,7 @@ function containerSpec(container: ContainerSpec, flags: CommonFlags): ContainerS
       Command: flags.entrypoint === undefined ? undefined : splitCommand(flags.entrypoint),
       Hostname: flags.hostname,
       Init: flags.init,
+      Labels: containerLabels(container, flags),
       Dir: flags.workdir,
       User: flags.user,
       TTY: flags.tty,
@@ -80,6 +82,12 @@ function containerSpec(container: ContainerSpec, flags: CommonFlags): ContainerS
       Healthcheck: healthcheckOf(flags, { before: container.Healthcheck }),
     }),
   };
+}
+
+function containerLabels({ Labels }: ContainerSpec, { dnsIncludeUnready }: CommonFlags) {
+  if (dnsIncludeUnready === undefined) return undefined;
+  const { [INCLUDE_UNREADY_LABEL]: _, ...others } = Labels ?? {};
+  return dnsIncludeUnready ? { ...others, [INCLUDE_UNREADY_LABEL]: 'true' } : others;
 }
 
 function restartPolicy(task: TaskTemplate, flags: CommonFlags) {

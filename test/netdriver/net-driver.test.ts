@@ -61,6 +61,28 @@ describe('the driver of a node', () => {
 
   const attachments = [attachment(ingressNetwork, '10.0.0.2/24'), attachment(back, '10.0.1.9/24')];
 
+  test('an unready task is announced as draining, for older nodes, and not on ingress', async (t) => {
+    const bus = new GossipBus();
+    const gossip = bus.node();
+    t.mock.method(bus, 'node', () => gossip);
+    const node = await newNode(1, bus);
+    await node.driver.setNodeAttachments(attachments);
+    const { containerId, ...config } = sandboxConfig('web.1.task');
+    await node.driver.createSandbox({ containerId, ...config });
+    await node.driver.connect(containerId, endpointConfig('a', ingressNetwork, '10.0.0.5/24', web));
+    await node.driver.connect(containerId, endpointConfig('b', back, '10.0.1.3/24', web));
+    const announced = ({ id }: { id: string }) =>
+      gossip
+        .rows(id, 'endpoints')
+        .map(({ value }) => EndpointRecord.decode(value))
+        .filter((record) => record.containerId === containerId)
+        .map(({ unready, serviceDisabled }) => [unready, serviceDisabled]);
+    assert.deepEqual([announced(back), announced(ingressNetwork)], [[[true, true]], []]);
+    await node.driver.enableService(containerId);
+    assert.deepEqual(announced(back), [[false, false]]);
+    assert.deepEqual(announced(ingressNetwork), [[false, false]]);
+  });
+
   test('there is none that should balance with IPVS where the kernel has none', () => {
     const refused = /^SwarmError: the IPVS load balancer is configured, but the kernel lacks IPVS/;
     const node = new FakeNode();

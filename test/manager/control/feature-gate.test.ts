@@ -74,6 +74,21 @@ test('a service with devices is checked, and waits for workers that would ignore
   await create('/dev/zero,vendor.com/gpu=0');
 });
 
+test('the label for unready tasks is checked, and waits for workers that would ignore it', async () => {
+  const old = nodeOfRelease('worker-1', '333c462d');
+  const { control } = await benchWith(old);
+  const create = (value: string) => {
+    const container = { image: 'busybox', labels: { 'swarm.dns.include-unready': value } };
+    return control.createService(
+      serviceSpec('db', { task: { runtime: { $case: 'container', container } } }),
+    );
+  };
+  await assert.rejects(create('true'), /include-unready requires feature level 2 on all nodes/);
+  await control.removeNode(old.id, true);
+  await assert.rejects(create('yes'), /must be "true" or "false", not "yes"/);
+  await create('true');
+});
+
 test('no feature is above the level of this release', () => {
   assert.ok(FEATURES.every(({ level }) => level <= FEATURE_LEVEL));
 });

@@ -78,7 +78,8 @@ class World {
       services: planBalancer(rows, { ...balancer, ingress: false }).services,
       ports: planBalancer(rows, { ...balancer, ingress: true }).ports,
       peers: planPeers(network, this.records.peers(NETWORK), local),
-      names: buildNameTable('back', namedEndpoints(rows, [])).addresses,
+      names: buildNameTable('back', namedEndpoints(this.records.nameHolders(NETWORK), []))
+        .addresses,
     };
   }
 }
@@ -86,6 +87,55 @@ class World {
 function record(init: Parameters<typeof EndpointRecord.fromPartial>[0]): EndpointRecord {
   return EndpointRecord.fromPartial({ containerId: 'a'.repeat(64), ...init });
 }
+
+describe('an unready task', () => {
+  const UNREADY = { unready: true, serviceDisabled: true };
+
+  /** A task in slot 1 of `web`, with the hostname `web-1`, at 10.0.1.`version`. */
+  function announce(world: World, owner: string, version: number, state = {}, options = {}): void {
+    const granted = { ...service, taskName: `web.1.t${version}`, ...options };
+    const more = { taskId: `t${version}`, version, service: granted };
+    const grant = testGrant(owner, NETWORK, `10.0.1.${version}`, more);
+    const entry = record({ grant, hostname: 'web-1', ...state });
+    world.put(owner, 'endpoints', EndpointRecord.encode(entry).finish());
+  }
+
+  test('resolves by its own names, and is in no load balancer or service name', async () => {
+    const world = new World();
+    announce(world, honest, 3, UNREADY);
+    const { names, services, ports } = await world.view();
+    assert.deepEqual([services, ports], [[], []]);
+    for (const name of ['web-1', 'web.1.t3', '1.web', '1.www']) {
+      assert.deepEqual(names.get(name), ['10.0.1.3'], name);
+    }
+    for (const name of ['web', 'www', 'tasks.web']) assert.equal(names.get(name), undefined, name);
+  });
+
+  test('is in tasks.SERVICE if its grant says so, but never in a dnsrr name', async () => {
+    const world = new World();
+    const options = { includeUnready: true, virtualIp: '' };
+    announce(world, honest, 3, { ...UNREADY, hostname: 'web' }, options);
+    const { names } = await world.view();
+    assert.deepEqual([names.get('tasks.web'), names.get('web')], [['10.0.1.3'], undefined]);
+  });
+
+  for (const [old, state, isSilent, holder] of [
+    ['ready', {}, false, '10.0.1.3'],
+    ['draining', { serviceDisabled: true }, false, '10.0.1.4'],
+    ['unready', UNREADY, false, '10.0.1.4'],
+    ['on a silent node', {}, true, '10.0.1.4'],
+  ] as const) {
+    test(`shares a name with an older task that is ${old}: ${holder} has it`, async () => {
+      const world = new World();
+      announce(world, hostile, 3, state);
+      announce(world, honest, 4, UNREADY);
+      await world.view();
+      if (isSilent) world.dead.add(hostile);
+      const { names } = await world.view();
+      assert.deepEqual([names.get('web-1'), names.get('1.web')], [[holder], [holder]]);
+    });
+  }
+});
 
 describe('what nodes announce', () => {
   test('counts as the managers assigned it', async () => {
@@ -192,6 +242,7 @@ describe('what nodes announce', () => {
       aliases: fc.array(text, { maxLength: 3 }),
       serviceDisabled: fc.boolean(),
       serviceStarting: fc.boolean(),
+      unready: fc.boolean(),
       ipv6: fc.boolean(),
     });
     const rows = fc.record({

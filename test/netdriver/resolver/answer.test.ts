@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Question } from 'dns-packet';
 import { slotOf } from '../../../netdriver/records/endpoint.ts';
+import { forNames } from '../../../netdriver/records/new-connections.ts';
 import { resolveQuery } from '../../../netdriver/resolver/answer.ts';
 import { buildNameTable, linkTable } from '../../../netdriver/resolver/name-table.ts';
 import { namedEndpoints } from '../../../netdriver/resolver/named-endpoints.ts';
@@ -42,7 +43,7 @@ const ingress = [
     ingressPorts: [GossipPort.fromPartial({ name: 'http', targetPort: 8080, publishedPort: 80 })],
   }),
 ];
-const overlay = buildNameTable('back', namedEndpoints(rows, ingress));
+const overlay = buildNameTable('back', namedEndpoints(forNames(rows, new Set()), ingress));
 const local = buildNameTable('own.net', [
   { ip: '172.18.0.2', names: ['tool', 'only-local'] },
   { ip: '172.18.0.3', names: ['pair'] },

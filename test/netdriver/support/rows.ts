@@ -23,6 +23,8 @@ export function endpointRow(
     hostname: '',
     serviceDisabled: false,
     serviceStarting: false,
+    unready: false,
+    includeUnready: false,
     ipv6: false,
     ...init,
   };
