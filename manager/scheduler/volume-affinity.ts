@@ -55,10 +55,14 @@ export function volumePlacement(tx: ReadTx, task: Task): VolumePlacement | undef
 /**
  * The copies of other slots, for the only slot of a service that has none yet: a backup job should
  * find its database's volume. Not a pin, since unrelated services may use one name on different nodes.
+ * A restored copy without owners comes first, for any slot.
  */
 function sharedCopies(tx: ReadTx, task: Task, { name, owner }: TaskVolume): VolumeClaim[] {
   const service = tx.get('service', task.serviceId);
-  if (!service || !hasOneSlot(service)) return [];
+  const restored = tx
+    .find('claim', { volume: name })
+    .filter(({ isRestored, owners }) => isRestored && owners.length === 0);
+  if (restored.length > 0 || !service || !hasOneSlot(service)) return restored;
   return tx
     .find('claim', { volume: name })
     .filter(({ owners, formerOwners }) => owners.length > 0 && !includesOwner(formerOwners, owner));

@@ -68,7 +68,8 @@ export function withdrawClaims(tx: WriteTx, task: Task): void {
     };
     const leaving = tentativeOwners(claim, task).filter((owner) => isConfirmed(rest, owner));
     const owners = without(claim.owners, leaving);
-    if (owners.length + claim.formerOwners.length === 0) tx.remove('claim', claim.id);
+    if (owners.length + claim.formerOwners.length === 0 && !claim.isRestored)
+      tx.remove('claim', claim.id);
     else tx.update('claim', { ...rest, owners });
   }
 }

@@ -82,7 +82,7 @@ export function disown(tx: WriteTx, claim: VolumeClaim, leaving: readonly Volume
   const left = without(claim.owners, owners);
   const formerOwners = [...without(claim.formerOwners, left), ...left];
   const tentative = claim.tentative.filter(({ owner }) => owner && includesOwner(owners, owner));
-  tx.update('claim', { ...claim, owners, formerOwners, tentative });
+  tx.update('claim', { ...claim, owners, formerOwners, tentative, isRestored: false });
 }
 
 export function without(
