@@ -101,6 +101,7 @@ const PROGRAM: Table = {
     commands: {
       'create ls list inspect rm remove prune': () => import('./commands/volume/volume.ts'),
       release: () => import('./commands/volume/release.ts'),
+      'backup restore': () => import('./commands/volume/backup.ts'),
       'move moves': () => import('./commands/volume/move.ts'),
     },
   },

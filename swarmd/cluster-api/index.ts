@@ -29,6 +29,7 @@ import { imageRoutes } from './routes/images.ts';
 import { networkRoutes } from './routes/networks.ts';
 import { systemRoutes } from './routes/system.ts';
 import { usageRoutes } from './routes/usage.ts';
+import { volumeArchiveRoutes } from './routes/volume-archives.ts';
 import { volumeCopyRoutes } from './routes/volume-copies.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 
@@ -42,6 +43,7 @@ const ROUTES = [
   networkDoctorRoutes,
   networkTraceRoutes,
   volumeRoutes,
+  volumeArchiveRoutes,
   volumeCopyRoutes,
   eventRoutes,
   usageRoutes,

@@ -37,7 +37,16 @@ export type TransferStep =
   | 'send-final'
   | 'receive'
   | 'install'
-  | 'discard';
+  | 'discard'
+  // Backups. `inspect` rejects a volume that cannot be backed up.
+  | 'inspect'
+  | 'backup'
+  | 'backup-stopped'
+  // Restores, with `?force=`: the archive is the body of `unpack`; `replace` or `abandon` follows.
+  | 'unpack'
+  | 'unpack-running'
+  | 'replace'
+  | 'abandon';
 
 export type TracerMethod = keyof TracerApi;
 export type TracerResult<M extends TracerMethod> = Awaited<ReturnType<TracerApi[M]>>;

@@ -5,13 +5,16 @@ import { badRequest, httpErrorOf } from '../api/http/errors.ts';
 import type { TransferStep } from './protocol.ts';
 
 const HEARTBEAT_MS = 10_000;
-/** A final pass keeps containers from starting, and TCP takes far longer to notice a dead manager. */
-const FINAL_PASS_IDLE_MS = 120_000;
+/** These keep containers from starting, and TCP takes far longer to notice a dead manager. */
+const LOCKING_STEPS = ['send-final', 'backup-stopped'];
+const LOCK_IDLE_MS = 120_000;
+const LIVE_BACKUP_WARNING =
+  '299 - "the volume is in use, so the backup may be inconsistent: use --stop"';
 const LINE_FEED = 0x0a;
 /** Lines without content, for the steps that can be silent for minutes: hashing, syncing, verifying. */
 const HEARTBEATS: Readonly<Record<string, string>> = { index: '\n', receive: '{}\n' };
 
-/** Serves one step of a volume move. See `TRANSFER_PATH`. */
+/** Serves one step of a volume's move, backup or restore. See `TRANSFER_PATH`. */
 export async function serveTransfer(
   transfers: VolumeTransfers,
   query: URLSearchParams,
@@ -23,6 +26,8 @@ export async function serveTransfer(
     volume: query.get('volume') ?? '',
     epoch: Number(query.get('epoch')),
   };
+  const restore = { ...ref, force: query.get('force') === 'true' };
+  const { backups } = transfers;
   const closed = new AbortController();
   response.once('close', () => closed.abort(new Error('the manager closed the connection')));
   const { signal } = closed;
@@ -50,11 +55,21 @@ export async function serveTransfer(
     receive: () => transfers.receive(ref, io),
     install: () => transfers.install(ref, signal),
     discard: () => transfers.discard(ref, signal),
+    inspect: async () => backups.check(ref.volume),
+    backup: () => {
+      if (backups.isInUse(ref.volume)) response.setHeader('warning', LIVE_BACKUP_WARNING);
+      return backups.backUp(ref.volume, false, { signal, write });
+    },
+    'backup-stopped': () => backups.backUp(ref.volume, true, { signal, write }),
+    unpack: () => backups.unpack(restore, false, io),
+    'unpack-running': () => backups.unpack(restore, true, io),
+    replace: () => backups.replace(restore, signal),
+    abandon: () => backups.abandon(restore, signal),
   };
   const step = query.get('step') ?? '';
   const heartbeat = setInterval(() => {
     idleMs += HEARTBEAT_MS;
-    if (step === 'send-final' && idleMs > FINAL_PASS_IDLE_MS) response.destroy();
+    if (LOCKING_STEPS.includes(step) && idleMs > LOCK_IDLE_MS) response.destroy();
     // Only once the input is complete: a stalled source must stay noticeable.
     if (request.complete && isAtLineStart && Object.hasOwn(HEARTBEATS, step))
       response.write(HEARTBEATS[step]);

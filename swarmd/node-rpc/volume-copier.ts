@@ -44,7 +44,7 @@ export class NodeVolumeCopier implements VolumeCopier {
       index.on('data', () => onProgress(progress));
       const report = await call(toNodeId, 'receive', await changes);
       for await (const line of jsonLines<Partial<CopyProgress> | ErrorBody>(report)) {
-        if ('code' in line) throw this.#nodeError(toNodeId, line);
+        if ('code' in line) throw transferError(this.#components.nodeName(toNodeId), line);
         progress = { ...progress, ...line };
         onProgress(progress);
       }
@@ -86,7 +86,7 @@ export class NodeVolumeCopier implements VolumeCopier {
         request.once('response', (head) => resolve(head.on('error', onError)));
       });
       if (response.statusCode === 200) return response;
-      throw this.#nodeError(nodeId, JSON.parse(await text(response)));
+      throw transferError(this.#components.nodeName(nodeId), JSON.parse(await text(response)));
     };
     try {
       await unlessAborted(work(call), failed.signal);
@@ -100,19 +100,19 @@ export class NodeVolumeCopier implements VolumeCopier {
     }
   }
 
-  #nodeError(nodeId: string, { code, message }: ErrorBody): SwarmError {
-    const name = this.#components.nodeName(nodeId);
-    // The router of an older release.
-    if (message === 'page not found') {
-      const hint = 'Upgrade that node first.';
-      return new SwarmError('SWM_NOT_IMPLEMENTED', `node ${name} cannot move volumes`, { hint });
-    }
-    return new SwarmError(isErrorCode(code) ? code : 'SWM_INTERNAL', `node ${name}: ${message}`);
-  }
-
   #unreachable(nodeId: string, cause: Error): SwarmError {
     const name = this.#components.nodeName(nodeId);
     const message = `no connection to node ${name}: ${cause.message.replaceAll(nodeId, name)}`;
     return new SwarmError('SWM_UNAVAILABLE', message, { cause });
   }
+}
+
+/** The error for a failed step on the node `name`. */
+export function transferError(name: string, { code, message }: ErrorBody): SwarmError {
+  // The router of an older release.
+  if (message === 'page not found') {
+    const hint = 'Upgrade that node first.';
+    return new SwarmError('SWM_NOT_IMPLEMENTED', `node ${name} cannot transfer volumes`, { hint });
+  }
+  return new SwarmError(isErrorCode(code) ? code : 'SWM_INTERNAL', `node ${name}: ${message}`);
 }

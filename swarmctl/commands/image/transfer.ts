@@ -1,10 +1,7 @@
-import { createReadStream, createWriteStream } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
-import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
+import { readable, writeWhole } from '../../archive-files.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { platformQuery } from '../../images/platform.ts';
@@ -91,20 +88,8 @@ async function save(
   const answer = await context.api.stream('GET', '/images/get', {
     query: { names: images, platform: platformQuery(platform) },
   });
-  if (output) await writeWhole(answer, output);
+  if (output) await writeWhole(async () => answer, output);
   else await pipeline(answer, context.out.raw, { end: false });
-}
-
-/** The file appears atomically, once it is complete. */
-async function writeWhole(source: Readable, path: string): Promise<void> {
-  const partial = join(dirname(path), `.${basename(path)}.partial`);
-  try {
-    await pipeline(source, createWriteStream(partial, { mode: 0o600 }));
-    await rename(partial, path);
-  } catch (error) {
-    await rm(partial, { force: true });
-    throw new CliError(`cannot write ${path}: ${(error as Error).message}`);
-  }
 }
 
 async function importImage(
@@ -128,13 +113,4 @@ async function importImage(
     id = status ?? id;
   });
   print(context, id);
-}
-
-async function readable(path: string): Promise<Readable> {
-  const stream = createReadStream(path);
-  await new Promise<void>((resolve, reject) => {
-    stream.once('open', () => resolve());
-    stream.once('error', (error) => reject(new CliError(`cannot read ${path}: ${error.message}`)));
-  });
-  return stream;
 }

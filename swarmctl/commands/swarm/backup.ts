@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import type { Info } from '../../../common/docker/api-types.ts';
 import { humanSize } from '../../../common/docker/units.ts';
+import { checkFree } from '../../archive-files.ts';
 import { download } from '../../backup/download.ts';
 import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';
@@ -57,15 +58,6 @@ async function source(context: Context, { local }: BackupFlags): Promise<Readabl
       `${describeError(error)}\nUse --local to back up this manager's local state.`,
     );
   }
-}
-
-/** Checked before the backup is taken, so that a bad path does not waste it. */
-async function checkFree(path: string, force: boolean): Promise<void> {
-  const there = await stat(path).catch(() => undefined);
-  if (!there) return;
-  if (there.isDirectory()) throw new CliError(`${path} is a directory: specify a file name`);
-  if (!there.isFile()) throw new CliError(`${path} is not a file`);
-  if (!force) throw new CliError(`${path} already exists: use --force to overwrite it`);
 }
 
 /** A human-readable summary of a backup. */

@@ -63,7 +63,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
 
   app.get<ByWildcard>('/volumes/*', async (request, reply) => {
     const call = new ClusterCall(components, request);
-    const { name, node } = await find(call, request.params['*']);
+    const { name, node } = await findVolume(call, request.params['*']);
     return proxyRequest(call, request, reply, {
       node,
       path: `/volumes/${encodeURIComponent(name)}`,
@@ -72,7 +72,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
 
   app.delete<ByWildcard>('/volumes/*', async (request, reply) => {
     const call = new ClusterCall(components, request);
-    const { name, node } = await find(call, request.params['*']);
+    const { name, node } = await findVolume(call, request.params['*']);
     const path = withQuery(request, `/volumes/${encodeURIComponent(name)}`);
     return proxyRequest(call, request, reply, { node, path });
   });
@@ -102,7 +102,7 @@ export async function ensureVolumes(
   }
 }
 
-async function find(call: ClusterCall, text: string): Promise<Found> {
+export async function findVolume(call: ClusterCall, text: string): Promise<Found> {
   const { name, nodes } = readReference(text, call.nodes);
   const { answers, unreachable } = await call.askAll(
     { path: `/volumes/${encodeURIComponent(name)}` },

@@ -15,7 +15,7 @@ import { applyMetadata, makeFile } from './file-header.ts';
 import { writeSparse } from './sparse-file.ts';
 
 /** Approximate memory per tracked directory, excluding its path. */
-const DIRECTORY_OVERHEAD = 64;
+export const DIRECTORY_OVERHEAD = 64;
 
 export interface WriteTreeOptions {
   readonly noOverwriteDirNonDir: boolean;

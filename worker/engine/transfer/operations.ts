@@ -1,8 +1,9 @@
 import { errorReply } from '../fs-helper/reply.ts';
-import { encodeFrame } from './frames.ts';
+import { encodeFrame, type Origin } from './frames.ts';
 import { receiveChanges } from './receiver.ts';
 import { type SendOptions, sendChanges } from './sender.ts';
 import { readIndex, rebuildIndex } from './staged-index.ts';
+import { packVolume } from './tar-pack.ts';
 import { summarize, type TreeSummary } from './walk.ts';
 
 export interface Streams {
@@ -16,6 +17,15 @@ export const OPERATIONS = {
   summarize: async ({ dir }: { dir: string }) => summarize(dir),
 
   rebuildIndex: ({ staging }: { staging: string }) => rebuildIndex(staging),
+
+  pack: ({ dir, labels }: { dir: string; labels: Origin['labels'] }, { write }: Streams) =>
+    drain(packVolume(dir, labels), write),
+
+  async unpack({ dir }: { dir: string }, { input }: Streams): Promise<Origin['labels']> {
+    // Loaded on demand: the start of this process counts towards a move's downtime.
+    const { unpackVolume } = await import('./tar-unpack.ts');
+    return unpackVolume(dir, input);
+  },
 
   /** A failure travels in the stream, so that the receiver reports its cause. */
   async send(options: SendOptions, { input, write }: Streams): Promise<TreeSummary | undefined> {

@@ -14,11 +14,11 @@ import { interrupted } from './frames.ts';
 import { dataPath } from './staged-index.ts';
 
 const COLLECT_INTERVAL_MS = 3_600_000;
-/** Only the staging directories of moves are worth resuming. */
-const MOVE_PREFIX = 'move-';
+/** Other directories are garbage. */
+const TRANSFER_PREFIX = 'transfer-';
 
-export const moveKey = (transferId: string): string =>
-  `${MOVE_PREFIX}${encodeURIComponent(transferId)}`;
+export const transferKey = (transferId: string): string =>
+  `${TRANSFER_PREFIX}${encodeURIComponent(transferId)}`;
 
 export interface StagingComponents {
   readonly clock: Clock;
@@ -106,7 +106,7 @@ export class Staging implements Startable {
   async #collect(): Promise<void> {
     for (const key of await readdir(this.dir).catch(() => [])) {
       if (this.#running.has(key)) continue;
-      if (key.startsWith(MOVE_PREFIX)) {
+      if (key.startsWith(TRANSFER_PREFIX)) {
         await this.#expire(key);
         continue;
       }

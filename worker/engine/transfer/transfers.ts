@@ -6,10 +6,11 @@ import { SwarmError } from '../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import { machineFiles } from '../../../common/storage/files.ts';
 import type { Volumes } from '../volume/volumes.ts';
+import { VolumeBackups } from './backups.ts';
 import { interrupted } from './frames.ts';
 import { lineagePath, readLineage, writeLineage } from './lineage.ts';
 import { dataPath, indexPath } from './staged-index.ts';
-import { moveKey, type Staging } from './staging.ts';
+import { type Staging, transferKey } from './staging.ts';
 import { type OperationIo, runOperation } from './transfer-process.ts';
 import type { TreeSize } from './walk.ts';
 
@@ -35,12 +36,14 @@ type Streaming = Required<OperationIo>;
 
 /** This node's side of volume moves, as source or target. See docs/internals/volume-transfer.md. */
 export class VolumeTransfers {
+  readonly backups: VolumeBackups;
   readonly #volumes: Volumes;
   readonly #staging: Staging;
   /** The highest epoch of each recent transfer, oldest first. */
   readonly #epochs = new Map<string, number>();
 
   constructor(components: { readonly volumes: Volumes; readonly staging: Staging }) {
+    this.backups = new VolumeBackups(components);
     this.#volumes = components.volumes;
     this.#staging = components.staging;
   }
@@ -76,7 +79,7 @@ export class VolumeTransfers {
   async admit(ref: TransferRef, offer: VolumeOffer, signal: AbortSignal): Promise<void> {
     this.#volumes.checkUnused(ref.volume);
     await this.#checkReplaceable(ref, offer.transfers, signal);
-    const dir = dataPath(this.#staging.pathOf(moveKey(ref.id)));
+    const dir = dataPath(this.#staging.pathOf(transferKey(ref.id)));
     const staged = (await machineFiles.exists(dir))
       ? await runOperation('summarize', { dir }, { signal })
       : { bytes: 0, files: 0 };
@@ -93,7 +96,7 @@ export class VolumeTransfers {
   /** On the target: writes the index of what is staged. */
   async index(ref: TransferRef, { signal, write }: Streaming): Promise<void> {
     await this.#withStaging(ref, signal, async (staging, stop) => {
-      await this.#staging.create(moveKey(ref.id));
+      await this.#staging.create(transferKey(ref.id));
       if (!(await machineFiles.exists(indexPath(staging)))) {
         await rm(lineagePath(staging), { force: true });
         await runOperation('rebuildIndex', { staging }, { signal: stop });
@@ -132,7 +135,7 @@ export class VolumeTransfers {
         const message = `no complete copy of volume ${volume} is staged`;
         throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
       }
-      await this.#staging.discard(moveKey(id));
+      await this.#staging.discard(transferKey(id));
     });
   }
 
@@ -140,16 +143,16 @@ export class VolumeTransfers {
   async discard(ref: TransferRef, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
     await this.#withStaging(ref, signal, async (staging) => {
-      await this.#staging.discard(moveKey(id));
+      await this.#staging.discard(transferKey(id));
       if (!(await this.#isInstalled(ref))) return;
       if (this.#volumes.users(volume).length === 0) return this.#volumes.remove(volume, true);
       // Stopped containers keep the volume from being removed, so it is emptied.
-      await this.#staging.create(moveKey(id));
+      await this.#staging.create(transferKey(id));
       const { labels } = this.#volumes.inspect(volume);
       await this.#volumes.whileUnused(volume, () =>
         this.#volumes.exchange(volume, staging, labels),
       );
-      await this.#staging.discard(moveKey(id));
+      await this.#staging.discard(transferKey(id));
     });
   }
 
@@ -159,7 +162,7 @@ export class VolumeTransfers {
     action: (staging: string, signal: AbortSignal) => Promise<void>,
   ): Promise<void> {
     this.#fence(ref);
-    const key = moveKey(ref.id);
+    const key = transferKey(ref.id);
     return this.#staging.exclusive(key, signal, (stop) => action(this.#staging.pathOf(key), stop));
   }
 

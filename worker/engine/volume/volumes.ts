@@ -127,6 +127,10 @@ export class Volumes implements VolumesApi {
     return join(this.#dir, name);
   }
 
+  isMounted(name: string): boolean {
+    return this.#mountedBy.has(name);
+  }
+
   /** Throws SWM_CONFLICT while a container runs with the volume. */
   checkUnused(name: string): void {
     const ids = [...(this.#mountedBy.get(name) ?? [])].map((id) => id.slice(0, 12));
@@ -135,7 +139,7 @@ export class Volumes implements VolumesApi {
       'SWM_CONFLICT',
       `volume ${name} is in use by container ${ids.join(', ')}`,
       {
-        hint: 'Stop the containers or the service first.',
+        hint: 'Stop it first. For the tasks of a service, backup and restore have --stop.',
       },
     );
   }

@@ -1,0 +1,8 @@
+/** The response to `PUT /volume-archive` of the cluster API. */
+export interface RestoredVolume {
+  /** `NODE/NAME` */
+  readonly Name: string;
+  /** The slots that own the restored copy, as `service.slot`. */
+  readonly Owners: readonly string[];
+  readonly Warnings: readonly string[];
+}

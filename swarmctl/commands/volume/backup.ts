@@ -1,0 +1,80 @@
+import { json } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import type { Command } from 'commander';
+import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
+import { checkFree, readable, writeWhole } from '../../archive-files.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, describeError, print } from '../../context.ts';
+
+interface Flags {
+  readonly force?: boolean;
+  readonly input?: string;
+  readonly output?: string;
+  readonly stop?: boolean;
+}
+
+const PATH = '/volume-archive';
+/** Ends a broken stream. GNU tar silently accepts an archive that stops between two entries. */
+const INCOMPLETE = 'this backup is incomplete\n'.repeat(4_096);
+
+export function register(volume: Command, context: Context): void {
+  volume
+    .command('backup')
+    .description('Write a volume of any node as a tar archive')
+    .argument('<volume>', 'NAME, or NODE/NAME')
+    .option('-f, --force', 'overwrite the file if it exists')
+    .option('-o, --output <file>', 'write to a file instead of stdout')
+    .option('--stop', "stop the volume's tasks meanwhile, for a consistent backup")
+    .action((reference: string, flags: Flags) => backup(context, reference, flags));
+  volume
+    .command('restore')
+    .description('Create or replace a volume of any node from a tar archive')
+    .argument('<volume>', 'NAME, or NODE/NAME')
+    .option('-f, --force', 'replace a volume that is not empty')
+    .option('-i, --input <file>', 'read from a file instead of stdin')
+    .option('--stop', "stop the volume's tasks while its contents are replaced")
+    .action((reference: string, flags: Flags) => restore(context, reference, flags));
+}
+
+async function backup(
+  context: Context,
+  volume: string,
+  { force, output, stop }: Flags,
+): Promise<void> {
+  if (output) await checkFree(output, force ?? false);
+  else if (context.isTerminal) {
+    throw new CliError('refusing to write an archive to a terminal: use -o FILE, or redirect it');
+  }
+  const api = await context.api.ofCluster();
+  const open = () => api.stream('GET', PATH, { query: { volume, stop } });
+  if (output) return writeWhole(open, output);
+  const tar = await open();
+  const { raw } = context.out;
+  async function* marked(): AsyncGenerator<Buffer | string> {
+    try {
+      yield* tar;
+    } catch (error) {
+      yield INCOMPLETE;
+      throw error;
+    }
+  }
+  await pipeline(marked, raw, { end: false }).catch((error: unknown) => {
+    throw new CliError(`the backup is incomplete: ${describeError(error)}`);
+  });
+}
+
+async function restore(
+  context: Context,
+  volume: string,
+  { force, input, stop }: Flags,
+): Promise<void> {
+  if (!input && context.input.isTTY) {
+    throw new CliError('stdin is a terminal: use -i FILE, or redirect it');
+  }
+  const tar = input ? await readable(input) : context.input;
+  const api = await context.api.ofCluster();
+  const response = await api.upload('PUT', PATH, tar, { volume, force, stop });
+  const { Name, Owners, Warnings } = (await json(response)) as RestoredVolume;
+  print(context, `Restored ${Name}${Owners.length > 0 ? `, owned by ${Owners.join(', ')}` : ''}.`);
+  for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);
+}

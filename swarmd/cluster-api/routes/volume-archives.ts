@@ -1,0 +1,199 @@
+import type { IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { onAbort } from '../../../common/async/abort.ts';
+import { deadline } from '../../../common/async/deadline.ts';
+import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { newId } from '../../../common/ids.ts';
+import { systemRandom } from '../../../common/random.ts';
+import { holdVolume, ownerName, resolveClaim } from '../../../manager/index.ts';
+import { badRequest, conflict } from '../../api/http/errors.ts';
+import { Query } from '../../api/http/query.ts';
+import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
+import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
+import { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import { readReference } from '../../node-rpc/names.ts';
+import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
+import { TRANSFER_PATH, type TransferStep } from '../../node-rpc/protocol.ts';
+import { transferError } from '../../node-rpc/volume-copier.ts';
+import { findVolume } from './volumes.ts';
+
+/** Backups and restores of any node's volumes, as tar streams. */
+export function volumeArchiveRoutes(
+  app: FastifyInstance,
+  components: ClusterRouteComponents,
+): void {
+  app.get('/volume-archive', { exposeHeadRoute: false }, async (request, reply) => {
+    const archive = await ArchiveCall.of(components, request, reply);
+    // Before the hold, so that a wrong name stops no service.
+    await archive.step('inspect');
+    await archive.holding('a backup', async (signal) => {
+      const tar = await archive.open(archive.stops ? 'backup-stopped' : 'backup', signal);
+      if (tar.headers.warning) reply.header('warning', tar.headers.warning);
+      await streamReply(reply, TAR, tar);
+    });
+  });
+
+  app.put('/volume-archive', async (request, reply) => {
+    const archive = await ArchiveCall.of(components, request, reply);
+    try {
+      // Before the hold, so that the service runs during the upload, and a bad archive never stops it.
+      await archive.step(archive.stops ? 'unpack-running' : 'unpack', { body: request.raw });
+      await archive.holding('a restore', (signal) => archive.step('replace', { signal }));
+    } catch (error) {
+      void archive.step('abandon', { signal: new AbortController().signal }).catch(() => undefined);
+      throw error;
+    }
+    return archive.claim();
+  });
+}
+
+interface Target {
+  readonly node: ClusterNode;
+  readonly volume: string;
+}
+
+/** One request for a volume's archive. */
+class ArchiveCall {
+  readonly stops: boolean;
+  readonly #components: ClusterRouteComponents;
+  readonly #call: ClusterCall;
+  readonly #target: Target;
+  readonly #signal: AbortSignal;
+  readonly #params: Readonly<Record<string, string>>;
+
+  private constructor(
+    components: ClusterRouteComponents,
+    init: { call: ClusterCall; target: Target; query: Query; signal: AbortSignal },
+  ) {
+    this.#components = components;
+    this.#call = init.call;
+    this.#target = init.target;
+    this.#signal = init.signal;
+    this.stops = init.query.flag('stop');
+    const force = `${init.query.flag('force')}`;
+    this.#params = { id: newId(systemRandom), volume: init.target.volume, force };
+  }
+
+  static async of(
+    components: ClusterRouteComponents,
+    request: FastifyRequest,
+    reply: FastifyReply,
+  ): Promise<ArchiveCall> {
+    const call = new ClusterCall(components, request);
+    const query = new Query(request);
+    const target = await locate(call, query.string('volume'), request.method === 'PUT');
+    if (!target.node.isUp) {
+      throw new SwarmError('SWM_UNAVAILABLE', `node ${target.node.name} is down`, {
+        hint: 'To use another node, specify NODE/NAME.',
+      });
+    }
+    return new ArchiveCall(components, { call, target, query, signal: clientSignal(reply) });
+  }
+
+  /** With `stop`, this daemon holds the lease, so the service restarts even if the client is killed. */
+  async holding(reason: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    if (!this.stops) return work(this.#signal);
+    const { clock } = this.#components;
+    const { node, volume } = this.#target;
+    const parts = { manager: this.#call.manager, clock, random: systemRandom };
+    const hold = await holdVolume(parts, { volume, nodeId: node.id, reason }, this.#signal);
+    const either = deadline(clock, Infinity, this.#signal, hold.signal);
+    try {
+      await work(either.signal);
+    } finally {
+      either.cancel();
+      await hold.release();
+    }
+  }
+
+  async step(
+    step: TransferStep,
+    { body, signal = this.#signal }: { body?: IncomingMessage; signal?: AbortSignal } = {},
+  ): Promise<void> {
+    await text(await this.open(step, signal, body));
+  }
+
+  async open(
+    step: TransferStep,
+    signal: AbortSignal,
+    body?: IncomingMessage,
+  ): Promise<IncomingMessage> {
+    const { node } = this.#target;
+    const path = `${TRANSFER_PATH}?${new URLSearchParams({ ...this.#params, step })}`;
+    const request = this.#call.request(node, 'POST', path);
+    request.once(
+      'close',
+      onAbort(signal, () => request.destroy()),
+    );
+    if (body) body.pipe(request);
+    else request.end();
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.once('response', resolve).on('error', ({ message }) => {
+        const lost = new NodeUnreachableError(
+          node,
+          `no connection to node ${node.name}: ${message}`,
+        );
+        reject(signal.aborted ? signal.reason : lost);
+      });
+    });
+    const { statusCode: status = 500 } = response;
+    if (status === 200) return response;
+    const failure = await text(response);
+    body?.unpipe(request);
+    request.destroy();
+    throw transferError(node.name, JSON.parse(failure));
+  }
+
+  /** Records the restored copy, so that the scheduler finds it. */
+  async claim(): Promise<RestoredVolume> {
+    const { manager } = this.#call;
+    const { node, volume } = this.#target;
+    const Name = `${node.name}/${volume}`;
+    try {
+      const { owners, elsewhere } = await manager.control.claimRestoredVolume({
+        volume,
+        nodeId: node.id,
+      });
+      const Warnings = elsewhere.map(
+        (other) => `${other} is a different copy, and the tasks that own it keep using it`,
+      );
+      return { Name, Owners: owners.map(ownerName), Warnings };
+    } catch (error) {
+      const warning = `the scheduler does not know this copy: ${errorMessage(error)}`;
+      return { Name, Owners: [], Warnings: [warning] };
+    }
+  }
+}
+
+/** A bare name means the claimed copy, or else the only one. */
+async function locate(call: ClusterCall, reference: string, mayBeNew: boolean): Promise<Target> {
+  if (reference === '') throw badRequest('volume is required: NAME, or NODE/NAME');
+  if (reference.includes('/')) {
+    const { name, nodes } = readReference(reference, call.nodes);
+    // A replacement machine may have the host name of a dead one.
+    const [node = nodes[0], ...others] = nodes.filter(({ isUp }) => isUp);
+    if (node && others.length === 0) return { node, volume: name };
+    throw conflict(`several nodes match ${reference}: specify the node by its ID`);
+  }
+  const hint = 'To restore it onto a node, specify NODE/NAME.';
+  const claim = call.manager.readLocal((tx) =>
+    tx.find('claim', { volume: reference }).some(({ owners }) => owners.length > 0)
+      ? resolveClaim(tx, reference)
+      : undefined,
+  );
+  if (claim) {
+    const node = call.nodes.find(({ id }) => id === claim.nodeId);
+    if (node) return { node, volume: reference };
+    throw new SwarmError('SWM_NOT_FOUND', `volume ${reference} is on a node that was removed`, {
+      hint,
+    });
+  }
+  try {
+    return { node: (await findVolume(call, reference)).node, volume: reference };
+  } catch (error) {
+    if (!mayBeNew || !isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
+    throw new SwarmError('SWM_NOT_FOUND', `no node has volume ${reference}`, { hint });
+  }
+}
