@@ -2,8 +2,8 @@ import type { OperationApi, OperationName } from '../types.ts';
 import { releaseVolume } from './claims.ts';
 import type { ControlContext } from './control-context.ts';
 import { runJob } from './jobs.ts';
-import { drainNode, rebalanceServices } from './task-moves.ts';
 import { claimRestoredVolume } from './restored-volumes.ts';
+import { drainNode, rebalanceServices } from './task-moves.ts';
 import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
 import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
 
