@@ -1,0 +1,15 @@
+import { abbreviate } from '../../common/abbreviate.ts';
+import { CliError } from '../cli-error.ts';
+
+const MESSAGE_LENGTH_MAX = 1_000;
+
+/** A problem with a Compose project. `location` is `file:line:column`, or only the file. */
+export class ComposeError extends CliError {
+  readonly location: string | undefined;
+
+  constructor(location: string | undefined, problem: string) {
+    const message = abbreviate(problem, MESSAGE_LENGTH_MAX);
+    super(location ? `${location}: ${message}` : message);
+    this.location = location;
+  }
+}
