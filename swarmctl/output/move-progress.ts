@@ -12,8 +12,6 @@ export function moveStatus(move: VolumeMoveObject, isTerminal: boolean): string 
   switch (Phase) {
     case 'checking':
       return `checking ${To.Name}`;
-    case 'queued':
-      return 'waiting for other moves';
     case 'copying':
       return `copying, pass ${Progress?.Pass ?? 1}${amount(move, isTerminal)}`;
     case 'stopping':
