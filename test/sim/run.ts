@@ -3,6 +3,7 @@ import { missingFrom } from './checks/convergence.ts';
 import { CronClients } from './cluster/cron-clients.ts';
 import { type FaultChoice, Faults } from './cluster/faults.ts';
 import { MaintenanceClient } from './cluster/maintenance-client.ts';
+import { MoveClients } from './cluster/move-clients.ts';
 import { RegisterClients } from './cluster/register-clients.ts';
 import { ServiceClients } from './cluster/service-clients.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
@@ -58,10 +59,11 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
   const faults = new Faults({ world, cluster }, { choice });
   const operator = new MaintenanceClient({ world, cluster });
   const cron = new CronClients({ world, cluster });
+  const moves = new MoveClients({ world, cluster });
   const volumeUsers = new VolumeClients({ world, cluster });
   const failure = await outcomeOf(
     world,
-    story({ world, cluster, cron, clients, users, volumeUsers, operator, faults }),
+    story({ world, cluster, cron, clients, users, volumeUsers, moves, operator, faults }),
   );
   return {
     seed: init.seed,
@@ -97,6 +99,7 @@ interface Cast {
   readonly cron: CronClients;
   readonly volumeUsers: VolumeClients;
   readonly operator: MaintenanceClient;
+  readonly moves: MoveClients;
   readonly faults: Faults;
 }
 
@@ -108,6 +111,7 @@ async function story(cast: Cast): Promise<void> {
   cast.operator.start();
   cast.cron.start();
   cast.volumeUsers.start();
+  cast.moves.start();
   await world.run(1_000);
   faults.start();
   await world.run(FAULTY_MS);
@@ -118,6 +122,7 @@ async function story(cast: Cast): Promise<void> {
   cast.operator.stop();
   cast.cron.stop();
   cast.volumeUsers.stop();
+  cast.moves.stop();
   await world.run(SETTLING_MS);
   if (!(await world.until(() => isSettled(cast), RECOVERY_MS, 100))) {
     throw new Violation('the members do not agree, a minute after the faults');
@@ -155,6 +160,7 @@ async function converge(cast: Cast): Promise<void> {
     const store = cluster.leader()?.life?.store;
     missing = store ? missingFrom(store, cluster.workers, faults.lost) : 'a leader';
     missing ||= cast.operator.missing(cluster.leader()!.life!);
+    if (store) missing ||= cast.moves.unfinished(store, faults.lost);
     return missing === '';
   };
   // What is there must also stay.

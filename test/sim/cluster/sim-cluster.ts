@@ -15,6 +15,7 @@ import { SimNetwork } from '../world/network.ts';
 import { Violation, type World } from '../world/world.ts';
 import type { ManagerLife } from './manager-life.ts';
 import { CLUSTER_ID, SimManager } from './sim-manager.ts';
+import { SimTransfers } from './sim-transfers.ts';
 import { SimWorker } from './sim-worker.ts';
 
 export interface SimClusterInit {
@@ -55,6 +56,7 @@ export class SimCluster {
   readonly grpc: SimGrpc;
   readonly raftOracle: RaftOracle;
   readonly storeOracle: StoreOracle;
+  readonly transfers: SimTransfers;
   readonly managers: SimManager[] = [];
   readonly workers: SimWorker[] = [];
   readonly #drift: number;
@@ -71,6 +73,7 @@ export class SimCluster {
     this.#ticks = tickMs ? { tickMs, electionTicks: Math.ceil(ELECTION_MS / tickMs) } : {};
     this.network = new SimNetwork({ world });
     this.grpc = new SimGrpc(this.network);
+    this.transfers = new SimTransfers(this.network, this.workers);
     this.raftOracle = new RaftOracle(world);
     this.storeOracle = new StoreOracle(world);
     this.grpc.tap = (tapped) => this.#onMessage(tapped);
@@ -199,6 +202,7 @@ export class SimCluster {
       {
         world,
         grpc,
+        transfers: this.transfers,
         remotes: () => this.addresses(),
         unlockKeys: () => this.#unlockKeys,
         observer: {

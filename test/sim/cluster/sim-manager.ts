@@ -24,6 +24,7 @@ import { SimRpcServer } from '../world/sim-rpc-server.ts';
 import type { World } from '../world/world.ts';
 import { ManagerLife, type OpenedLog } from './manager-life.ts';
 import { SimSecurity } from './sim-security.ts';
+import type { SimTransfers } from './sim-transfers.ts';
 
 export const CLUSTER_ID = 'cluster';
 
@@ -45,6 +46,7 @@ export interface SimManagerComponents {
   readonly world: World;
   readonly grpc: SimGrpc;
   readonly observer: ManagerObserver;
+  readonly transfers: SimTransfers;
   /** Where a manager without a log asks to be let in. */
   readonly remotes: () => readonly string[];
   /** What users were ever told to unlock a manager with, the newest first. */
@@ -184,8 +186,9 @@ export class SimManager {
     const openLog = this.#openLog(life);
     const components = { clock, random, logger: silentLogger, yieldTurn: life.yieldTurn };
     const edge = { ...this.#edge(process), files, openLog };
+    const volumeCopier = this.#components.transfers.copierFor(process);
     return new Manager(
-      { ...components, ...edge, securityConfig, keys },
+      { ...components, ...edge, securityConfig, keys, volumeCopier },
       {
         stateDir: this.name,
         listenAddr: this.addr,
