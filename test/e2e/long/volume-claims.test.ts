@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFile, rm } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
@@ -90,4 +91,30 @@ test('a mount with other driver options than the volume is rejected', { skip }, 
   await swarmctl('volume', 'create', 'plain');
   await create('shm', 'src=plain,volume-opt=type=tmpfs,volume-opt=device=tmpfs', WRITE, '-d');
   await psShows('shm', /Rejected.*already exists with other driver options/, '--no-trunc');
+});
+
+test('a service that is created again starts after its old task has stopped', {
+  skip,
+}, async () => {
+  const stopsSlowly = `trap 'sleep 5; echo stopped >> /data/log; exit' TERM
+    echo started >> /data/log; sleep 1d & wait`;
+  const start = () =>
+    create('slow', 'src=slow', ['sh', '-c', stopsSlowly], '--stop-grace-period', '1m');
+  await start();
+  await swarmctl('service', 'rm', 'slow');
+  await start();
+  await converges(async () => {
+    const log = await readFile(lab.stateFile(lab.manager, 'volumes/slow/_data/log'), 'utf8');
+    assert.deepEqual(lines(log), ['started', 'stopped', 'started']);
+  });
+});
+
+test('a pinned task does not start once the directory of its volume is gone', {
+  skip,
+}, async () => {
+  await create('wiped', 'src=wiped', WRITE);
+  await swarmctl('service', 'scale', 'wiped=0');
+  await rm(lab.stateFile(lab.manager, 'volumes/wiped'), { recursive: true });
+  await swarmctl('service', 'scale', '-d', 'wiped=1');
+  await psShows('wiped', /Failed.*volume wiped has lost its directory/, '--no-trunc');
 });

@@ -64,6 +64,12 @@ export class HeldSources {
     const source = this.#volumes.sourceOf(point);
     const options = { remote: remoteMountOf(source, remotes), signal };
     const found = await this.#fsHelper.run('probeSource', source, options);
+    if (!found && point.type === 'volume' && source.base === undefined) {
+      throw new SwarmError(
+        'SWM_FAILED_PRECONDITION',
+        `volume ${point.name} has lost its directory ${source.path}: restore the directory, or remove the volume to start with an empty one`,
+      );
+    }
     if (!found) {
       const message = source.isSubpath
         ? `cannot access path ${source.path}: the ${point.type} has no such subpath`
