@@ -218,6 +218,15 @@ test('nothing is claimed before the last manager is upgraded; then running tasks
   assert.equal(stored('db').pinsByDefault, undefined);
 });
 
+test('a start-first update never runs two tasks on a pinned volume', async () => {
+  plane = await ControlPlane.start(1);
+  await create({ startsFirst: true });
+  const running: number[] = [];
+  host('n1').volumes.onStart(() => running.push(host('n1').containersOf(stored('db').id)));
+  await update({ startsFirst: true, dir: '/v2' });
+  assert.deepEqual([place(), running], ['n1', [0]]);
+});
+
 test('a policy without effect is refused, and start-first gets a warning', async () => {
   plane = await ControlPlane.start(1);
   await assert.rejects(create({ policy: 'sticky' }), /must be pin, prefer or any/);
