@@ -27,6 +27,8 @@ export interface StackService {
   readonly DependsOn?: readonly StackDependency[];
   /** Containers that run to completion, in order, before the service is created or its tasks are replaced. */
   readonly PreStart?: readonly ContainerSpec[];
+  /** Credentials for its image, encoded like `X-Registry-Auth`. Default: those that the service has. */
+  readonly RegistryAuth?: string;
 }
 
 export interface StackDependency {
@@ -77,6 +79,8 @@ export interface StackDeployRequest extends StackApplyOptions {
   /** Remove the stack's services and networks that `Spec` lacks, after everything else succeeded. */
   readonly Prune?: boolean;
   readonly RollbackOnFailure?: boolean;
+  /** Supersede a deploy or rollback that is under way, instead of failing with 409. */
+  readonly Force?: boolean;
 }
 
 /** The body of `POST /stacks/{name}/rollback`, which returns a `StackPlan`. */
@@ -90,7 +94,7 @@ export interface StackApplyOptions {
   readonly DryRun?: boolean;
   /** Fail with 409 unless this is still the stack's revision; 0 for a new stack. */
   readonly BaseRevision?: number;
-  /** Seconds that each service may take to become healthy. */
+  /** Seconds that each service may go without progress towards being healthy. Default: 300. */
   readonly Timeout?: number;
 }
 
@@ -131,7 +135,10 @@ export type StackState =
   /** Made by `docker stack deploy`: labelled services without a stack object. */
   | 'unmanaged';
 
-/** `GET /stacks` and `GET /stacks/{name}`. */
+/**
+ * `GET /stacks` and `GET /stacks/{name}`. With `?watch=1` the latter sends a JSON line at once and after
+ * each change, and ends when no deploy, rollback or removal is under way.
+ */
 export interface StackObject {
   readonly Name: string;
   readonly State: StackState;
@@ -166,4 +173,10 @@ export interface StackRevision {
   /** The revision that this one restored. */
   readonly RollbackOf?: number;
   readonly Changes: readonly StackChange[];
+}
+
+/** `DELETE /stacks/{name}`, which responds when the stack is gone, or at once with `?detach=1`. */
+export interface StackRemoval {
+  /** The networks, secrets and configs that stay because something outside the stack uses them. */
+  readonly Warnings: readonly string[];
 }
