@@ -1,0 +1,49 @@
+import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
+import type { StackSpec } from '../../../common/docker/api-stack.ts';
+
+export interface ConvertOptions {
+  readonly files: FileAccess;
+  /** Final references of built images, by service key. Default: the build's `image`. */
+  readonly images?: ReadonlyMap<string, string>;
+  /** The stack's current services by name, so that equivalent settings restart no task. */
+  readonly deployed?: ReadonlyMap<string, ServiceSpec>;
+}
+
+export interface Conversion {
+  readonly spec: StackSpec;
+  readonly builds: readonly ServiceBuild[];
+  /** Each starts with `file:line:column: `. */
+  readonly warnings: readonly string[];
+}
+
+export interface ServiceBuild {
+  /** The service's name in the Compose file. */
+  readonly key: string;
+  /** The service's `image`, or `STACK-KEY`. */
+  readonly image: string;
+  /** An absolute directory. */
+  readonly context: string;
+  /** An absolute path, which may lie outside the context, or the text of `dockerfile_inline`. */
+  readonly dockerfile: { readonly path: string } | { readonly text: string };
+  /** The query of `POST /build` except `dockerfile`. `t` starts with `image`. */
+  readonly query: Readonly<Record<string, string | number | string[] | undefined>>;
+}
+
+/** Paths are absolute, and symbolic links are followed. Methods throw file system errors. */
+export interface FileAccess {
+  /** Undefined if nothing is there. */
+  stat(path: string): FileInfo | undefined;
+  list(directory: string): string[];
+  /** Stops after `maxBytes`, since the path may be an endless pipe or device. */
+  read(path: string, maxBytes: number): Buffer;
+}
+
+export interface FileInfo {
+  readonly kind: 'file' | 'directory' | 'other';
+  readonly realPath: string;
+  readonly size: number;
+  /** Permission bits. */
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+}
