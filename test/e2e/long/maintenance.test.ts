@@ -65,8 +65,7 @@ test('a rebalance under load fails none, and a second one moves nothing', { skip
   assert.match(await underLoad('service', 'rebalance', 'web'), /moved 2 of 2 tasks$/);
   assert.deepEqual(await nodesOf('web'), [...lab.hosts, ...lab.hosts].sort());
   assert.equal(await swarmctl('service', 'rebalance'), 'Nothing to move.');
-  const format = '{{json .UpdateStatus}} {{json .PreviousSpec}}';
-  assert.doesNotMatch(await swarmctl('service', 'inspect', '--format', format, 'web'), /\{/);
+  assert.doesNotMatch(await swarmctl('service', 'inspect', 'web'), /UpdateStatus|PreviousSpec/);
   await swarmctl('service', 'rm', 'web');
 });
 
