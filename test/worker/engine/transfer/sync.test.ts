@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
+import koffi from 'koffi';
 import { errorCode } from '../../../../common/system-errors.ts';
 import { decodeFrames, encodeFrame } from '../../../../worker/engine/transfer/frames.ts';
 import { drain } from '../../../../worker/engine/transfer/operations.ts';
@@ -96,6 +97,25 @@ test('a file with a racy timestamp is read again, though it looks the same', AS_
   fs.writeFileSync(join(pair.source, 'file'), 'data');
   await pair.sync(false);
   assert.deepEqual(await pair.sync(), { entries: ['', 'file'], bytes: 0 });
+});
+
+test('a write through a mapping that was already dirty is noticed', AS_ROOT, async (t) => {
+  const pair = new Pair(t);
+  const libc = koffi.load(null as unknown as string);
+  const mmap = libc.func('void *mmap(void *, size_t, int protection, int flags, int fd, long)');
+  const memset = libc.func('void *memset(void *, int, size_t)');
+  const [READ_WRITE, SHARED, PAGE] = [3, 1, 4_096];
+  const fd = fs.openSync(join(pair.source, 'mapped'), 'w+');
+  fs.ftruncateSync(fd, PAGE);
+  const page = mmap(null, PAGE, READ_WRITE, SHARED, fd, 0);
+  t.after(() => libc.func('int munmap(void *, size_t)')(page, PAGE));
+  fs.closeSync(fd);
+  memset(page, 1, PAGE);
+  const frames = await pair.changes();
+  // Before the receiver's syncfs, which would clean the page on this shared filesystem.
+  memset(page, 2, PAGE);
+  await pair.apply(frames);
+  assert.equal((await pair.sync()).bytes, PAGE);
 });
 
 test('an interrupted pass resumes within a file', AS_ROOT, async (t) => {
