@@ -48,5 +48,6 @@ export { taskName } from './store/task-name.ts';
 export type { Commit, Kind, ObjectTypes, ReadTx, Selector, StoreChange } from './store/types.ts';
 export type * from './types.ts';
 export type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from './volumes/copier.ts';
+export { tasksMounting } from './volumes/holds.ts';
 export { holdVolume, type LeasedHold } from './volumes/leased-hold.ts';
 export { resolveMoveSource } from './volumes/move-source.ts';

@@ -5,6 +5,7 @@ import type { Startable } from '../common/async/startable.ts';
 import { SwarmError } from '../common/errors.ts';
 import type { Logger } from '../common/logger.ts';
 import { systemRandom } from '../common/random.ts';
+import { tasksMounting } from '../manager/index.ts';
 import {
   createGossip,
   LinuxKernel,
@@ -306,6 +307,12 @@ export class Daemon implements Startable {
           ? new SwarmError('SWM_UNAVAILABLE', 'the leader is still starting')
           : new SwarmError('SWM_FAILED_PRECONDITION', 'cluster-api is disabled on the leader');
       },
+      imagesOf: ({ fromNodeId: nodeId, volume }) =>
+        (
+          this.#node?.manager?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? []
+        ).flatMap(({ spec }) =>
+          spec?.runtime?.$case === 'container' ? [spec.runtime.container.image] : [],
+        ),
       nodeName: (id) =>
         this.#node?.manager?.readLocal((tx) => tx.get('node', id))?.description?.hostname || id,
     });

@@ -6,12 +6,14 @@ import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../ma
 import type { ErrorBody } from '../api/http/errors.ts';
 import type { NodeApiClient } from './client.ts';
 import { jsonLines } from './json-lines.ts';
-import { TRANSFER_PATH, type TransferStep } from './protocol.ts';
+import { COPY_PATH, TRANSFER_PATH, type TransferStep } from './protocol.ts';
 
 export interface NodeVolumeCopierComponents {
   /** Throws if this node cannot call other nodes. */
   readonly engines: () => Pick<NodeApiClient, 'request'>;
   readonly nodeName: (nodeId: string) => string;
+  /** The images of the tasks that will follow the volume. */
+  readonly imagesOf: (transfer: Transfer) => readonly string[];
 }
 
 type Call = (
@@ -32,6 +34,7 @@ export class NodeVolumeCopier implements VolumeCopier {
     return this.#session(transfer, signal, async (call) => {
       const offer = await text(await call(transfer.fromNodeId, 'offer'));
       await text(await call(transfer.toNodeId, 'admit', offer));
+      this.#prefetchImages(transfer);
     });
   }
 
@@ -61,6 +64,17 @@ export class NodeVolumeCopier implements VolumeCopier {
     return this.#session(transfer, signal, async (call) => {
       await text(await call(transfer.toNodeId, 'discard'));
     });
+  }
+
+  /** Keeps the pull out of the downtime. Best effort: a task pulls what is missing, with its credentials. */
+  #prefetchImages(transfer: Transfer): void {
+    const { engines, imagesOf } = this.#components;
+    for (const reference of new Set(imagesOf(transfer))) {
+      const path = `${COPY_PATH}?${new URLSearchParams({ reference })}`;
+      const request = engines().request(transfer.toNodeId, { method: 'POST', path });
+      request.on('response', (response) => response.resume()).on('error', () => {});
+      request.end();
+    }
   }
 
   /** Runs `work`, whose requests fail together and do not outlive it. */

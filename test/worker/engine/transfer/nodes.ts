@@ -52,5 +52,6 @@ export function copierOf(nodes: Readonly<Record<string, VolumeNode>>): NodeVolum
         request({ ...options, headers, createConnection: () => connect(id) }),
     }),
     nodeName: (id) => id,
+    imagesOf: () => [],
   });
 }
