@@ -1,7 +1,7 @@
 import { SwarmError } from '../errors.ts';
 import { isDeviceName } from './network-options.ts';
 
-const NAME_OPTION = 'com.docker.network.endpoint.ifname';
+export const NAME_OPTION = 'com.docker.network.endpoint.ifname';
 const SYSCTLS_OPTION = 'com.docker.network.endpoint.sysctls';
 /** IFNAME is a placeholder for the interface, whose name is not known in advance. */
 const SYSCTL = /^net\.(ipv4|ipv6|mpls)\.(conf|neigh)\.IFNAME\.(\w+)=(.+)$/i;

@@ -1,4 +1,5 @@
 import { abbreviate } from '../../common/abbreviate.ts';
+import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -11,7 +12,6 @@ import {
   mustStopFirst,
   serviceVolumes,
   stableName,
-  VOLUME_POLICY_LABEL,
   volumeMounts,
 } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';

@@ -1,12 +1,12 @@
 import { Budget, expandTemplate, type TaskFacts } from '../../common/docker/task-template.ts';
+import {
+  VOLUME_POLICIES,
+  VOLUME_POLICY_LABEL,
+  type VolumePolicy,
+} from '../../common/docker/volume-policy.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import type { Service, Task, VolumeOwner } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType, type TaskSpec } from '../../proto/gen/swarm/specs.ts';
-
-/** The volume label, on a service's mount, that overrides the default policy. */
-export const VOLUME_POLICY_LABEL = 'swarm.volume.policy';
-export const VOLUME_POLICIES = ['pin', 'prefer', 'any'] as const;
-export type VolumePolicy = (typeof VOLUME_POLICIES)[number];
 
 /** A volume whose data stays on one node, and which the slot's next task mounts too. */
 export interface LocalVolume {
