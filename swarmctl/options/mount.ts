@@ -22,7 +22,7 @@ const addTmpfsOptions = (options: string, _key: string, before: unknown) => [
   ...tmpfsOptionPairs(options),
 ];
 
-const RECURSION = new Map<string, Json>([
+export const BIND_RECURSION = new Map<string, Json>([
   ['enabled', {}],
   ['disabled', { NonRecursive: true }],
   ['writable', { ReadOnlyNonRecursive: true }],
@@ -30,9 +30,9 @@ const RECURSION = new Map<string, Json>([
 ]);
 
 function addRecursion(value: string, key: string, before: unknown): Json {
-  const options = RECURSION.get(value);
+  const options = BIND_RECURSION.get(value);
   if (options) return { ...(before as Json | undefined), ...options };
-  throw new InvalidArgumentError(`${key} must be one of ${[...RECURSION.keys()].join(', ')}.`);
+  throw new InvalidArgumentError(`${key} must be one of ${[...BIND_RECURSION.keys()].join(', ')}.`);
 }
 
 const KEYS = new Map<string, Key>([

@@ -1,0 +1,151 @@
+import type {
+  ContainerSpec,
+  Healthcheck,
+  Ulimit,
+} from '../../../common/docker/api-service-spec.ts';
+import { checkDns, checkSysctls } from '../../../common/docker/container-names.ts';
+import { DEVICES_LABEL, devicesIn } from '../../../common/docker/devices.ts';
+import { expandTemplate, sampleScope } from '../../../common/docker/task-template.ts';
+import { isSwarmError } from '../../../common/errors.ts';
+import type * as Compose from '../../compose/project.ts';
+import { hostLine } from '../../service/values.ts';
+import type { Report } from './report.ts';
+import { sharedDevices } from './resources.ts';
+import { type ServiceScope, stackLabels } from './scope.ts';
+import { convertSecurity } from './security.ts';
+import { compact, nonEmpty, sortedBy } from './values.ts';
+
+/** Everything but mounts, secrets and configs. */
+export function convertContainer(
+  scope: ServiceScope,
+  Image: string,
+  ownLabels: Compose.Mapping,
+): ContainerSpec {
+  const { service, report } = scope;
+  const { command, entrypoint } = service;
+  if (command?.length === 0 && !entrypoint) {
+    report.at('command').warn("the image's command still applies: set `entrypoint` to drop it");
+  }
+  report.at('sysctls').attempt(() => checkSysctls(service.sysctls ?? {}));
+  return compact({
+    Image,
+    Labels: containerLabels(scope, ownLabels),
+    // One empty word clears the image's entrypoint.
+    Command: entrypoint?.length === 0 ? [''] : entrypoint,
+    Args: nonEmpty(command),
+    Hostname: service.hostname || undefined,
+    Env: nonEmpty(environment(scope, service.environment, report)),
+    Dir: service.working_dir || undefined,
+    User: service.user || undefined,
+    Groups: nonEmpty(service.group_add),
+    Init: service.init,
+    TTY: service.tty || undefined,
+    OpenStdin: service.stdin_open || undefined,
+    ReadOnly: service.read_only || undefined,
+    StopSignal: service.stop_signal || undefined,
+    StopGracePeriod: service.stop_grace_period,
+    Healthcheck: service.healthcheck && healthcheck(service.healthcheck),
+    Hosts: report.at('extra_hosts').attempt(() => nonEmpty(service.extra_hosts?.map(hostLine))),
+    DNSConfig: dnsConfig(scope),
+    Sysctls: nonEmpty(service.sysctls),
+    Ulimits: nonEmpty(ulimits(service.ulimits)),
+    OomScoreAdj: service.oom_score_adj || undefined,
+    ...convertSecurity(scope),
+  });
+}
+
+/** The managers add the service's networks, mounts, secrets and configs, and its image if none is set. */
+export function convertPreStart(scope: ServiceScope, container: ContainerSpec): ContainerSpec[] {
+  const { service, report } = scope;
+  return (service.pre_start ?? []).map((step, index) => {
+    const hasOwnImage =
+      Boolean(step.image) && step.image !== service.image && !isDefaultTag(scope, step);
+    const own = environment(scope, step.environment, report.at('pre_start', index));
+    const inherited = (container.Env ?? []).filter(
+      (entry) => !Object.hasOwn(step.environment ?? {}, entry.replace(/=.*/s, '')),
+    );
+    return compact({
+      Image: hasOwnImage ? (step.image ?? '') : '',
+      Args: nonEmpty(step.command),
+      Env: nonEmpty([...inherited, ...own].sort()),
+      User: step.user || (hasOwnImage ? undefined : container.User),
+      Dir: step.working_dir || container.Dir,
+      Hosts: container.Hosts,
+      DNSConfig: container.DNSConfig,
+    });
+  });
+}
+
+/** The loader gives a step the name of the image that the service builds. */
+function isDefaultTag({ stack, key }: ServiceScope, { image }: Compose.PreStartHook): boolean {
+  return image === `${stack.project.name}-${key}`;
+}
+
+export function ulimits(limits: Compose.Ulimits = {}): Ulimit[] {
+  const list = Object.entries(limits).map(([Name, limit]) =>
+    typeof limit === 'number'
+      ? { Name, Soft: limit, Hard: limit }
+      : { Name, Soft: limit.soft, Hard: limit.hard },
+  );
+  return sortedBy(list, ({ Name }) => Name);
+}
+
+function containerLabels(scope: ServiceScope, ownLabels: Compose.Mapping): Compose.Mapping {
+  const labels = stackLabels(scope.stack, { ...scope.service.labels, ...ownLabels });
+  const devices = sharedDevices(scope);
+  if (devices.length > 0) labels[DEVICES_LABEL] = [...devicesIn(labels), ...devices].join(',');
+  return labels;
+}
+
+function environment(
+  scope: ServiceScope,
+  variables: Compose.Variables = {},
+  report: Report,
+): string[] {
+  const entries = Object.entries(variables).map(([name, value]) => {
+    if (value === null) return name;
+    if (isTaskTemplate(scope, value)) return `${name}=${value}`;
+    report.at('environment', name).warn('passed literally: it is not a valid task template');
+    return `${name}=${value.replaceAll('{{', '{{"{{"}}')}`;
+  });
+  return entries.sort();
+}
+
+/** Swarm expands `{{…}}` in the environment. Compose does not, so it may be the application's syntax. */
+function isTaskTemplate({ name, service, stack }: ServiceScope, value: string): boolean {
+  if (!value.includes('{{')) return true;
+  try {
+    expandTemplate(
+      value,
+      sampleScope({ name, labels: stackLabels(stack, service.deploy?.labels) }),
+    );
+    return true;
+  } catch (error) {
+    if (isSwarmError(error)) return false;
+    throw error;
+  }
+}
+
+function healthcheck(check: Compose.Healthcheck): Healthcheck {
+  if (check.disable) return { Test: ['NONE'] };
+  return compact({
+    Test: check.test,
+    Interval: check.interval,
+    Timeout: check.timeout,
+    Retries: check.retries,
+    StartPeriod: check.start_period,
+    StartInterval: check.start_interval,
+  });
+}
+
+function dnsConfig({ service, report }: ServiceScope): ContainerSpec['DNSConfig'] {
+  const { dns: nameservers = [], dns_search: search = [], dns_opt: options = [] } = service;
+  report.at('dns').attempt(() => checkDns({ nameservers, search, options }));
+  return nonEmpty(
+    compact({
+      Nameservers: nonEmpty(nameservers),
+      Search: nonEmpty(search),
+      Options: nonEmpty(options),
+    }),
+  );
+}

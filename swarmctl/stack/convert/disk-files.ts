@@ -1,0 +1,28 @@
+import { closeSync, openSync, readdirSync, readSync, realpathSync, statSync } from 'node:fs';
+import type { FileAccess } from './types.ts';
+
+export const diskFiles: FileAccess = {
+  stat(path) {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (!stats) return undefined;
+    const { size, mode, uid, gid } = stats;
+    const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : 'other';
+    return { kind, realPath: realpathSync(path), size, mode: mode & 0o777, uid, gid };
+  },
+
+  list: (directory) => readdirSync(directory),
+
+  read(path, maxBytes) {
+    const fd = openSync(path, 'r');
+    try {
+      const buffer = Buffer.allocUnsafe(maxBytes);
+      let size = 0;
+      for (let count = 1; count > 0 && size < maxBytes; size += count) {
+        count = readSync(fd, buffer, size, maxBytes - size, null);
+      }
+      return Buffer.from(buffer.subarray(0, size));
+    } finally {
+      closeSync(fd);
+    }
+  },
+};

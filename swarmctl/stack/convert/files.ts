@@ -1,0 +1,79 @@
+/** Secrets and configs. */
+import type { FileTarget } from '../../../common/docker/api-service-spec.ts';
+import type { StackFile } from '../../../common/docker/api-stack.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { Config } from '../../compose/project.ts';
+import type { Report } from './report.ts';
+import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
+import { compact } from './values.ts';
+
+export type FileKind = 'secrets' | 'configs';
+
+/** A secret or config in a container. */
+export interface FileMount {
+  readonly kind: FileKind;
+  readonly name: string;
+  readonly file: FileTarget;
+}
+
+export const DATA_LIMITS = {
+  secrets: CLUSTER_LIMITS.secretBytes,
+  configs: CLUSTER_LIMITS.configBytes,
+} as const;
+
+const DEFAULT_MODE = 0o444;
+
+export function addDeclaredFiles(stack: StackScope, kind: FileKind): void {
+  for (const [key, declared] of Object.entries<Config>(stack.project[kind] ?? {})) {
+    if (declared.external) continue;
+    const report = stack.report.at(kind, key);
+    const driver = report.at('template_driver').oneOf(declared.template_driver, ['golang']);
+    const data = dataOf(stack, kind, key, declared, report);
+    if (!data) continue;
+    report.attempt(() => checkLimit(DATA_LIMITS[kind], 'size', data.length));
+    const file = compact({
+      Name: declared.name,
+      Labels: stackLabels(stack, declared.labels),
+      Templating: driver && { Name: driver },
+      ...payload(data),
+    });
+    if (stack[kind].has(file.Name)) report.at('name').refuse(`${file.Name} is already in use`);
+    stack[kind].set(file.Name, file);
+  }
+}
+
+/** Swarm refuses empty data, so an empty file is a template that expands to nothing. */
+export function payload(data: Buffer): Pick<StackFile, 'Data' | 'Templating'> {
+  if (data.length > 0) return { Data: data.toString('base64') };
+  return { Data: btoa('{{""}}'), Templating: { Name: 'golang' } };
+}
+
+function dataOf(
+  { files, loaded }: StackScope,
+  kind: FileKind,
+  key: string,
+  { content, environment, file }: Config,
+  report: Report,
+): Buffer | undefined {
+  if (file !== undefined) {
+    return report.at('file').attempt(() => files.read(file, DATA_LIMITS[kind].max + 1));
+  }
+  if (environment === undefined) return Buffer.from(content ?? '');
+  const value = loaded.resourceVariable(kind, key);
+  if (value !== undefined) return Buffer.from(value);
+  return report.at('environment').refuse(`the variable ${environment} is not set`);
+}
+
+export function declaredFileMounts({ stack, service }: ServiceScope, kind: FileKind): FileMount[] {
+  return (service[kind] ?? []).map(({ source, target, uid, gid, mode }) => {
+    // `docker stack deploy` sends the default target as a relative name.
+    const isDefault = !target || (kind === 'secrets' && target === `/run/secrets/${source}`);
+    const Name = isDefault ? source : target;
+    return {
+      kind,
+      name: stack.project[kind]?.[source]?.name ?? source,
+      file: { Name, UID: uid || '0', GID: gid || '0', Mode: mode ?? DEFAULT_MODE },
+    };
+  });
+}

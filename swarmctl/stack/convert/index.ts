@@ -1,0 +1,59 @@
+/** Converts a resolved Compose project into the spec of a stack. */
+import type { LoadedProject } from '../../compose/project.ts';
+import { convertBuild } from './builds.ts';
+import { checkKeys } from './check-keys.ts';
+import { addDeclaredFiles } from './files.ts';
+import { Mounts } from './mounts.ts';
+import { Networks } from './networks.ts';
+import { Report } from './report.ts';
+import { type StackScope, serviceScope } from './scope.ts';
+import { convertService } from './service.ts';
+import type { Conversion, ConvertOptions } from './types.ts';
+import { sortedBy } from './values.ts';
+
+export { diskFiles } from './disk-files.ts';
+export type * from './types.ts';
+
+/** The stack is named after the project. Throws one CliError with everything that is refused. */
+export function convertProject(loaded: LoadedProject, options: ConvertOptions): Conversion {
+  const { project } = loaded;
+  const report = new Report((path) => loaded.locate(path));
+  const stack: StackScope = {
+    ...options,
+    loaded,
+    project,
+    report,
+    secrets: new Map(),
+    configs: new Map(),
+  };
+  checkKeys(project, report);
+  addDeclaredFiles(stack, 'secrets');
+  addDeclaredFiles(stack, 'configs');
+  const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>
+    serviceScope(stack, key, service),
+  );
+  const shared = {
+    mounts: new Mounts(stack),
+    networks: new Networks(stack),
+    awaited: awaitedServices(loaded),
+  };
+  const spec = {
+    Services: scopes.map((scope) => convertService(scope, shared)),
+    Networks: shared.networks.used,
+    Secrets: sortedBy([...stack.secrets.values()], ({ Name }) => Name),
+    Configs: sortedBy([...stack.configs.values()], ({ Name }) => Name),
+  };
+  const builds = scopes.flatMap((scope) =>
+    scope.service.build ? [convertBuild(scope, scope.service.build)] : [],
+  );
+  return { spec, builds, warnings: report.finish() };
+}
+
+/** Disabled services count too: a service's mode must not depend on the selected profiles. */
+function awaitedServices({ project, disabledServices }: LoadedProject): Set<string> {
+  const keys = [...Object.values(project.services), ...Object.values(disabledServices)]
+    .flatMap(({ depends_on }) => Object.entries(depends_on ?? {}))
+    .filter(([, { condition }]) => condition === 'service_completed_successfully')
+    .map(([key]) => key);
+  return new Set(keys);
+}

@@ -1,0 +1,196 @@
+import { posix } from 'node:path';
+import type { ContainerSpec, Mount } from '../../../common/docker/api-service-spec.ts';
+import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
+import { VOLUME_POLICIES, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
+import type * as Compose from '../../compose/project.ts';
+import { BIND_RECURSION } from '../../options/mount.ts';
+import { EXTENSION, optionsOf } from './extensions.ts';
+import { declaredFileMounts, type FileMount } from './files.ts';
+import { convertLocalBind, type Mounted } from './local-binds.ts';
+import type { Report } from './report.ts';
+import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
+import { compact, isWithin, nameForPath, nonEmpty, sortedBy } from './values.ts';
+
+/** An entry of `volumes`, of the service itself or inherited through `volumes_from`. */
+interface Entry {
+  readonly volume: Compose.Mount;
+  readonly owner: string;
+  readonly report: Report;
+}
+
+/** Converts `volumes`, `volumes_from`, `tmpfs`, `secrets` and `configs`. */
+export class Mounts {
+  readonly #stack: StackScope;
+  readonly #entries = new Map<string, readonly Entry[]>();
+  /** Services that others name in `volumes_from`. */
+  readonly #lenders: ReadonlySet<string | undefined>;
+
+  constructor(stack: StackScope) {
+    this.#stack = stack;
+    const references = Object.values(stack.project.services).flatMap(
+      (one) => one.volumes_from ?? [],
+    );
+    this.#lenders = new Set(references.map((text) => text.split(':')[0]));
+  }
+
+  of(scope: ServiceScope): Pick<ContainerSpec, 'Mounts' | 'Secrets' | 'Configs'> {
+    const entries = this.#entriesOf(scope.key);
+    const tmpfs = (scope.service.tmpfs ?? []).map((text, index) =>
+      tmpfsMount(text, scope.report.at('tmpfs', index)),
+    );
+    const files = [
+      ...declaredFileMounts(scope, 'secrets'),
+      ...declaredFileMounts(scope, 'configs'),
+    ];
+    const targets = [
+      ...entries.map(({ volume }) => volume.target),
+      ...tmpfs.map(({ Target = '' }) => Target),
+      ...files.map(({ kind, file }) =>
+        posix.resolve(kind === 'secrets' ? '/run/secrets' : '/', file.Name),
+      ),
+    ];
+    const mounts: Mount[] = [];
+    for (const entry of entries) {
+      const { mount, copies = [] } = entry.report.attempt(() => this.#convert(scope, entry)) ?? {};
+      if (mount) mounts.push(mount);
+      if (copies.length === 0) continue;
+      // A deeper mount hides the files below it.
+      const own = entry.volume.target;
+      const deeper = targets.filter((target) => target !== own && isWithin(target, own));
+      files.push(...copies.filter(({ file }) => !deeper.some((one) => isWithin(file.Name, one))));
+    }
+    const sorted = (kind: FileMount['kind']) =>
+      sortedBy(
+        files.filter((one) => one.kind === kind),
+        ({ name }) => name,
+      );
+    return {
+      Mounts: nonEmpty([...mounts, ...tmpfs]),
+      Secrets: nonEmpty(
+        sorted('secrets').map(({ name, file }) => ({ File: file, SecretName: name })),
+      ),
+      Configs: nonEmpty(
+        sorted('configs').map(({ name, file }) => ({ File: file, ConfigName: name })),
+      ),
+    };
+  }
+
+  /** The loader has refused cycles. */
+  #entriesOf(key: string): readonly Entry[] {
+    const known = this.#entries.get(key);
+    if (known) return known;
+    const { volumes = [], volumes_from = [] } = this.#stack.project.services[key] ?? {};
+    const report = this.#stack.report.at('services', key);
+    const inherited = volumes_from.flatMap((text, index) => {
+      const [lender = '', access] = text.split(':');
+      const at = report.at('volumes_from', index);
+      if (!Object.hasOwn(this.#stack.project.services, lender)) {
+        return (
+          at.refuse('only a service of this stack can share volumes: use a named volume') ?? []
+        );
+      }
+      at.warn(
+        `shares the \`volumes\` of ${lender}, not those of its image, and only on the same node`,
+      );
+      return this.#entriesOf(lender)
+        .filter(({ volume }) => volume.type !== 'tmpfs')
+        .map((one) =>
+          access === 'ro' ? { ...one, volume: { ...one.volume, read_only: true } } : one,
+        );
+    });
+    const own = volumes.map((volume, index) => ({
+      volume,
+      owner: key,
+      report: report.at('volumes', index),
+    }));
+    const byTarget = new Map([...inherited, ...own].map((one) => [one.volume.target, one]));
+    const entries = [...byTarget.values()];
+    this.#entries.set(key, entries);
+    return entries;
+  }
+
+  #convert(scope: ServiceScope, entry: Entry): Mounted | undefined {
+    const { volume, report } = entry;
+    const common = {
+      Type: volume.type,
+      Target: volume.target,
+      ReadOnly: volume.read_only || undefined,
+      Consistency: volume.consistency,
+    };
+    switch (volume.type) {
+      case 'volume':
+        return { mount: compact({ ...common, ...this.#volumeSource(entry) }) };
+      case 'tmpfs': {
+        const TmpfsOptions =
+          volume.tmpfs && compact({ SizeBytes: volume.tmpfs.size, Mode: volume.tmpfs.mode });
+        return { mount: compact({ ...common, TmpfsOptions }) };
+      }
+      case 'bind':
+        if (volume.relative) {
+          if (!isBoundAlready(scope, volume)) return convertLocalBind(scope, volume, report);
+          report.warn(`stays a bind mount of ${volume.source} on the task's node, as deployed`);
+        }
+        return {
+          mount: compact({ ...common, Source: volume.source, BindOptions: bindOptions(volume) }),
+        };
+      default:
+        return report
+          .at('type')
+          .refuse(`services cannot mount the type ${volume.type}: use a volume`);
+    }
+  }
+
+  #volumeSource({
+    volume: { source, target, volume },
+    owner,
+  }: Entry): Pick<Mount, 'Source' | 'VolumeOptions'> {
+    const stack = this.#stack;
+    const options = compact({
+      NoCopy: volume?.nocopy || undefined,
+      Subpath: volume?.subpath || undefined,
+      Labels: nonEmpty(volume?.labels),
+    });
+    if (!source) {
+      // An anonymous volume belongs to one task, so sharing it requires a name.
+      if (!this.#lenders.has(owner)) return { VolumeOptions: nonEmpty(options) };
+      const VolumeOptions = { ...options, Labels: stackLabels(stack, options.Labels) };
+      return { Source: nameForPath(stack.project.name, `${owner}:${target}`), VolumeOptions };
+    }
+    const declared = stack.project.volumes?.[source] ?? { name: source };
+    const report = stack.report.at('volumes', source);
+    const { policy } = optionsOf('volumes.*', declared, report);
+    const valid = report.at(EXTENSION, 'policy').oneOf(policy, VOLUME_POLICIES);
+    const labels = { ...options.Labels, ...(valid && { [VOLUME_POLICY_LABEL]: valid }) };
+    const { driver: Name, driver_opts: Options, external } = declared;
+    const VolumeOptions = compact({
+      ...options,
+      Labels: external ? nonEmpty(labels) : stackLabels(stack, { ...declared.labels, ...labels }),
+      DriverConfig: Name || Options ? compact({ Name, Options }) : undefined,
+    });
+    return { Source: declared.name, VolumeOptions };
+  }
+}
+
+/** `docker stack deploy` mounts the client's path on the nodes, and data may be there by now. */
+function isBoundAlready({ deployed }: ServiceScope, { source = '' }: Compose.Mount): boolean {
+  return (deployed?.TaskTemplate.ContainerSpec?.Mounts ?? []).some(
+    ({ Type, Source = '' }) => Type === 'bind' && posix.resolve(Source) === posix.resolve(source),
+  );
+}
+
+function bindOptions({ bind }: Compose.Mount): Mount['BindOptions'] {
+  if (!bind) return undefined;
+  return compact({
+    Propagation: bind.propagation,
+    CreateMountpoint: bind.create_host_path !== false || undefined,
+    ...BIND_RECURSION.get(bind.recursive ?? 'enabled'),
+  });
+}
+
+function tmpfsMount(text: string, report: Report): Mount {
+  const [Target, options = ''] = text.split(/:(.*)/);
+  const unknown = options.split(',').find((option) => option && !isTmpfsOption(option));
+  if (unknown) report.refuse(`unknown tmpfs option ${unknown}`);
+  const Options = nonEmpty(tmpfsOptionPairs(options));
+  return compact({ Type: 'tmpfs', Target, TmpfsOptions: Options && { Options } });
+}

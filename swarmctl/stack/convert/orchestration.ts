@@ -1,0 +1,123 @@
+/** Mode, restarts, placement and rolling updates. */
+import type {
+  EndpointSpec,
+  Mount,
+  Placement,
+  RestartPolicy,
+  ServiceMode,
+  ServiceSpec,
+  TaskTemplate,
+  UpdateConfig,
+} from '../../../common/docker/api-service-spec.ts';
+import { devicesIn } from '../../../common/docker/devices.ts';
+import type * as Compose from '../../compose/project.ts';
+import { parseRestart } from '../../options/container-values.ts';
+import type { Report } from './report.ts';
+import type { ServiceScope } from './scope.ts';
+import { compact, nonEmpty } from './values.ts';
+
+const MODES = ['replicated', 'global', 'replicated-job', 'global-job'] as const;
+
+/** `mustComplete` turns a service into a job. */
+export function convertMode({ service, report }: ServiceScope, mustComplete: boolean): ServiceMode {
+  const at = report.at('deploy');
+  const mode = at.at('mode').oneOf(service.deploy?.mode || undefined, MODES) ?? 'replicated';
+  const replicas = service.deploy?.replicas ?? service.scale;
+  const isJob = mustComplete || mode.endsWith('-job');
+  if (mode.startsWith('global')) {
+    if (replicas !== undefined) at.at('replicas').refuse(`the mode ${mode} runs one task per node`);
+    return isJob ? { GlobalJob: {} } : { Global: {} };
+  }
+  return isJob
+    ? { ReplicatedJob: compact({ MaxConcurrent: replicas, TotalCompletions: replicas }) }
+    : { Replicated: compact({ Replicas: replicas }) };
+}
+
+export function convertRestart(
+  { service, report }: ServiceScope,
+  isAwaited: boolean,
+): RestartPolicy | undefined {
+  const policy = service.deploy?.restart_policy;
+  if (policy) {
+    const at = report.at('deploy', 'restart_policy', 'condition');
+    return compact({
+      Condition: at.oneOf(policy.condition, ['none', 'on-failure', 'any']),
+      Delay: policy.delay,
+      MaxAttempts: policy.max_attempts,
+      Window: policy.window,
+    });
+  }
+  // By default a job is retried forever, and the services that wait for it would never learn that it failed.
+  const text = service.restart || (isAwaited ? 'no' : undefined);
+  const restart = text && report.at('restart').attempt(() => parseRestart(text));
+  if (!restart) return undefined;
+  if (restart.Name !== 'on-failure') return { Condition: restart.Name === 'no' ? 'none' : 'any' };
+  return compact({ Condition: 'on-failure', MaxAttempts: restart.MaximumRetryCount || undefined });
+}
+
+export function convertPlacement({ service }: ServiceScope): Placement {
+  const { constraints, preferences, max_replicas_per_node } = service.deploy?.placement ?? {};
+  const [OS, Architecture] = service.platform?.split('/') ?? [];
+  return compact({
+    Constraints: nonEmpty(constraints),
+    Preferences: nonEmpty(
+      preferences?.map(({ spread = '' }) => ({ Spread: { SpreadDescriptor: spread } })),
+    ),
+    MaxReplicas: max_replicas_per_node || undefined,
+    Platforms: OS ? [compact({ Architecture, OS })] : undefined,
+  });
+}
+
+export function convertUpdates(
+  { service, report }: ServiceScope,
+  { Mode, TaskTemplate, EndpointSpec }: ServiceSpec,
+): Pick<ServiceSpec, 'UpdateConfig' | 'RollbackConfig'> {
+  const { deploy = {} } = service;
+  if (Mode?.ReplicatedJob || Mode?.GlobalJob) {
+    for (const key of ['update_config', 'rollback_config'] as const) {
+      if (deploy[key]) report.at('deploy', key).warn('ignored: a changed job runs again');
+    }
+    return {};
+  }
+  const written = (key: 'update_config' | 'rollback_config') =>
+    deploy[key] && updateConfig(deploy[key], report.at('deploy', key));
+  const [update, rollback] = [written('update_config'), written('rollback_config')];
+  if (update) return compact({ UpdateConfig: update, RollbackConfig: rollback });
+  const Order = mayOverlap(TaskTemplate, EndpointSpec) ? 'start-first' : 'stop-first';
+  return {
+    UpdateConfig: { Parallelism: 1, FailureAction: 'rollback', Order },
+    RollbackConfig: rollback ?? { Parallelism: 1, Order },
+  };
+}
+
+function updateConfig(config: Compose.UpdateConfig, report: Report): UpdateConfig {
+  return compact({
+    Parallelism: config.parallelism ?? 1,
+    Delay: config.delay,
+    FailureAction: report
+      .at('failure_action')
+      .oneOf(config.failure_action, ['pause', 'continue', 'rollback']),
+    Monitor: config.monitor,
+    MaxFailureRatio: config.max_failure_ratio,
+    Order: config.order,
+  });
+}
+
+/** Whether an old and a new task can run side by side: they share no files, node ports or devices. */
+function mayOverlap(
+  { ContainerSpec, Networks, Resources }: TaskTemplate,
+  endpoint: EndpointSpec = {},
+): boolean {
+  return !(
+    ContainerSpec?.Mounts?.some(isSharedAndWritable) ||
+    endpoint.Ports?.some(({ PublishMode }) => PublishMode === 'host') ||
+    Networks?.some(({ Target }) => Target === 'host') ||
+    devicesIn(ContainerSpec?.Labels).length > 0 ||
+    Resources?.Reservations?.GenericResources
+  );
+}
+
+/** A tmpfs and an anonymous volume have no source, and belong to one task. */
+function isSharedAndWritable({ Source, ReadOnly }: Mount): boolean {
+  return Boolean(Source) && !ReadOnly;
+}

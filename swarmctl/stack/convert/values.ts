@@ -1,0 +1,30 @@
+import { createHash } from 'node:crypto';
+
+/** Leaves out undefined fields, so that specs compare equal to their JSON. */
+export function compact<T extends object>(value: T): T {
+  return Object.fromEntries(Object.entries(value).filter(([, one]) => one !== undefined)) as T;
+}
+
+export function nonEmpty<T extends object>(value: T | undefined): T | undefined {
+  return value && Object.keys(value).length > 0 ? value : undefined;
+}
+
+/** A stable sort that does not depend on the locale. */
+export function sortedBy<T>(items: readonly T[], key: (item: T) => string | number): T[] {
+  return items.toSorted((a, b) => Number(key(a) > key(b)) - Number(key(a) < key(b)));
+}
+
+/** Leaves space for the version suffix within the 64 characters of a config name. */
+const READABLE_LENGTH = 40;
+
+/** A valid object name for a path: readable, and unique through a hash. */
+export function nameForPath(stack: string, path: string): string {
+  const slug = path.replace(/[^a-z0-9]+/gi, '-').replace(/^-|-$/g, '');
+  const hash = createHash('sha256').update(`${stack}/${path}`).digest('hex').slice(0, 8);
+  return `${`${stack}_${slug}`.slice(0, READABLE_LENGTH)}-${hash}`;
+}
+
+/** Whether `path` is `directory` or lies below it. Both are absolute and normalized. */
+export function isWithin(path: string, directory: string): boolean {
+  return `${path}/`.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
+}
