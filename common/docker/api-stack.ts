@@ -7,6 +7,8 @@ type StringMap = Readonly<Record<string, string>>;
 export const STACK_LABEL = 'com.docker.stack.namespace';
 /** Docker's service label for the image as written in the file. */
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
+/** On the job of a pre-start step; its value is the name of the step's service. */
+export const PRE_START_LABEL = 'swarm.stack.pre-start';
 
 /**
  * Every object that a stack owns, with its final name and labels. Services refer to networks, secrets

@@ -123,6 +123,27 @@ export const CLUSTER_LIMITS = {
   attachmentNames: { subject: 'aliases and addresses of such a container', max: 128 },
   attachmentName: { subject: 'length of each of them', max: 256, unit: 'characters' },
 
+  // Stacks
+  stackServices: { subject: 'services of a stack, with their pre-start steps', max: 1_000 },
+  stackObjects: { subject: 'networks, secrets or configs of a stack', max: 1_000 },
+  stackDependencies: { subject: 'dependencies of all services of a stack', max: 10_000 },
+  preStartSteps: { subject: 'pre-start steps of a service', max: 16 },
+  stackSpecBytes: {
+    subject: 'size of the service specs of a stack',
+    max: 4 * MIB,
+    unit: 'bytes',
+    hint: USE_CONFIG,
+  },
+  stackRevisions: { subject: 'revisions that a stack keeps; older ones are dropped', max: 10 },
+  stackTimeout: { subject: 'timeout of a deploy: 24 hours', max: 24 * HOUR, unit: 'seconds' },
+  stacks: { subject: 'stacks in a swarm', max: 2_000, hint: UNUSED },
+  totalStackBytes: {
+    subject: 'size of the revisions of all stacks in a swarm',
+    max: 128 * MIB,
+    unit: 'bytes',
+    hint: 'Remove the stacks that are no longer used.',
+  },
+
   // The swarm spec
   swarmSpecBytes: { subject: 'size of the swarm spec', max: 256 * KIB, unit: 'bytes' },
   taskHistory: {

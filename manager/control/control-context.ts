@@ -21,7 +21,10 @@ export interface ControlContext extends Pacing {
   readonly request?: RequestId | undefined;
 }
 
-export function now(context: ControlContext): Date {
+/** What a write needs inside its transaction. Leader loops have it too. */
+export type WriteContext = Pick<ControlContext, 'clock' | 'random'>;
+
+export function now(context: WriteContext): Date {
   return new Date(context.clock.now());
 }
 
@@ -37,7 +40,7 @@ export function requireObject<K extends Kind>(tx: ReadTx, kind: K, id: string): 
  * same request did; resolves with that id after the commit.
  */
 export function writeOnce(
-  { store, request }: ControlContext,
+  { store, request }: Pick<ControlContext, 'store' | 'request'>,
   write: (tx: WriteTx) => string,
 ): Promise<string> {
   return request ? store.updateOnce(request, write) : store.update(write);

@@ -10,8 +10,14 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { allocateNetwork } from '../allocator/network.ts';
 import { findIngress, isIngress } from '../allocator/networks.ts';
 import { describeTask } from '../store/task-name.ts';
-import type { ReadTx } from '../store/types.ts';
-import { type ControlContext, requireObject, writeObject, writeOnce } from './control-context.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import {
+  type ControlContext,
+  requireObject,
+  type WriteContext,
+  writeObject,
+  writeOnce,
+} from './control-context.ts';
 import { networkOverLimits } from './object-limits.ts';
 import { PREDEFINED_LABEL, validateNetwork } from './validate-network.ts';
 import { refuseNew } from './violations.ts';
@@ -21,25 +27,28 @@ import { refuseNew } from './violations.ts';
  * overlaps another, and SWM_CONFLICT for a taken name or a second ingress network.
  */
 export async function createNetwork(context: ControlContext, spec: NetworkSpec): Promise<Network> {
+  return writeObject(context, 'network', (tx) => insertNetwork(context, tx, spec));
+}
+
+/** The write of `createNetwork`. */
+export function insertNetwork(context: WriteContext, tx: WriteTx, spec: NetworkSpec): Network {
   refuseNew(networkOverLimits(spec));
   validateNetwork(spec);
-  return writeObject(context, 'network', (tx) => {
-    const ingress = spec.ingress ? findIngress(tx) : undefined;
-    if (ingress) {
-      throw new SwarmError(
-        'SWM_CONFLICT',
-        `ingress network (${ingress.spec?.annotations?.name}) is already present`,
-      );
-    }
-    checkLimit(CLUSTER_LIMITS.networks, 'Networks', tx.count('network') + 1);
-    refuseNarrow(tx, spec);
-    const network = Network.fromPartial({ id: newId(context.random) });
-    tx.create('network', { ...network, spec });
-    const { meta } = requireObject(tx, 'network', network.id);
-    const allocated = { ...allocateNetwork(tx, { ...network, spec }), meta };
-    tx.update('network', allocated);
-    return allocated;
-  });
+  const ingress = spec.ingress ? findIngress(tx) : undefined;
+  if (ingress) {
+    throw new SwarmError(
+      'SWM_CONFLICT',
+      `ingress network (${ingress.spec?.annotations?.name}) is already present`,
+    );
+  }
+  checkLimit(CLUSTER_LIMITS.networks, 'Networks', tx.count('network') + 1);
+  refuseNarrow(tx, spec);
+  const network = Network.fromPartial({ id: newId(context.random) });
+  tx.create('network', { ...network, spec });
+  const { meta } = requireObject(tx, 'network', network.id);
+  const allocated = { ...allocateNetwork(tx, { ...network, spec }), meta };
+  tx.update('network', allocated);
+  return allocated;
 }
 
 /** Throws SWM_NOT_FOUND, SWM_FAILED_PRECONDITION while it is used, SWM_PERMISSION_DENIED. */

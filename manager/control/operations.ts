@@ -3,6 +3,7 @@ import { releaseVolume } from './claims.ts';
 import type { ControlContext } from './control-context.ts';
 import { runJob } from './jobs.ts';
 import { claimRestoredVolume } from './restored-volumes.ts';
+import { deployStack, removeStack, rollbackStack } from './stacks.ts';
 import { drainNode, rebalanceServices } from './task-moves.ts';
 import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
 import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
@@ -19,6 +20,9 @@ const HANDLERS: Handlers = {
   runJob,
   drainNode,
   rebalanceServices,
+  deployStack,
+  rollbackStack,
+  removeStack,
   releaseVolume,
   claimRestoredVolume,
   moveVolume,

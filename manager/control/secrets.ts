@@ -2,11 +2,12 @@ import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import type { Config, Secret } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
 import {
   type ControlContext,
   requireObject,
   updateObject,
+  type WriteContext,
   writeObject,
   writeOnce,
 } from './control-context.ts';
@@ -16,13 +17,16 @@ import { refuseNew } from './violations.ts';
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createSecret(context: ControlContext, spec: SecretSpec): Promise<Secret> {
+  return writeObject(context, 'secret', (tx) => insertSecret(context, tx, spec));
+}
+
+/** The write of `createSecret`. */
+export function insertSecret(context: WriteContext, tx: WriteTx, spec: SecretSpec): Secret {
   validateSecret(spec);
-  return writeObject(context, 'secret', (tx) => {
-    const secret: Secret = { id: newId(context.random), spec, internal: false };
-    refuseNew(filesOverLimits(tx, 'secret', secret.id, spec));
-    tx.create('secret', secret);
-    return secret;
-  });
+  const secret: Secret = { id: newId(context.random), spec, internal: false };
+  refuseNew(filesOverLimits(tx, 'secret', secret.id, spec));
+  tx.create('secret', secret);
+  return secret;
 }
 
 /** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
@@ -49,13 +53,16 @@ export async function removeSecret(context: ControlContext, id: string): Promise
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createConfig(context: ControlContext, spec: ConfigSpec): Promise<Config> {
+  return writeObject(context, 'config', (tx) => insertConfig(context, tx, spec));
+}
+
+/** The write of `createConfig`. */
+export function insertConfig(context: WriteContext, tx: WriteTx, spec: ConfigSpec): Config {
   validateConfig(spec);
-  return writeObject(context, 'config', (tx) => {
-    const config: Config = { id: newId(context.random), spec };
-    refuseNew(filesOverLimits(tx, 'config', config.id, spec));
-    tx.create('config', config);
-    return config;
-  });
+  const config: Config = { id: newId(context.random), spec };
+  refuseNew(filesOverLimits(tx, 'config', config.id, spec));
+  tx.create('config', config);
+  return config;
 }
 
 /** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
@@ -80,7 +87,8 @@ export async function removeConfig(context: ControlContext, id: string): Promise
   });
 }
 
-function relabelled<S extends SecretSpec | ConfigSpec>(
+/** The spec of a secret or config with the labels of `sent`, which may differ in nothing else. */
+export function relabelled<S extends SecretSpec | ConfigSpec>(
   tx: ReadTx,
   kind: 'secret' | 'config',
   id: string,

@@ -4,9 +4,10 @@ import { isIngressPort, toGossipPort } from '../../common/net/published-ports.ts
 import { ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
-import { footprintOf, isFrozen } from '../store/footprint.ts';
+import { footprintOf } from '../store/footprint.ts';
+import { addTotals, totalsOf } from '../store/service-totals.ts';
 import { fileBytes, serviceSpecBytes } from '../store/sizes.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { ReadTx, ServiceTotals } from '../store/types.ts';
 import { type FieldLimits, fieldsOver, sizeOver } from './field-limits.ts';
 import { amountOver, headroomOf, type Violations } from './violations.ts';
 
@@ -60,26 +61,18 @@ export function* footprintOverLimits(tx: ReadTx, spec: ServiceSpec): Violations 
 
 /** The limits on all services together, with `spec` as the spec of service `id`. */
 export function* totalsOverLimits(tx: ReadTx, id: string, spec: ServiceSpec): Violations {
+  const stored = tx.get('service', id);
+  const own = totalsOf(tx, spec);
+  const total = addTotals(addTotals(tx.serviceTotals(), own), totalsOf(tx, stored?.spec), -1);
   const nodes = tx.count('node');
-  const total = { services: 0, tasks: 0, taskBytes: 0, specBytes: 0, ports: 0 };
-  const add = (spec: ServiceSpec) => {
-    const { tasks, bytesPerTask } = footprintOf(tx, spec, nodes);
-    // A frozen service does not get the tasks that it asks for, and must not block the others.
-    const counted = isFrozen(tx, spec) ? 0 : tasks;
-    total.services += 1;
-    total.tasks += counted;
-    total.taskBytes += counted * bytesPerTask;
-    total.specBytes += serviceSpecBytes(spec);
-    total.ports += spec.endpoint?.ports.length ?? 0;
-  };
-  add(spec);
-  const own = { ...total };
-  for (const other of tx.all('service')) if (other.id !== id && other.spec) add(other.spec);
+  const bytesOf = (one: ServiceTotals) => one.taskBytes + nodes * one.taskBytesPerNode;
   const field = (name: string) => `${name}, with the other services`;
-  const { services, tasks, taskBytes, specBytes, ports } = total;
+  const { specBytes, ports } = total;
+  const services = tx.count('service') + (stored ? 0 : 1);
+  const tasks = total.tasks + nodes * total.tasksPerNode;
   yield* amountOver(LIMITS.services, 'Services', services);
   yield* amountOver(LIMITS.totalTasks, field('Mode'), tasks);
-  yield* amountOver(LIMITS.totalTaskBytes, field('Mode'), taskBytes, headroomOf(own.taskBytes));
+  yield* amountOver(LIMITS.totalTaskBytes, field('Mode'), bytesOf(total), headroomOf(bytesOf(own)));
   const specs = field('ServiceSpec');
   yield* amountOver(LIMITS.totalSpecBytes, specs, specBytes, headroomOf(own.specBytes));
   yield* amountOver(LIMITS.totalPorts, field('EndpointSpec.Ports'), ports);

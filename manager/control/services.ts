@@ -10,12 +10,13 @@ import { allocateService } from '../allocator/service.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
 import { removedReferences } from '../store/references.ts';
 import { sizeOf } from '../store/sizes.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
 import {
   type ControlContext,
   now,
   requireObject,
   updateObject,
+  type WriteContext,
   writeObject,
   writeOnce,
 } from './control-context.ts';
@@ -35,28 +36,26 @@ import { withVolumeDefaults } from './volume-policy.ts';
 export async function createService(context: ControlContext, sent: ServiceSpec): Promise<Service> {
   const spec = withSettledPorts(sent);
   validateService(spec);
-  return writeObject(context, 'service', (tx) => {
-    const service = Service.fromPartial({
-      id: newId(context.random),
-      specVersion: { index: 0 },
-      jobStatus: isJob(spec)
-        ? { jobIteration: { index: 0 }, lastExecution: now(context) }
-        : undefined,
-    });
-    const resolved = resolveReferences(tx, spec);
-    const wanted = withCronStatus(
-      tx,
-      undefined,
-      { ...service, spec: resolved },
-      context.clock.now(),
-    );
-    // The name first: its conflict is what a user who repeats a command should hear of.
-    tx.create('service', wanted);
-    refuseNew(violationsInStore(tx, service.id, resolved));
-    const allocated = allocateService(tx, withVolumeDefaults(tx, wanted));
-    tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
-    return allocated;
+  return writeObject(context, 'service', (tx) => insertService(context, tx, spec));
+}
+
+/** The write of `createService`, for a spec that passed `validateService`. */
+export function insertService(context: WriteContext, tx: WriteTx, spec: ServiceSpec): Service {
+  const service = Service.fromPartial({
+    id: newId(context.random),
+    specVersion: { index: 0 },
+    jobStatus: isJob(spec)
+      ? { jobIteration: { index: 0 }, lastExecution: now(context) }
+      : undefined,
   });
+  const resolved = resolveReferences(tx, spec);
+  const wanted = withCronStatus(tx, undefined, { ...service, spec: resolved }, context.clock.now());
+  // The name first: its conflict is what a user who repeats a command should hear of.
+  tx.create('service', wanted);
+  refuseNew(violationsInStore(tx, service.id, resolved));
+  const allocated = allocateService(tx, withVolumeDefaults(tx, wanted));
+  tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
+  return allocated;
 }
 
 /**
@@ -72,12 +71,26 @@ export async function updateService(
   rollback: boolean,
 ): Promise<Service> {
   return updateObject(context, 'service', { id, version }, (service, tx) => {
-    const wanted = rollback
-      ? rolledBack(context, tx, service)
-      : respecified(context, service, checkedUpdate(tx, service, spec));
-    const scheduled = withCronStatus(tx, service, wanted, context.clock.now());
-    return fitted(allocateService(tx, withVolumeDefaults(tx, scheduled, service)));
+    if (rollback) return completed(context, tx, service, rolledBack(context, tx, service));
+    return withSpec(context, tx, service, withSettledPorts(spec, service.spec));
   });
+}
+
+/** `service` as an update to `spec` leaves it; to be written in the same transaction. */
+export function withSpec(
+  context: WriteContext,
+  tx: WriteTx,
+  service: Service,
+  spec: ServiceSpec,
+): Service {
+  const wanted = respecified(context, service, checkedUpdate(tx, service, spec));
+  return completed(context, tx, service, wanted);
+}
+
+/** Adds what follows from a new spec: cron status, volume defaults, VIPs and ports. */
+function completed(context: WriteContext, tx: WriteTx, stored: Service, wanted: Service): Service {
+  const scheduled = withCronStatus(tx, stored, wanted, context.clock.now());
+  return fitted(allocateService(tx, withVolumeDefaults(tx, scheduled, stored)));
 }
 
 /** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */
@@ -91,9 +104,8 @@ export async function removeService(context: ControlContext, id: string): Promis
 
 /** The spec as it is to be stored. Throws for what is wrong with it and not with the stored one. */
 function checkedUpdate(tx: ReadTx, { id, spec: stored }: Service, sent: ServiceSpec): ServiceSpec {
-  const settled = withSettledPorts(sent, stored);
-  validateService(settled, stored);
-  const spec = resolveReferences(tx, settled);
+  validateService(sent, stored);
+  const spec = resolveReferences(tx, sent);
   refuseNew(violationsInStore(tx, id, spec), stored && violationsInStore(tx, id, stored));
   return spec;
 }
@@ -118,7 +130,7 @@ function fitted(service: Service): Service {
   return { ...service, previousSpec: undefined, previousSpecVersion: undefined };
 }
 
-function respecified(context: ControlContext, service: Service, spec: ServiceSpec): Service {
+function respecified(context: WriteContext, service: Service, spec: ServiceSpec): Service {
   refuseFixedChanges(service.spec, spec);
   return {
     ...service,

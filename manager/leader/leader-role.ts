@@ -20,6 +20,7 @@ import type { ManagerComponents } from '../manager-init.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
+import { StackReconciler } from '../rollout/stack-reconciler.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
 import type { Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
@@ -90,6 +91,7 @@ export class LeaderRole implements Startable {
       ['manager-status', new ManagerStatusWriter(named('managers'))],
       ['drainer', new Drainer(named('drain'))],
       ['auto-rebalancer', new AutoRebalancer(named('rebalance'))],
+      ['stacks', new StackReconciler(named('stacks'))],
       ['roles', new RoleManager(named('roles'))],
       ['root-rotator', new RootRotator(named('ca'), { clusterId })],
       [

@@ -36,7 +36,7 @@ export function isFrozen(tx: ReadTx, spec: ServiceSpec | undefined): boolean {
 }
 
 /** A job keeps each completed task. Undefined for global services. */
-function slotsOf({ mode }: ServiceSpec): number | undefined {
+export function slotsOf({ mode }: ServiceSpec): number | undefined {
   if (mode?.$case === 'replicated') return mode.replicated.replicas;
   return mode?.$case === 'replicatedJob' ? mode.replicatedJob.totalCompletions : undefined;
 }

@@ -1,3 +1,4 @@
+import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import type {
   NetworkAttachment,
   Node,
@@ -7,6 +8,7 @@ import type {
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import type { StackPart } from '../../proto/gen/swarm/stacks.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { type AnyObject, uniqueName } from './kinds.ts';
 import type { Kind, Selector } from './types.ts';
@@ -22,6 +24,8 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
   const keys = [`i${object.id.slice(0, BUCKET)}`];
   const name = uniqueName(kind, object)?.toLowerCase();
   if (name) keys.push(`n${name}`, `p${name.slice(0, BUCKET)}`);
+  const stack = stackOf(kind, object);
+  if (stack) keys.push(`k${stack}`);
   switch (kind) {
     case 'task':
       return [...keys, ...taskKeys(object as Task)];
@@ -39,6 +43,23 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
   }
 }
 
+/** The name of the stack that an object belongs to. */
+export function stackOf(kind: Kind, object: AnyObject): string | undefined {
+  switch (kind) {
+    case 'task':
+      return (object as Task).serviceAnnotations?.labels[STACK_LABEL];
+    case 'service':
+    case 'network':
+    case 'secret':
+    case 'config':
+      return (object as Service).spec?.annotations?.labels[STACK_LABEL];
+    case 'stackPart':
+      return (object as StackPart).stack;
+    default:
+      return undefined;
+  }
+}
+
 /**
  * How to answer a selector: the objects under `key`, of which `accept`, if there, must hold too;
  * no key means a scan.
@@ -53,6 +74,7 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('serviceId' in by) return { key: `s${by.serviceId}` };
   if ('nodeId' in by) return { key: `h${by.nodeId}` };
   if ('volume' in by) return { key: `v${by.volume}` };
+  if ('stack' in by) return { key: `k${by.stack}` };
   if ('slot' in by) return { key: slotKey(by.slot.serviceId, by.slot.slot) };
   if ('desiredState' in by) return { key: `d${by.desiredState}` };
   if ('networkId' in by) return { key: `w${by.networkId}` };

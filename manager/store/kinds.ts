@@ -12,6 +12,7 @@ import {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
 import type { Kind, ObjectTypes } from './types.ts';
 
@@ -28,6 +29,8 @@ const messages = {
   claim: VolumeClaim,
   move: VolumeMove,
   hold: VolumeHold,
+  stack: Stack,
+  stackPart: StackPart,
 } satisfies Record<Kind, unknown>;
 
 /** Every kind, in the order in which a snapshot holds them. */

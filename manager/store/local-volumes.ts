@@ -57,7 +57,9 @@ export function mustStopFirst(service: Service): boolean {
   return serviceVolumes(service).some(({ policy, isWritable }) => policy === 'pin' && isWritable);
 }
 
-export function ownerOf({ spec }: Service, { slot }: SlotTask): VolumeOwner {
+/** A pre-start job acts as the first slot of its service, so that both see the same data. */
+export function ownerOf({ spec, stackStamp }: Service, { slot }: SlotTask): VolumeOwner {
+  if (stackStamp?.preStartOf) return { service: stackStamp.preStartOf, slot: 1 };
   return { service: spec?.annotations?.name ?? '', slot };
 }
 

@@ -114,6 +114,11 @@ export class MemoryStore implements Store, StateMachine {
     return result;
   }
 
+  draft(): WriteTx {
+    const overlay = new Overlay();
+    return new Transaction(new ProposedView(this.#tables, overlay), overlay, this.#clock.now());
+  }
+
   async batch<I>(items: Iterable<I>, write: (tx: WriteTx, item: I) => void): Promise<void> {
     const inFlight: Promise<void>[] = [];
     const queue = items[Symbol.iterator]();

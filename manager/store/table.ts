@@ -1,5 +1,6 @@
 import { keysOf, lookupOf } from './index-keys.ts';
 import { type AnyObject, kinds } from './kinds.ts';
+import { RunningTotals } from './service-totals.ts';
 import { fileBytes } from './sizes.ts';
 import type { FileKind, Kind, ObjectTypes, Selector } from './types.ts';
 
@@ -8,6 +9,8 @@ type Bucket = string | Set<string>;
 
 /** The objects of one kind and their index. Lookups cost what they find, not what is stored. */
 export class Table<K extends Kind> {
+  /** Used for services only. */
+  readonly totals = new RunningTotals();
   readonly #kind: K;
   readonly #objects = new Map<string, ObjectTypes[K]>();
   readonly #index = new Map<string, Bucket>();
@@ -38,6 +41,7 @@ export class Table<K extends Kind> {
     const old = this.#objects.get(object.id);
     this.#objects.set(object.id, object);
     this.#fileBytes += this.#bytesOf(object) - this.#bytesOf(old);
+    if (this.#kind === 'service') this.totals.set(object as ObjectTypes['service']);
     this.#reindex(object.id, old, object);
   }
 
@@ -46,12 +50,14 @@ export class Table<K extends Kind> {
     if (!old) return;
     this.#objects.delete(id);
     this.#fileBytes -= this.#bytesOf(old);
+    if (this.#kind === 'service') this.totals.delete(id);
     this.#reindex(id, old, undefined);
   }
 
   clear(): void {
     this.#objects.clear();
     this.#index.clear();
+    this.totals.clear();
     this.#fileBytes = 0;
   }
 

@@ -6,7 +6,15 @@ import { type Action, atVersion, encodeAction, encodeRemoval, encodeTransaction 
 import { idTaken, nameTaken, notFound, outOfSequence } from './errors.ts';
 import { type AnyObject, hasSameSpec, uniqueName } from './kinds.ts';
 import type { Overlay, OverlayEntry } from './overlay.ts';
-import type { FileKind, Kind, ObjectTypes, ReadTx, Selector, WriteTx } from './types.ts';
+import type {
+  FileKind,
+  Kind,
+  ObjectTypes,
+  ReadTx,
+  Selector,
+  ServiceTotals,
+  WriteTx,
+} from './types.ts';
 
 const NOTHING = new Uint8Array();
 
@@ -73,6 +81,10 @@ export class Transaction implements WriteTx {
 
   fileBytes(kind: FileKind): number {
     return this.#view.fileBytes(kind);
+  }
+
+  serviceTotals(): ServiceTotals {
+    return this.#view.serviceTotals();
   }
 
   create<K extends Kind>(kind: K, object: ObjectTypes[K]): void {

@@ -12,6 +12,7 @@ import type {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import type { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
 
 /** The kinds of objects, by the name that addresses them everywhere. */
@@ -28,6 +29,8 @@ export interface ObjectTypes {
   claim: VolumeClaim;
   move: VolumeMove;
   hold: VolumeHold;
+  stack: Stack;
+  stackPart: StackPart;
 }
 
 export type Kind = keyof ObjectTypes;
@@ -43,6 +46,7 @@ export type Selector =
   | { readonly serviceId: string } // tasks
   | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it
   | { readonly volume: string } // claims, holds and moves
+  | { readonly stack: string } // stack parts, and what has a stack's label
   | { readonly slot: { readonly serviceId: string; readonly slot: number } } // tasks
   | { readonly desiredState: TaskState } // tasks
   | { readonly networkId: string } // tasks and services that reference it, nodes attached to it
@@ -53,8 +57,8 @@ export type Selector =
   | { readonly role: NodeRole }; // nodes, observed role
 
 /**
- * A consistent view. Valid only during the synchronous callback that received it; the objects in it
- * are immutable and may be kept.
+ * A view that is consistent during the synchronous callback that received it; the objects in it are
+ * immutable and may be kept. Only a view of the committed state may be kept too: later commits show in it.
  */
 export interface ReadTx {
   get<K extends Kind>(kind: K, id: string): ObjectTypes[K] | undefined;
@@ -64,6 +68,19 @@ export interface ReadTx {
   count(kind: Kind): number;
   /** The size of all secrets, or of all configs, without visiting them. */
   fileBytes(kind: FileKind): number;
+  /** What all services ask for. Visits only those that changed since the last call. */
+  serviceTotals(): ServiceTotals;
+}
+
+export interface ServiceTotals {
+  readonly specBytes: number;
+  readonly ports: number;
+  /** Of replicated services and jobs. */
+  readonly tasks: number;
+  readonly taskBytes: number;
+  /** Of global services and jobs, on each node. */
+  readonly tasksPerNode: number;
+  readonly taskBytesPerNode: number;
 }
 
 export type FileKind = 'secret' | 'config';
@@ -131,6 +148,11 @@ export interface Store {
    * so does this.
    */
   updateOnce(request: RequestId, write: (tx: WriteTx) => string): Promise<string>;
+  /**
+   * A transaction over the committed state that is never proposed and has no size limit, to find out
+   * whether many writes would succeed. It may be kept across commits, which show through it.
+   */
+  draft(): WriteTx;
   /** Splits `items` over as many transactions as their changes need. */
   batch<I>(items: Iterable<I>, write: (tx: WriteTx, item: I) => void): Promise<void>;
   /**

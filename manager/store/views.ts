@@ -1,8 +1,9 @@
 import type { AnyObject } from './kinds.ts';
 import type { Overlay } from './overlay.ts';
+import { addTotals } from './service-totals.ts';
 import { fileBytes } from './sizes.ts';
 import { type Tables, tableOf } from './table.ts';
-import type { FileKind, Kind, ObjectTypes, ReadTx, Selector } from './types.ts';
+import type { FileKind, Kind, ObjectTypes, ReadTx, Selector, ServiceTotals } from './types.ts';
 
 /** The committed state. */
 export class CommittedView implements ReadTx {
@@ -30,6 +31,10 @@ export class CommittedView implements ReadTx {
 
   fileBytes(kind: FileKind): number {
     return this.#tables[kind].fileBytes;
+  }
+
+  serviceTotals(): ServiceTotals {
+    return this.#tables.service.totals.sum(this);
   }
 }
 
@@ -79,6 +84,14 @@ export class ProposedView implements ReadTx {
     for (const id of this.#overlay.entries(kind).keys())
       bytes -= fileBytes(committed.get(id)?.spec);
     return bytes;
+  }
+
+  serviceTotals(): ServiceTotals {
+    const committed = this.#tables.service.totals.sum(
+      this,
+      this.#overlay.entries('service').keys(),
+    );
+    return addTotals(committed, this.#overlay.table('service').totals.sum(this));
   }
 
   *#unchanged<T extends AnyObject>(kind: Kind, objects: Iterable<T>): Iterable<T> {

@@ -56,6 +56,7 @@ function withoutClaimsAndHolds(tx: ReadTx): ReadTx {
     find: (kind, by) => (isShown(kind) ? tx.find(kind, by) : []),
     all: (kind) => (isShown(kind) ? tx.all(kind) : []),
     count: (kind) => (isShown(kind) ? tx.count(kind) : 0),
+    serviceTotals: () => tx.serviceTotals(),
     fileBytes: (kind) => tx.fileBytes(kind),
   };
 }

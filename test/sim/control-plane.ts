@@ -10,6 +10,7 @@ import { Drainer } from '../../manager/maintenance/drainer.ts';
 import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
+import { StackReconciler } from '../../manager/rollout/stack-reconciler.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
 import type { StoreChange } from '../../manager/store/types.ts';
@@ -167,6 +168,7 @@ export class ControlPlane {
       new ConstraintEnforcer(world),
       new Scheduler(world),
       new Drainer(world),
+      new StackReconciler(world),
       new AutoRebalancer({ ...world, control: this.control }),
     ];
     for (const part of this.#parts) await part.start();

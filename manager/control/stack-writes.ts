@@ -1,0 +1,127 @@
+// The writes of a rollout. A request rehearses them in a draft; the leader's loop commits them.
+import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
+import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
+import { isUpdatePaused } from '../orchestrator/budget.ts';
+import type { FileWrite } from '../stacks/files.ts';
+import { findOwned } from '../stacks/ownership.ts';
+import { withForcedUpdate } from '../stacks/plan-service.ts';
+import { preStartName, preStartSpec } from '../stacks/pre-start.ts';
+import type { Step } from '../stacks/progress.ts';
+import { serviceOf } from '../stacks/revisions.ts';
+import { byId, byName, isSameSpec, mergedSpec, nameOf } from '../stacks/specs.ts';
+import type { WriteTx } from '../store/types.ts';
+import { requireObject, type WriteContext } from './control-context.ts';
+import { admitFeatures } from './feature-gate.ts';
+import { insertNetwork } from './networks.ts';
+import { insertConfig, insertSecret, relabelled } from './secrets.ts';
+import { insertService, withSpec } from './services.ts';
+import { isJob, validateService } from './validate-service.ts';
+import { about } from './validate-stack.ts';
+
+export interface RolloutContext extends WriteContext {
+  readonly stack: string;
+  readonly revisionId: string;
+}
+
+export function writeFile(context: WriteContext, tx: WriteTx, { kind, spec, id }: FileWrite): void {
+  about(`${kind} ${nameOf(spec)}`, () => {
+    if (id === undefined)
+      return (kind === 'secret' ? insertSecret : insertConfig)(context, tx, spec);
+    const file = requireObject(tx, kind, id);
+    return tx.update(kind, { ...file, spec: relabelled(tx, kind, id, file.spec ?? spec, spec) });
+  });
+}
+
+export function ensureNetwork(context: RolloutContext, tx: WriteTx, spec: NetworkSpec): void {
+  if (findOwned(tx, context.stack, 'network', nameOf(spec))) return;
+  about(`network ${nameOf(spec)}`, () =>
+    admitFeatures(tx, 'network', { before: undefined, after: insertNetwork(context, tx, spec) }),
+  );
+}
+
+/** Does nothing if the revision has made the write already. */
+export function writeStep(
+  context: RolloutContext,
+  tx: WriteTx,
+  entry: StackEntry,
+  step: Step,
+): void {
+  if (step.type === 'remove-replaced') {
+    if (tx.get('service', entry.replacedId)) tx.remove('service', entry.replacedId);
+    return;
+  }
+  const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));
+  if (current?.stackStamp?.revisionId === context.revisionId) return;
+  const before = current?.spec && byName(tx, current.spec);
+  const spec = mergedSpec(serviceOf(entry), before);
+  if (step.type === 'pre-start') {
+    startPreStart(context, tx, entry, spec, step.index);
+    return;
+  }
+
+  const { revisionId } = context;
+  const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: '' };
+  const restarts = entry.action === Action.RESTART;
+  if (current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current)) {
+    // The status of an earlier rollback by the orchestrator must not count against this revision.
+    tx.update('service', { ...current, stackStamp: stamp, updateStatus: undefined });
+  } else {
+    const wanted = current && restarts && !isJob(spec) ? withForcedUpdate(spec) : spec;
+    putService(context, tx, { current, spec: wanted, stamp, runsJob: restarts });
+  }
+  consumePreStart(context, tx, entry);
+}
+
+function startPreStart(
+  context: RolloutContext,
+  tx: WriteTx,
+  entry: StackEntry,
+  service: ServiceSpec,
+  index: number,
+): void {
+  const { revisionId, stack } = context;
+  const spec = preStartSpec(service, serviceOf(entry).preStart[index] as ContainerSpec, index);
+  const current = findOwned(tx, stack, 'service', nameOf(spec));
+  if (current?.stackStamp?.revisionId === revisionId) return;
+  const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: nameOf(service) };
+  about(`pre-start step ${index + 1}`, () =>
+    putService(context, tx, { current, spec, stamp, runsJob: true }),
+  );
+}
+
+/** A run counts for one write of its service: a service that is created again gets a new run. */
+function consumePreStart({ stack }: RolloutContext, tx: WriteTx, entry: StackEntry): void {
+  const { spec, preStart } = serviceOf(entry);
+  for (const index of entry.runsPreStart ? preStart.keys() : []) {
+    const job = findOwned(tx, stack, 'service', preStartName(nameOf(spec), index));
+    if (job?.stackStamp)
+      tx.update('service', { ...job, stackStamp: { ...job.stackStamp, preStartHash: '' } });
+  }
+}
+
+interface ServiceWrite {
+  readonly current: Service | undefined;
+  readonly spec: ServiceSpec;
+  readonly stamp: StackStamp;
+  /** Whether the update of a job starts a run. */
+  readonly runsJob: boolean;
+}
+
+function putService(
+  context: WriteContext,
+  tx: WriteTx,
+  { current, spec: named, stamp, runsJob }: ServiceWrite,
+): void {
+  const spec = byId(tx, named);
+  let written: Service;
+  if (current) {
+    written = withSpec(context, tx, current, spec);
+    if (!runsJob && !written.cronStatus) written = { ...written, jobStatus: current.jobStatus };
+  } else {
+    validateService(spec);
+    written = requireObject(tx, 'service', insertService(context, tx, spec).id);
+  }
+  admitFeatures(tx, 'service', { before: current, after: written });
+  tx.update('service', { ...written, stackStamp: stamp });
+}

@@ -1,0 +1,202 @@
+import { groupBy } from '../../common/group-by.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { isUpdatePaused, isUpdating } from '../orchestrator/budget.ts';
+import { isDirty } from '../orchestrator/dirty.ts';
+import {
+  byAge,
+  endedByItself,
+  isJob,
+  isRunnable,
+  isRunning,
+  isUnplaced,
+  slotKey,
+  stateOf,
+  stateSince,
+} from '../orchestrator/facts.ts';
+import { acceptsTasks } from '../orchestrator/global.ts';
+import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { iterationOf } from '../orchestrator/jobs.ts';
+import { isExhausted } from '../orchestrator/restart.ts';
+import type { ReadTx } from '../store/types.ts';
+import { containerOf } from './specs.ts';
+
+/** A task whose spec has no health check counts as healthy when it has run for this long. */
+export const STABILITY_MS = 3_000;
+/** Exits of one slot that make a crash loop. A rejection counts twice, since a retry rarely cures it. */
+const CRASH_LOOP_EXITS = 3;
+
+export interface Health {
+  readonly state: 'updating' | 'ready' | 'failed';
+  readonly message?: string | undefined;
+  readonly upToDate: number;
+  readonly desired: number;
+  readonly failedTask?: string | undefined;
+  /** A task with the current spec has started. */
+  readonly hasStarted?: boolean;
+  /** All tasks have exited with 0, and none will be restarted. */
+  readonly hasCompleted?: boolean;
+  /** A slot has failed, and its restart policy allows no further task. */
+  readonly isExhausted?: boolean;
+  /** A task has no node or no address. */
+  readonly isUnplaced?: boolean;
+  /** The wall-clock time at which the state changes without a commit. */
+  readonly changesAt?: number;
+}
+
+export interface HealthOptions {
+  readonly now: number;
+  /** Only exits after this Raft index count towards a crash loop. */
+  readonly sinceIndex: number;
+  /** The rollout updated the service, so a rollback by the orchestrator is its failure. */
+  readonly wasWritten?: boolean;
+}
+
+export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): Health {
+  if (service.cronStatus) return { state: 'ready', upToDate: 0, desired: 0, hasCompleted: true };
+  const tasks = tx.find('task', { serviceId: service.id }).toSorted(byAge);
+  return isJob(service)
+    ? jobHealth(tx, service, tasks, options)
+    : serviceHealth(tx, service, tasks, options);
+}
+
+function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: HealthOptions): Health {
+  const { state, completed, wanted, error, failedTask } = jobOutcome(tx, job);
+  const tasks = all.filter(
+    (task) => iterationOf(task) === (job.jobStatus?.jobIteration?.index ?? 0),
+  );
+  const counts = { upToDate: completed, desired: wanted, hasStarted: tasks.some(hasStarted) };
+  if (state === 'succeeded') return { ...counts, state: 'ready', hasCompleted: true };
+  if (state === 'failed') {
+    return { ...counts, state, message: error, failedTask: failedTask?.id, isExhausted: true };
+  }
+  // A job with a limited number of attempts gets all of them.
+  const slots = job.spec?.task?.restart?.maxAttempts
+    ? []
+    : [...groupBy(tasks, (task) => slotKey(job, task)).values()];
+  const incomplete = slots.filter(
+    (slot) => !slot.some((task) => stateOf(task) === TaskState.COMPLETE),
+  );
+  return { ...counts, ...(crashLoop(incomplete, options) ?? waitingFor(tasks)) };
+}
+
+function serviceHealth(
+  tx: ReadTx,
+  service: Service,
+  tasks: readonly Task[],
+  options: HealthOptions,
+): Health {
+  const isCurrent = (task: Task) =>
+    task.desiredState !== TaskState.REMOVE && !isDirty(service, task, tx.get('node', task.nodeId));
+  const current = tasks.filter(isCurrent);
+  const { desired, slots } = slotsOf(tx, service, current);
+  const running = slots.flatMap(
+    (slot) => slot.find((task) => isRunnable(task) && isRunning(task)) ?? [],
+  );
+  const completed = slots.filter(
+    (slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) === TaskState.COMPLETE,
+  );
+  const counts = { upToDate: running.length, desired, hasStarted: current.some(hasStarted) };
+  const { state, message } = service.updateStatus ?? {};
+  const updateFailure = () => {
+    const task = tasks.findLast(endedByItself);
+    const cause = task ? `${message}: ${exitOf(task)}` : message;
+    return { ...counts, state: 'failed' as const, message: cause, failedTask: task?.id };
+  };
+  if (options.wasWritten && state !== undefined && state >= UpdateState.ROLLBACK_STARTED)
+    return updateFailure();
+
+  const hasOldTasks = tasks.some((task) => isRunnable(task) && !isCurrent(task));
+  const isUp = running.length + completed.length >= desired && !hasOldTasks && !isUpdating(service);
+  const changesAt = stableAt(service, running, options.now);
+  if (isUp && changesAt === undefined) {
+    return { ...counts, state: 'ready', hasCompleted: running.length === 0 };
+  }
+  if (isUp)
+    return { ...counts, state: 'updating', message: 'verifying that it keeps running', changesAt };
+  if (isUpdatePaused(service)) return updateFailure();
+  const dead = slots
+    .find((slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) !== TaskState.COMPLETE)
+    ?.at(-1);
+  if (dead) {
+    return {
+      ...counts,
+      state: 'failed',
+      message: exitOf(dead),
+      failedTask: dead.id,
+      isExhausted: true,
+    };
+  }
+  const down = slots.filter((slot) => !slot.some((task) => isRunnable(task) && isRunning(task)));
+  return { ...counts, ...(crashLoop(down, options) ?? waitingFor(current)) };
+}
+
+function slotsOf(
+  tx: ReadTx,
+  service: Service,
+  tasks: readonly Task[],
+): { desired: number; slots: Task[][] } {
+  const bySlot = groupBy(tasks, (task) => slotKey(service, task));
+  const mode = service.spec?.mode;
+  if (mode?.$case === 'replicated')
+    return { desired: mode.replicated.replicas, slots: [...bySlot.values()] };
+  const nodes = [...tx.all('node')].filter((node) => acceptsTasks(service, node));
+  return { desired: nodes.length, slots: nodes.map(({ id }) => bySlot.get(id) ?? []) };
+}
+
+/** When the youngest task passes the stability period; undefined if all have, or none needs to. */
+function stableAt({ spec }: Service, running: readonly Task[], now: number): number | undefined {
+  const [test = 'NONE'] = containerOf(spec)?.healthcheck?.test ?? [];
+  // An agent reports a task with a health check as running only when the check has passed.
+  if (test !== 'NONE') return undefined;
+  // A start far in the future comes from another leader's clock, and must not stall the rollout.
+  const starts = running.map(stateSince).filter((since) => Math.abs(now - since) < STABILITY_MS);
+  return starts.length > 0 ? starts.reduce((a, b) => Math.max(a, b)) + STABILITY_MS : undefined;
+}
+
+function crashLoop(
+  slots: readonly Task[][],
+  { sinceIndex }: HealthOptions,
+): Pick<Health, 'state' | 'message' | 'failedTask'> | undefined {
+  for (const slot of slots) {
+    const exits = slot.filter(
+      (task) => endedByItself(task) && (task.meta?.version?.index ?? 0) > sinceIndex,
+    );
+    const rejections = exits.filter((task) => stateOf(task) === TaskState.REJECTED);
+    const last = exits.at(-1);
+    if (!last || exits.length + rejections.length < CRASH_LOOP_EXITS) continue;
+    return {
+      state: 'failed',
+      message: `${exits.length} tasks in a row ended: ${exitOf(last)}`,
+      failedTask: last.id,
+    };
+  }
+  return undefined;
+}
+
+function waitingFor(
+  tasks: readonly Task[],
+): Pick<Health, 'state' | 'message' | 'failedTask' | 'isUnplaced'> {
+  const unplaced = tasks.find(isUnplaced);
+  if (unplaced) return { state: 'updating', message: unplaced.status?.err, isUnplaced: true };
+  const task = tasks.findLast((one) => isRunnable(one) && stateOf(one) < TaskState.RUNNING);
+  if (!task) return { state: 'updating' };
+  const exited = tasks.findLast((one) => one.slot === task.slot && endedByItself(one));
+  if (exited && task.desiredState === TaskState.READY) {
+    return { state: 'updating', message: `restarting: ${exitOf(exited)}` };
+  }
+  return { state: 'updating', message: TaskState[stateOf(task)]?.toLowerCase() };
+}
+
+function hasStarted(task: Task): boolean {
+  const state = stateOf(task);
+  return (
+    state === TaskState.COMPLETE ||
+    (isRunnable(task) && state >= TaskState.STARTING && state <= TaskState.RUNNING)
+  );
+}
+
+function exitOf(task: Task): string {
+  if (task.status?.err) return task.status.err;
+  return stateOf(task) === TaskState.COMPLETE ? 'the task exited with 0' : 'the task was stopped';
+}

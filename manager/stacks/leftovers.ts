@@ -1,0 +1,124 @@
+// The objects that a stack no longer needs. Volumes are never among them.
+import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
+import type { Stack, StackContent } from '../../proto/gen/swarm/stacks.ts';
+import { hasEnded, isRunnable } from '../orchestrator/facts.ts';
+import type { Steps } from '../orchestrator/plan.ts';
+import { stackOf } from '../store/index-keys.ts';
+import { describeTask } from '../store/task-name.ts';
+import type { FileKind, Kind, ReadTx, Selector } from '../store/types.ts';
+import { FILE_KINDS, fileKey, versionIn } from './files.ts';
+import { preStartName, preStartOf } from './pre-start.ts';
+import { isLingering } from './progress.ts';
+import { contentOf, filesOf, partIds, serviceOf } from './revisions.ts';
+import { nameOf } from './specs.ts';
+
+export interface ObjectRef {
+  readonly kind: Kind;
+  readonly id: string;
+}
+
+type SharedKind = FileKind | 'network';
+export const SHARED_KINDS = ['network', ...FILE_KINDS] as const;
+
+/** The services that a revision removes, and the jobs of pre-start steps that it does not have. */
+export function prunedServices(
+  tx: ReadTx,
+  stack: string,
+  content: StackContent,
+  isRollback: boolean,
+): ObjectRef[] {
+  const removed = removedNames(content, 'service');
+  const steps = new Map(
+    content.entries.map(serviceOf).map(({ spec, preStart }) => [nameOf(spec), preStart]),
+  );
+  return tx
+    .find('service', { stack })
+    .filter((service) => {
+      const name = nameOf(service.spec);
+      const owner = preStartOf(service);
+      if (!owner) return removed.has(name);
+      // The logs of a failed migration explain the rollback.
+      if (isRollback) return removed.has(owner);
+      return !steps.get(owner)?.some((_, step) => preStartName(owner, step) === name);
+    })
+    .map(({ id }) => ({ kind: 'service', id }));
+}
+
+export function prunedNetworks(tx: ReadTx, stack: string, content: StackContent): ObjectRef[] {
+  const removed = removedNames(content, 'network');
+  return tx
+    .find('network', { stack })
+    .filter(({ spec }) => removed.has(nameOf(spec)))
+    .map(({ id }) => ({ kind: 'network', id }));
+}
+
+/** Parts of no revision, and versions of secrets and configs that no revision needs. */
+export function* garbageOf(tx: ReadTx, name: string, stack: Stack | undefined): Steps<ObjectRef[]> {
+  const revisions = stack?.revisions ?? [];
+  const parts = new Set(revisions.flatMap(partIds));
+  const garbage: ObjectRef[] = tx
+    .find('stackPart', { stack: name })
+    .filter(({ id }) => !parts.has(id))
+    .map(({ id }) => ({ kind: 'stackPart', id }));
+  if (!stack) return garbage;
+  const needed = new Set<string>();
+  for (const revision of revisions) {
+    const { files, entries } = contentOf(tx, revision);
+    for (const { kind, name: file } of files) needed.add(fileKey(kind, file));
+    for (const key of entries.map(serviceOf).flatMap(filesOf)) needed.add(key);
+    yield;
+  }
+  for (const kind of FILE_KINDS) {
+    const files = tx.find(kind, { stack: name });
+    // What another client created goes only once a later version has replaced it.
+    const versioned = new Set(files.map(({ spec }) => spec?.annotations?.labels[VERSION_OF_LABEL]));
+    for (const file of files) {
+      const isNeeded = needed.has(fileKey(kind, nameOf(file.spec)));
+      if (!isNeeded && versioned.has(versionIn(file).base)) garbage.push({ kind, id: file.id });
+    }
+  }
+  return garbage;
+}
+
+/** A service, or a task that is meant to run, refers to the network, secret or config. */
+export function isInUse(tx: ReadTx, { kind, id }: ObjectRef): boolean {
+  if (kind !== 'network' && kind !== 'secret' && kind !== 'config') return false;
+  const by = usersOf(kind, id);
+  return (
+    tx.find('service', by).length > 0 ||
+    tx.find('task', by).some((task) => isRunnable(task) && !hasEnded(task))
+  );
+}
+
+/** A task that was told to stop is still attached to the network. */
+export function isBeingVacated(tx: ReadTx, { id }: ObjectRef): boolean {
+  return tx.find('task', { networkId: id }).some((task) => isLingering(tx, task));
+}
+
+/** One line for each network, secret and config that the removal of the stack has to leave. */
+export function sharedObjectWarnings(tx: ReadTx, stack: string): string[] {
+  return SHARED_KINDS.flatMap((kind) =>
+    tx.find(kind, { stack }).flatMap(({ id, spec }) => {
+      const by = usersOf(kind, id);
+      const service = tx.find('service', by).find((one) => stackOf('service', one) !== stack);
+      const task = tx
+        .find('task', by)
+        .find((one) => !one.serviceId && isRunnable(one) && !hasEnded(one));
+      const user = service ? `service ${nameOf(service.spec)}` : task && describeTask(tx, task);
+      return user ? [`${kind} ${nameOf(spec)} is not removed: ${user} uses it`] : [];
+    }),
+  );
+}
+
+function usersOf(kind: SharedKind, id: string): Selector {
+  if (kind === 'network') return { networkId: id };
+  return kind === 'secret' ? { secretId: id } : { configId: id };
+}
+
+function removedNames({ changes }: StackContent, kind: string): Set<string> {
+  return new Set(
+    changes
+      .filter((change) => change.kind === kind && change.action === 'remove')
+      .map(({ name }) => name),
+  );
+}

@@ -1,0 +1,40 @@
+import { isDeepStrictEqual } from 'node:util';
+import { SwarmError } from '../../common/errors.ts';
+import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
+import { nameOf } from './specs.ts';
+
+/** Throws SWM_FAILED_PRECONDITION if more than labels differ, since networks are immutable. Returns warnings. */
+export function compareNetworks(stored: NetworkSpec, wanted: NetworkSpec): string[] {
+  const name = nameOf(wanted);
+  const before = new Map(Object.entries(settingsOf(stored)));
+  const changed = Object.entries(settingsOf(wanted))
+    .filter(([field, value]) => !isDeepStrictEqual(value, before.get(field)))
+    .map(([field]) => field);
+  if (changed.length > 0) {
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `network ${name} cannot be changed: it differs in ${changed.join(', ')}`,
+      { hint: 'Give the network a new name and deploy with --prune, or remove the stack first.' },
+    );
+  }
+  if (isDeepStrictEqual({ ...stored.annotations?.labels }, { ...wanted.annotations?.labels }))
+    return [];
+  return [`network ${name} keeps its labels: a network cannot be changed`];
+}
+
+function settingsOf(spec: NetworkSpec): Record<string, unknown> {
+  return {
+    Driver: spec.driverConfig?.name || 'overlay',
+    Options: { ...spec.driverConfig?.options },
+    Internal: spec.internal,
+    Attachable: spec.attachable,
+    EnableIPv4: !spec.ipv4Disabled,
+    EnableIPv6: spec.ipv6Enabled,
+    IPAM: (spec.ipam?.configs ?? []).map(({ subnet, range, gateway, reserved }) => [
+      subnet,
+      range,
+      gateway,
+      { ...reserved },
+    ]),
+  };
+}

@@ -1,0 +1,30 @@
+import { SwarmError } from '../../common/errors.ts';
+
+/** `items` with each after those that it depends on. Throws SWM_INVALID_ARGUMENT for a cycle. */
+export function dependenciesFirst<T>(
+  items: ReadonlyMap<string, T>,
+  dependenciesOf: (item: T) => Iterable<string>,
+): T[] {
+  const sorted = new Map<string, T>();
+  const path = new Set<string>();
+  const visit = (key: string) => {
+    const item = items.get(key);
+    if (item === undefined || sorted.has(key)) return;
+    if (path.has(key)) {
+      const cycle = [...path, key].slice([...path].indexOf(key));
+      throw new SwarmError(
+        'SWM_INVALID_ARGUMENT',
+        `services wait for each other: ${cycle.join(' -> ')}`,
+        {
+          hint: 'Remove one of the dependencies. If services swap a published port, free it in a deploy of its own.',
+        },
+      );
+    }
+    path.add(key);
+    for (const dependency of dependenciesOf(item)) visit(dependency);
+    path.delete(key);
+    sorted.set(key, item);
+  };
+  for (const key of items.keys()) visit(key);
+  return [...sorted.values()];
+}

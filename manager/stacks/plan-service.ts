@@ -1,0 +1,149 @@
+import { hasSchedule } from '../../common/cron/labels.ts';
+import { isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
+import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import {
+  StackEntry_Action as Action,
+  StackChange,
+  type StackEntry,
+} from '../../proto/gen/swarm/stacks.ts';
+import { isUpdatePaused } from '../orchestrator/budget.ts';
+import { isDirty } from '../orchestrator/dirty.ts';
+import { isJob, isRunnable } from '../orchestrator/facts.ts';
+import type { ReadTx } from '../store/types.ts';
+import { healthOf } from './health.ts';
+import { findOwned } from './ownership.ts';
+import { preStartName, preStartRun } from './pre-start.ts';
+import { byId, byName, isSameSpec, mergedSpec, nameOf, withContainer } from './specs.ts';
+
+export interface PlanContext {
+  readonly tx: ReadTx;
+  readonly stack: string;
+  readonly now: number;
+  /** A rollback runs neither pre-start steps nor existing jobs. */
+  readonly isRollback: boolean;
+}
+
+export interface ServicePlan {
+  readonly entry: StackEntry;
+  readonly changes: readonly StackChange[];
+  readonly restarts: boolean;
+}
+
+/** What makes the service equal to `wanted`. `mustRestart`: a dependency with `restarts` is restarted. */
+export function planService(
+  context: PlanContext,
+  wanted: StackEntry,
+  mustRestart: boolean,
+): ServicePlan {
+  const { tx, stack, isRollback } = context;
+  const name = nameOf(wanted.service?.spec);
+  const current = findOwned(tx, stack, 'service', name);
+  const passed = current?.stackStamp?.preStartHash ?? '';
+  const runsPreStart = !isRollback && wanted.preStartHash !== '' && wanted.preStartHash !== passed;
+  const { action, change } = current
+    ? planUpdate(context, wanted, current, mustRestart)
+    : { action: Action.WRITE, change: changeOf('service', name, 'create') };
+  const entry = {
+    ...wanted,
+    action: action === Action.NONE && wanted.preStartHash !== passed ? Action.WRITE : action,
+    runsPreStart,
+    replacedId: current && change?.action === 'replace' ? current.id : '',
+  };
+  const steps = runsPreStart ? (wanted.service?.preStart ?? []) : [];
+  const runs = steps.flatMap((_, step) => {
+    findOwned(tx, stack, 'service', preStartName(name, step));
+    const hasRun = preStartRun(tx, entry, step)?.outcome.state === 'succeeded';
+    return hasRun ? [] : [changeOf('pre-start', preStartName(name, step), 'run')];
+  });
+  return { entry, changes: change ? [...runs, change] : runs, restarts: change?.restarts ?? false };
+}
+
+/** The other services that publish a port that `spec` wants. */
+export function portHolders(tx: ReadTx, spec: ServiceSpec | undefined): Service[] {
+  const holders = (spec?.endpoint?.ports ?? [])
+    .filter(({ publishedPort }) => publishedPort !== 0)
+    .flatMap((wanted) => {
+      const { protocol, publishedPort: port } = wanted;
+      return tx
+        .find('service', { publishedPort: { protocol, port } })
+        .filter(
+          (other) =>
+            nameOf(other.spec) !== nameOf(spec) &&
+            other.endpoint?.ports.some(
+              (held) =>
+                held.publishedPort === port &&
+                held.protocol === protocol &&
+                (isIngressPort(held) || isIngressPort(wanted)) &&
+                mayConflict(held, wanted),
+            ),
+        );
+    });
+  return [...new Set(holders)];
+}
+
+export function changeOf(kind: string, name: string, action: string): StackChange {
+  return StackChange.fromPartial({ kind, name, action });
+}
+
+export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
+  return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
+}
+
+function planUpdate(
+  { tx, now, isRollback }: PlanContext,
+  { service }: StackEntry,
+  current: Service,
+  mustRestart: boolean,
+): { action: Action; change?: StackChange } {
+  const before = byName(tx, current.spec as ServiceSpec);
+  const merged = service ? mergedSpec(service, before) : before;
+  const change = (action: string, after: ServiceSpec, restarts: boolean) => ({
+    ...changeOf('service', nameOf(before), action),
+    before: withoutCredentials(before),
+    after: withoutCredentials(after),
+    restarts,
+  });
+  const losesSchedule = current.cronStatus && !hasSchedule(merged.annotations?.labels);
+  if (merged.mode?.$case !== before.mode?.$case || losesSchedule) {
+    return { action: Action.WRITE, change: change('replace', merged, true) };
+  }
+  const { isExhausted = false, state } = healthOf(tx, current, { now, sinceIndex: 0 });
+  if (isJob(current)) {
+    // Any update runs a job again, so new credentials alone are no reason for one.
+    const isChanged = !isSameSpec(withoutCredentials(before), withoutCredentials(merged));
+    const mayRun = !isRollback && !current.cronStatus;
+    if (!isChanged && !(mayRun && (state === 'failed' || mustRestart)))
+      return { action: Action.NONE };
+    return {
+      action: mayRun ? Action.RESTART : Action.WRITE,
+      change: change('update', merged, mayRun),
+    };
+  }
+  const isReplacing = replacesTasks(tx, current, merged);
+  const isSameTask = isSameSpec({ ...before, task: merged.task }, before);
+  if ((mustRestart && (isSameTask || !isReplacing)) || (isExhausted && isSameTask)) {
+    return { action: Action.RESTART, change: change('update', withForcedUpdate(merged), true) };
+  }
+  const resumes = isUpdatePaused(current) && state !== 'ready';
+  if (isSameSpec(before, merged) && !resumes) return { action: Action.NONE };
+  return { action: Action.WRITE, change: change('update', merged, isReplacing) };
+}
+
+/** The orchestrator's verdict on the current tasks; for a service without any, on one that it would have. */
+function replacesTasks(tx: ReadTx, current: Service, spec: ServiceSpec): boolean {
+  const updated = { ...current, spec: byId(tx, spec), specVersion: undefined };
+  const tasks = tx.find('task', { serviceId: current.id }).filter(isRunnable);
+  const unplaced = {
+    ...Task.fromPartial({}),
+    spec: current.spec?.task,
+    endpoint: current.endpoint,
+  };
+  return (tasks.length > 0 ? tasks : [unplaced]).some((task) =>
+    isDirty(updated, task, tx.get('node', task.nodeId)),
+  );
+}
+
+function withoutCredentials(spec: ServiceSpec): ServiceSpec {
+  return withContainer(spec, { pullOptions: undefined });
+}

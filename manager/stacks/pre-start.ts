@@ -1,0 +1,100 @@
+// A pre-start step runs as a job service, which keeps its logs and which no failover starts twice.
+import { createHash } from 'node:crypto';
+import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
+import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import {
+  RestartPolicy_RestartCondition as Condition,
+  ContainerSpec,
+  EndpointSpec_ResolutionMode as ResolutionMode,
+  ServiceSpec,
+  TaskSpec,
+} from '../../proto/gen/swarm/specs.ts';
+import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
+import { type JobOutcome, jobOutcome } from '../orchestrator/job-outcome.ts';
+import type { ReadTx } from '../store/types.ts';
+import { containerOf, findByName, nameOf, withContainer } from './specs.ts';
+
+/** `<service>-pre-start-<n>`, shortened to fit a DNS label. */
+export function preStartName(service: string, step: number): string {
+  const suffix = `-pre-start-${step + 1}`;
+  const space = CLUSTER_LIMITS.dnsName.max - suffix.length;
+  if (service.length <= space) return `${service}${suffix}`;
+  const hash = createHash('sha256').update(service).digest('hex').slice(0, 8);
+  return `${service.slice(0, space - hash.length)}${hash}${suffix}`;
+}
+
+/** The name of the service that a job is a pre-start step of. */
+export function preStartOf({ spec }: Service): string | undefined {
+  return spec?.annotations?.labels[PRE_START_LABEL];
+}
+
+/** Changes when the steps have to run again: with their definition, or with the service's tasks. */
+export function preStartHash({ spec, preStart }: StackService): string {
+  const task = spec && withContainer(spec, { pullOptions: undefined }).task;
+  if (!task || preStart.length === 0) return '';
+  const hash = createHash('sha256').update(TaskSpec.encode(task).finish());
+  for (const step of preStart) hash.update(ContainerSpec.encode(step).finish());
+  return hash.digest('hex');
+}
+
+/** The job of a step, with the networks, placement, mounts, secrets and configs of the service `spec`. */
+export function preStartSpec(
+  spec: ServiceSpec,
+  container: ContainerSpec,
+  step: number,
+): ServiceSpec {
+  const main = containerOf(spec) ?? container;
+  const task = spec.task as TaskSpec;
+  const service = nameOf(spec);
+  const image = container.image || main.image;
+  const labels = {
+    [STACK_LABEL]: spec.annotations?.labels[STACK_LABEL] ?? '',
+    [PRE_START_LABEL]: service,
+  };
+  const attachments = task.networks.length > 0 ? task.networks : spec.networks;
+  const job = ServiceSpec.fromPartial({
+    annotations: { name: preStartName(service, step), labels },
+    mode: { $case: 'replicatedJob', replicatedJob: { maxConcurrent: 1, totalCompletions: 1 } },
+    endpoint: { mode: ResolutionMode.DNSRR },
+    task: {
+      restart: { condition: Condition.NONE },
+      placement: task.placement,
+      logDriver: task.logDriver,
+      // Without aliases: the service's clients must not reach the job.
+      networks: attachments.map(({ target }) => ({ target })),
+      runtime: { $case: 'container', container: {} },
+    },
+  });
+  return withContainer(job, {
+    ...container,
+    image,
+    labels: { ...container.labels, ...labels },
+    pullOptions: registryOf(image) === registryOf(main.image) ? main.pullOptions : undefined,
+    mounts: union(main.mounts, container.mounts, ({ target }) => target),
+    secrets: union(main.secrets, container.secrets, ({ file }) => file?.name),
+    configs: union(main.configs, container.configs, ({ target }) =>
+      target?.$case === 'file' ? target.file.name : undefined,
+    ),
+  });
+}
+
+/** The run of a step that counts for `entry`, whichever deploy started it. Undefined if there is none. */
+export function preStartRun(
+  tx: ReadTx,
+  { service, preStartHash: hash }: StackEntry,
+  step: number,
+): { readonly job: Service; readonly outcome: JobOutcome } | undefined {
+  const job = findByName(tx, 'service', preStartName(nameOf(service?.spec), step));
+  return job?.stackStamp?.preStartHash === hash ? { job, outcome: jobOutcome(tx, job) } : undefined;
+}
+
+/** Credentials are for one registry, and must not be sent to another. */
+function registryOf(image: string): string {
+  return splitDomain(splitReference(image).name).domain;
+}
+
+function union<T>(inherited: readonly T[], own: readonly T[], keyOf: (item: T) => unknown): T[] {
+  return [...new Map([...inherited, ...own].map((item) => [keyOf(item), item])).values()];
+}

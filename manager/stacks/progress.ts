@@ -1,0 +1,144 @@
+// Where each service of a rollout stands. It is derived from the store alone, so a new leader and the
+// API of any manager come to the same result.
+import type { StackServiceStatus } from '../../common/docker/api-stack.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
+import {
+  StackEntry_Action as Action,
+  StackDependency_Condition as Condition,
+  type Stack,
+  type StackDependency,
+  type StackEntry,
+} from '../../proto/gen/swarm/stacks.ts';
+import { hasEnded, isDown, isJob, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
+import type { ReadTx } from '../store/types.ts';
+import { type Health, healthOf } from './health.ts';
+import { preStartRun } from './pre-start.ts';
+import { serviceOf } from './revisions.ts';
+import { findByName, nameOf } from './specs.ts';
+
+/** A write of a rollout. */
+export type Step =
+  | { readonly type: 'pre-start'; readonly index: number }
+  | { readonly type: 'remove-replaced' }
+  | { readonly type: 'write' };
+
+export interface Progress extends Omit<Health, 'state'> {
+  readonly state: StackServiceStatus['State'];
+  /** The service that it waits for: its own, or the job of a pre-start step. */
+  readonly serviceId?: string;
+  /** The rollout has yet to write the service. */
+  readonly isPending?: boolean;
+  /** The write that is due now. */
+  readonly step?: Step;
+}
+
+export interface ProgressContext {
+  readonly tx: ReadTx;
+  readonly stack: Stack;
+  readonly now: number;
+  /** Undefined for a service that is not part of the rollout. */
+  readonly progressOf: (key: string) => Progress | undefined;
+}
+
+const NONE = { upToDate: 0, desired: 0 };
+
+export function assess(context: ProgressContext, entry: StackEntry): Progress {
+  const { tx, stack, now } = context;
+  const { spec } = serviceOf(entry);
+  const revision = stack.revisions.at(-1);
+  const service = findByName(tx, 'service', nameOf(spec));
+  const writes = entry.action >= Action.WRITE && !stack.spec?.verifiesOnly;
+  const blocker = blockerOf(context, entry);
+  if (writes && service?.stackStamp?.revisionId !== revision?.id) {
+    const mode = spec?.mode;
+    const desired = mode?.$case === 'replicated' ? mode.replicated.replicas : 0;
+    const next = blocker
+      ? { state: 'waiting' as const, message: blocker }
+      : nextStep(context, entry);
+    return { ...next, upToDate: 0, desired, isPending: true };
+  }
+  if (!service) return { ...NONE, state: 'failed', message: 'the service was removed' };
+  const serviceId = service.id;
+  const sinceIndex = rolloutIndex(stack);
+  const health = healthOf(tx, service, { now, sinceIndex, wasWritten: writes });
+  const wasCreated = writes && !service.previousSpec;
+  if (revision?.rollbackOf && !stack.spec?.verifiesOnly && isJob(service) && !wasCreated) {
+    return { ...NONE, serviceId, state: 'ready', hasCompleted: true };
+  }
+  // An unchanged service may be down only because of a dependency that this rollout repairs.
+  if (!writes && blocker && health.state !== 'ready') {
+    return { ...health, serviceId, state: 'waiting', message: blocker, isUnplaced: false };
+  }
+  return { ...health, serviceId };
+}
+
+/** It runs or is meant to, although its service is gone or the task was told to stop. */
+export function isLingering(tx: ReadTx, task: Task): boolean {
+  const isOrphan = task.serviceId !== '' && !tx.get('service', task.serviceId);
+  if (isRunnable(task)) return isOrphan && !hasEnded(task);
+  return mayBeRunning(task) && !isDown(tx.get('node', task.nodeId));
+}
+
+/** A rollout that changes nothing cannot cure earlier exits, so they count too. */
+function rolloutIndex({ spec, meta }: Stack): number {
+  return spec?.verifiesOnly ? 0 : (meta?.specVersion?.index ?? 0);
+}
+
+function blockerOf({ progressOf }: ProgressContext, entry: StackEntry): string | undefined {
+  for (const dependency of serviceOf(entry).dependsOn) {
+    const progress = progressOf(dependency.key);
+    const lacking = progress && unmet(dependency, progress);
+    if (lacking) return `waiting for ${dependency.key} to ${lacking}`;
+  }
+  const holder = entry.portHolders.find((key) => progressOf(key)?.isPending);
+  return holder && `waiting for ${holder} to release a port`;
+}
+
+function unmet({ condition, isOptional }: StackDependency, progress: Progress): string | undefined {
+  const { state, hasStarted, hasCompleted } = progress;
+  if (state === 'failed' && isOptional) return undefined;
+  if (condition === Condition.COMPLETED) return hasCompleted ? undefined : 'complete';
+  if (state === 'ready') return undefined;
+  if (condition === Condition.HEALTHY) return 'be healthy';
+  return hasStarted && state !== 'failed' ? undefined : 'start';
+}
+
+function nextStep(
+  { tx, stack }: ProgressContext,
+  entry: StackEntry,
+): Omit<Progress, 'upToDate' | 'desired'> {
+  const steps = entry.runsPreStart ? serviceOf(entry).preStart.length : 0;
+  for (let index = 0; index < steps; index++) {
+    const run = preStartRun(tx, entry, index);
+    if (run?.outcome.state === 'succeeded') continue;
+    const isOwn = run?.job.stackStamp?.revisionId === stack.revisions.at(-1)?.id;
+    const what = `pre-start step ${index + 1} of ${steps}`;
+    if (!run || (run.outcome.state === 'failed' && !isOwn)) {
+      return { state: 'pre-start', message: what, step: { type: 'pre-start', index } };
+    }
+    const {
+      state,
+      message,
+      failedTask,
+      isUnplaced = false,
+    } = healthOf(tx, run.job, { now: 0, sinceIndex: 0 });
+    if (state === 'failed') return { state, message: `${what} failed: ${message}`, failedTask };
+    return {
+      state: 'pre-start',
+      message: isUnplaced ? `${what}: ${message}` : what,
+      isUnplaced,
+      serviceId: run.job.id,
+    };
+  }
+  const { replacedId } = entry;
+  if (!replacedId) return { state: 'updating', step: { type: 'write' } };
+  if (tx.get('service', replacedId))
+    return { state: 'removing', step: { type: 'remove-replaced' } };
+  // The old tasks could still write to the volumes of the new ones.
+  const isStopping = tx
+    .find('task', { serviceId: replacedId })
+    .some((task) => isLingering(tx, task));
+  return isStopping
+    ? { state: 'removing', message: 'stopping the old tasks' }
+    : { state: 'updating', step: { type: 'write' } };
+}

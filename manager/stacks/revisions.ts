@@ -1,0 +1,162 @@
+import type { StackState } from '../../common/docker/api-stack.ts';
+import { SwarmError } from '../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
+import {
+  StackRevision_State as RevisionState,
+  type Stack,
+  StackChange,
+  type StackContent,
+  StackEntry,
+  StackFile,
+  type StackPart,
+  type StackRevision,
+  type StackService,
+  Stack_State as State,
+} from '../../proto/gen/swarm/stacks.ts';
+import type { Steps } from '../orchestrator/plan.ts';
+import { sizeOf } from '../store/sizes.ts';
+import type { ReadTx } from '../store/types.ts';
+import { fileKey } from './files.ts';
+import { containerOf } from './specs.ts';
+
+/** Content that is still being put together. */
+export type ContentDraft = { -readonly [K in keyof StackContent]: StackContent[K][number][] };
+
+/** Small enough to encode within a time slice. */
+const PART_BYTES = 64 * 1024;
+
+const STATES: Partial<Record<State, StackState>> = {
+  [State.DEPLOYING]: 'deploying',
+  [State.DEPLOYED]: 'deployed',
+  [State.ROLLING_BACK]: 'rolling-back',
+  [State.ROLLED_BACK]: 'rolled-back',
+  [State.REMOVING]: 'removing',
+};
+
+/** Names are unique without regard to case, but the label that marks a stack's objects is exact. */
+export function findStack(tx: ReadTx, name: string): Stack | undefined {
+  return tx.find('stack', { name }).find(({ spec }) => spec?.annotations?.name === name);
+}
+
+export function stackState({ state }: Stack): StackState {
+  return STATES[state] ?? 'failed';
+}
+
+/** A deploy, rollback or removal has not ended yet. */
+export function isUnderWay(stack: Stack | undefined): boolean {
+  const state = stack?.state;
+  return state === State.DEPLOYING || state === State.ROLLING_BACK || state === State.REMOVING;
+}
+
+export function partIds({ id, parts }: StackRevision): string[] {
+  return Array.from({ length: parts }, (_, index) => `${id}/${index}`);
+}
+
+export function contentOf(tx: ReadTx, revision: StackRevision | undefined): StackContent {
+  const parts = (revision ? partIds(revision) : []).flatMap(
+    (id) => tx.get('stackPart', id)?.content ?? [],
+  );
+  return {
+    entries: parts.flatMap(({ entries }) => entries),
+    networks: parts.flatMap(({ networks }) => networks),
+    files: parts.flatMap(({ files }) => files),
+    changes: parts.flatMap(({ changes }) => changes),
+  };
+}
+
+/** The inverse of `contentOf`. */
+export function* splitContent(
+  stack: string,
+  revisionId: string,
+  content: StackContent,
+): Steps<StackPart[]> {
+  const emptySlice = (): ContentDraft => ({ entries: [], networks: [], files: [], changes: [] });
+  const slices = [emptySlice()];
+  let bytes = 0;
+  function* add<T extends object>(
+    codec: Parameters<typeof sizeOf<T>>[0],
+    items: readonly T[],
+    listOf: (slice: ContentDraft) => T[],
+  ): Steps {
+    for (const item of items) {
+      if (bytes > PART_BYTES) {
+        slices.push(emptySlice());
+        bytes = 0;
+      }
+      listOf(slices.at(-1) as ContentDraft).push(item);
+      bytes += sizeOf(codec, item);
+      yield;
+    }
+  }
+  yield* add(StackEntry, content.entries, ({ entries }) => entries);
+  yield* add(NetworkSpec, content.networks, ({ networks }) => networks);
+  yield* add(StackFile, content.files, ({ files }) => files);
+  yield* add(StackChange, content.changes, ({ changes }) => changes);
+  return slices.map((slice, index) => ({ id: `${revisionId}/${index}`, stack, content: slice }));
+}
+
+/** The history with a new revision. The last successful one stays, however many fail after it. */
+export function appendRevision(
+  history: readonly StackRevision[],
+  next: StackRevision,
+): StackRevision[] {
+  const ended = history.map((revision) =>
+    revision.state === RevisionState.DEPLOYING
+      ? { ...revision, state: RevisionState.SUPERSEDED }
+      : revision,
+  );
+  if (ended.length >= CLUSTER_LIMITS.stackRevisions.max) {
+    ended.splice(ended[0] === ended.findLast(isSuccessful) ? 1 : 0, 1);
+  }
+  return [...ended, next];
+}
+
+/** Revision `number`, or else the last successful one before the current one. Throws if there is none. */
+export function rollbackTarget({ revisions, spec }: Stack, number?: number): StackRevision {
+  const name = spec?.annotations?.name;
+  const target =
+    number === undefined
+      ? revisions.slice(0, -1).findLast(isSuccessful)
+      : revisions.find((revision) => revision.number === number);
+  if (target) return target;
+  const hint = `List its revisions with "swarmctl stack history ${name}".`;
+  throw number === undefined
+    ? new SwarmError(
+        'SWM_FAILED_PRECONDITION',
+        `stack ${name} has no earlier successful revision`,
+        { hint },
+      )
+    : new SwarmError('SWM_NOT_FOUND', `stack ${name} has no revision ${number}`, { hint });
+}
+
+export function serviceOf({ service }: StackEntry): StackService {
+  return service as StackService;
+}
+
+export function keyOf({ service }: StackEntry): string {
+  return service?.key ?? '';
+}
+
+/** The key that Docker's naming, `<stack>_<key>`, implies. */
+export function serviceKey(stack: string, name: string): string {
+  return name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
+}
+
+export function networksOf({ spec }: StackService): string[] {
+  return [...(spec?.task?.networks ?? []), ...(spec?.networks ?? [])].map(({ target }) => target);
+}
+
+/** The `fileKey` of each secret and config of a service and its pre-start steps. */
+export function filesOf({ spec, preStart }: StackService): string[] {
+  return [containerOf(spec) ?? [], preStart]
+    .flat()
+    .flatMap(({ secrets, configs }) => [
+      ...secrets.map(({ secretName }) => fileKey('secret', secretName)),
+      ...configs.map(({ configName }) => fileKey('config', configName)),
+    ]);
+}
+
+function isSuccessful({ state }: StackRevision): boolean {
+  return state === RevisionState.DEPLOYED;
+}

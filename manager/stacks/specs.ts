@@ -1,0 +1,156 @@
+// Service specs as revisions hold them: networks, secrets and configs go by name, since ids do not
+// survive the removal and re-creation that a rollback can bring.
+import { isDeepStrictEqual } from 'node:util';
+import { STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
+import { splitReference } from '../../common/docker/image-reference.ts';
+import {
+  type ContainerSpec,
+  Placement,
+  ServiceSpec,
+  TaskSpec,
+} from '../../proto/gen/swarm/specs.ts';
+import type { StackService } from '../../proto/gen/swarm/stacks.ts';
+import type { Annotations } from '../../proto/gen/swarm/types.ts';
+import { findNetwork, networkName } from '../allocator/networks.ts';
+import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
+
+type NamedKind = FileKind | 'service' | 'network';
+
+interface Codec<T> {
+  encode(message: T): { finish(): Uint8Array };
+  decode(bytes: Uint8Array): T;
+}
+
+export function nameOf(
+  spec: { readonly annotations?: Annotations | undefined } | undefined,
+): string {
+  return spec?.annotations?.name ?? '';
+}
+
+export function findByName<K extends NamedKind>(
+  tx: ReadTx,
+  kind: K,
+  name: string,
+): ObjectTypes[K] | undefined {
+  return tx.find(kind, { name })[0];
+}
+
+/** Ignores the order of map keys, and whether an unset field is absent or undefined. */
+export function isSameMessage<T>(codec: Codec<T>, a: T | undefined, b: T | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const [one, other] = [codec.encode(a).finish(), codec.encode(b).finish()];
+  if (one.length !== other.length) return false;
+  return (
+    Buffer.compare(one, other) === 0 || isDeepStrictEqual(codec.decode(one), codec.decode(other))
+  );
+}
+
+export function containerOf(spec: ServiceSpec | undefined): ContainerSpec | undefined {
+  const runtime = spec?.task?.runtime;
+  return runtime?.$case === 'container' ? runtime.container : undefined;
+}
+
+export function withContainer(spec: ServiceSpec, fields: Partial<ContainerSpec>): ServiceSpec {
+  const container = containerOf(spec);
+  if (!spec.task || !container) return spec;
+  const runtime = { $case: 'container' as const, container: { ...container, ...fields } };
+  return { ...spec, task: { ...spec.task, runtime } };
+}
+
+/** Replaces the id and name of each secret and config reference. */
+export function mapFiles(
+  container: ContainerSpec,
+  map: (kind: FileKind, name: string) => { readonly id: string; readonly name: string },
+): ContainerSpec {
+  return {
+    ...container,
+    secrets: container.secrets.map((reference) => {
+      const { id, name } = map('secret', reference.secretName);
+      return { ...reference, secretId: id, secretName: name };
+    }),
+    configs: container.configs.map((reference) => {
+      const { id, name } = map('config', reference.configName);
+      return { ...reference, configId: id, configName: name };
+    }),
+  };
+}
+
+/** The spec without ids. */
+export function byName(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
+  return withReferences(
+    spec,
+    () => '',
+    (target) => {
+      const network = findNetwork(tx, target);
+      return network ? networkName(network) : target;
+    },
+  );
+}
+
+/** The inverse of `byName`. References to missing objects stay, for validation to report. */
+export function byId(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
+  return withReferences(
+    spec,
+    (kind, name) => findByName(tx, kind, name)?.id ?? name,
+    (target) => findNetwork(tx, target)?.id ?? target,
+  );
+}
+
+/**
+ * The spec that a deploy gives a service that has `current` now; both go by name. Keeps what a file
+ * does not decide: `ForceUpdate`, a scaled number of replicas and registry credentials.
+ */
+export function mergedSpec(
+  { spec, keepsReplicas }: StackService,
+  current: ServiceSpec | undefined,
+): ServiceSpec {
+  if (!spec?.task || !current?.task) return spec as ServiceSpec;
+  const keepsMode = keepsReplicas && current.mode?.$case === spec.mode?.$case;
+  const pullOptions = containerOf(spec)?.pullOptions ?? containerOf(current)?.pullOptions;
+  const task = { ...spec.task, forceUpdate: current.task.forceUpdate };
+  const merged = { ...spec, task, mode: keepsMode ? current.mode : spec.mode };
+  const withAuth = withContainer(merged, { pullOptions });
+  // The orchestrator compares encodings, so another order of map keys would restart the tasks.
+  const kept = withContainer(current, { pullOptions }).task;
+  return isSameMessage(TaskSpec, withAuth.task, kept) ? { ...withAuth, task: kept } : withAuth;
+}
+
+/** Keeps the digest and platforms that the Docker CLI resolved, while the file names the same image. */
+export function withResolvedImage(
+  spec: ServiceSpec,
+  current: ServiceSpec | undefined,
+): ServiceSpec {
+  const labelOf = (one: ServiceSpec | undefined) => one?.annotations?.labels[STACK_IMAGE_LABEL];
+  const image = containerOf(current)?.image;
+  if (!spec.task || image === undefined || labelOf(spec) !== labelOf(current)) return spec;
+  const [wanted, stored] = [splitReference(containerOf(spec)?.image ?? ''), splitReference(image)];
+  const isSameTag = (wanted.tag ?? 'latest') === (stored.tag ?? 'latest');
+  if (wanted.name !== stored.name || !isSameTag) return spec;
+  if (wanted.digest && wanted.digest !== stored.digest) return spec;
+  const { placement } = spec.task;
+  const platforms = current?.task?.placement?.platforms ?? [];
+  if (platforms.length === 0 || placement?.platforms.length) return withContainer(spec, { image });
+  const task = {
+    ...spec.task,
+    placement: { ...(placement ?? Placement.fromPartial({})), platforms },
+  };
+  return withContainer({ ...spec, task }, { image });
+}
+
+export function isSameSpec(a: ServiceSpec | undefined, b: ServiceSpec | undefined): boolean {
+  return isSameMessage(ServiceSpec, a, b);
+}
+
+function withReferences(
+  spec: ServiceSpec,
+  fileId: (kind: FileKind, name: string) => string,
+  network: (target: string) => string,
+): ServiceSpec {
+  const map = (configs: ServiceSpec['networks']) =>
+    configs.map((config) => ({ ...config, target: network(config.target) }));
+  const task = spec.task && { ...spec.task, networks: map(spec.task.networks) };
+  const container = containerOf(spec);
+  const files =
+    container && mapFiles(container, (kind, name) => ({ id: fileId(kind, name), name }));
+  return withContainer({ ...spec, task, networks: map(spec.networks) }, files ?? {});
+}

@@ -1,0 +1,121 @@
+import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
+import {
+  StackEntry_Action as Action,
+  type Stack,
+  type StackFailure,
+  Stack_State as State,
+} from '../../proto/gen/swarm/stacks.ts';
+import type { Steps } from '../orchestrator/plan.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { ReadTx } from '../store/types.ts';
+import { healthOf } from './health.ts';
+import { preStartOf } from './pre-start.ts';
+import { assess, type Progress } from './progress.ts';
+import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';
+import { findByName, nameOf } from './specs.ts';
+
+export interface StackStatus {
+  readonly object: StackObject;
+  /** The wall-clock time at which it changes without a commit. */
+  readonly changesAt: number;
+}
+
+interface Row {
+  readonly key: string;
+  readonly progress: Progress;
+}
+
+/** Sorted, with those of unmanaged stacks. */
+export function stackNames(tx: ReadTx): string[] {
+  const names = new Set(Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)));
+  for (const service of tx.all('service')) names.add(stackOf('service', service) ?? '');
+  names.delete('');
+  return [...names].sort();
+}
+
+/** Undefined if there is neither a stack object nor a service with the stack's label. */
+export function* stackStatus(
+  tx: ReadTx,
+  name: string,
+  now: number,
+): Steps<StackStatus | undefined> {
+  const stack = findStack(tx, name);
+  const services = tx.find('service', { stack: name });
+  if (!stack && services.length === 0) return undefined;
+  const rows = stack ? yield* revisionRows(tx, stack, now) : new Map<string, Row>();
+  for (const service of services) {
+    const serviceName = nameOf(service.spec);
+    if (rows.has(serviceName) || preStartOf(service)) continue;
+    const health = healthOf(tx, service, { now, sinceIndex: 0 });
+    const progress: Progress =
+      stack?.state === State.REMOVING ? { ...health, state: 'removing' } : health;
+    rows.set(serviceName, { key: serviceKey(name, serviceName), progress });
+    yield;
+  }
+  for (const failure of stack?.failures ?? []) addFailure(rows, failure);
+  const failures = stack?.failures.map(describeFailure).join('; ');
+  const object: StackObject = {
+    Name: name,
+    State: stack ? stackState(stack) : 'unmanaged',
+    Revision: stack?.revisions.at(-1)?.number ?? 0,
+    ...(stack?.meta?.updatedAt ? { UpdatedAt: stack.meta.updatedAt.toISOString() } : {}),
+    ...(failures ? { Message: failures } : {}),
+    Services: Array.from(rows, ([serviceName, row]) => statusOf(tx, serviceName, row)),
+  };
+  const changesAt = [...rows.values()].reduce(
+    (earliest, { progress }) => Math.min(earliest, progress.changesAt ?? Infinity),
+    Infinity,
+  );
+  return { object, changesAt };
+}
+
+export function describeFailure({ name, message }: StackFailure): string {
+  return name ? `service ${name}: ${message}` : message;
+}
+
+/** By service name. */
+function* revisionRows(tx: ReadTx, stack: Stack, now: number): Steps<Map<string, Row>> {
+  const rows = new Map<string, Row>();
+  if (stack.state === State.REMOVING) return rows;
+  const byKey = new Map<string, Progress>();
+  const context = { tx, stack, now, progressOf: (key: string) => byKey.get(key) };
+  for (const entry of contentOf(tx, stack.revisions.at(-1)).entries) {
+    if (entry.action === Action.KEEP) continue;
+    const name = nameOf(entry.service?.spec);
+    const service = findByName(tx, 'service', name);
+    let progress: Progress;
+    if (isUnderWay(stack)) progress = assess(context, entry);
+    else if (service)
+      progress = healthOf(tx, service, { now, sinceIndex: stack.meta?.specVersion?.index ?? 0 });
+    else progress = { state: 'waiting', message: 'not deployed', upToDate: 0, desired: 0 };
+    byKey.set(keyOf(entry), progress);
+    rows.set(name, { key: keyOf(entry), progress });
+    yield;
+  }
+  return rows;
+}
+
+/** The service that failed a deploy stays marked until the next one, also after a rollback. */
+function addFailure(rows: Map<string, Row>, { key, name, message, taskId }: StackFailure): void {
+  if (!name) return;
+  const { upToDate = 0, desired = 0 } = rows.get(name)?.progress ?? {};
+  rows.set(name, {
+    key,
+    progress: { state: 'failed', message, failedTask: taskId, upToDate, desired },
+  });
+}
+
+function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServiceStatus {
+  const { state, message, upToDate, desired, failedTask } = progress;
+  const id = findByName(tx, 'service', name)?.id;
+  return {
+    Key: key,
+    Name: name,
+    ...(id ? { ID: id } : {}),
+    State: state,
+    ...(message ? { Message: message } : {}),
+    UpToDate: upToDate,
+    Desired: desired,
+    ...(failedTask ? { FailedTask: failedTask } : {}),
+  };
+}
