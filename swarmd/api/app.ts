@@ -31,6 +31,7 @@ import { pluginRoutes } from './routes/plugins.ts';
 import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
 import { serviceRoutes } from './routes/services.ts';
+import { stackRoutes } from './routes/stacks.ts';
 import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
 import { systemRoutes } from './routes/system.ts';
@@ -51,6 +52,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   serviceRoutes,
   serviceLogRoutes,
   jobRoutes,
+  stackRoutes,
   taskRoutes,
   findingRoutes,
   secretRoutes,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Commit, StoreChange } from '../../../manager/index.ts';
+import { type Commit, type StoreChange, stackState } from '../../../manager/index.ts';
 import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
+import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
 import { nodeWords } from '../convert/node.ts';
 import { updateStateOf } from '../convert/service.ts';
 import type { ApiEvent, EventType } from './event-hub.ts';
@@ -8,6 +9,7 @@ import { moveEvents } from './move-events.ts';
 
 const KINDS: Partial<Record<StoreChange['kind'], EventType>> = {
   service: 'service',
+  stack: 'stack',
   node: 'node',
   network: 'network',
   secret: 'secret',
@@ -44,6 +46,7 @@ export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
 /** Undefined when there is nothing to tell. */
 function differences(change: StoreChange & { type: 'update' }): Attributes | undefined {
   if (change.kind === 'service') return serviceDifferences(change.old, change.object);
+  if (change.kind === 'stack') return stackDifferences(change.old, change.object);
   if (change.kind === 'node') return nodeDifferences(change.old, change.object);
   return isDeepStrictEqual(specOf(change.old), specOf(change.object)) ? undefined : {};
 }
@@ -61,6 +64,15 @@ function serviceWords({ spec, ...service }: Service): Attributes {
     ...(task?.runtime?.$case === 'container' ? { image: task.runtime.container.image } : {}),
     updatestate: updateStateOf({ spec, ...service }),
   };
+}
+
+function stackDifferences(old: Stack, stack: Stack): Attributes | undefined {
+  const attributes = pairs(stackWords(old), stackWords(stack));
+  return Object.keys(attributes).length > 0 ? attributes : undefined;
+}
+
+function stackWords(stack: Stack): Attributes {
+  return { state: stackState(stack), revision: `${stack.revisions.at(-1)?.number ?? 0}` };
 }
 
 function nodeDifferences(old: Node, node: Node): Attributes | undefined {

@@ -5,6 +5,7 @@ export type EventType =
   | 'volume'
   | 'daemon'
   | 'service'
+  | 'stack'
   | 'node'
   | 'secret'
   | 'config';

@@ -27,6 +27,7 @@ const OBJECT_TYPES = [
   'plugin',
   'secret',
   'service',
+  'stack',
   'volume',
 ];
 

@@ -1,0 +1,126 @@
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { decodeAuthHeader } from '../../../common/docker/registry-auth.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type {
+  DeployStackRequest,
+  RollbackStackRequest,
+  StackOptions,
+} from '../../../proto/gen/swarm/control.ts';
+import type { NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import {
+  StackDependency_Condition as Condition,
+  type StackService,
+} from '../../../proto/gen/swarm/stacks.ts';
+import { badRequest } from '../http/errors.ts';
+import { checkIpam } from '../networks/check-ipam.ts';
+import { words } from './common.ts';
+import { containerSpecFromApi } from './container-spec-from-api.ts';
+import { familiesFromApi, networkSpecFromApi } from './network.ts';
+import { configSpecFromApi, secretSpecFromApi } from './secret.ts';
+import { checkPortCount, serviceSpecFromApi } from './service-spec.ts';
+
+const conditions = words({
+  started: Condition.STARTED,
+  healthy: Condition.HEALTHY,
+  completed: Condition.COMPLETED,
+});
+
+/** Decodes the whole request, yielding after each object. Nothing else reads its body. */
+export function* deployRequestFromApi(
+  name: string,
+  json: JsonReader,
+): Generator<void, DeployStackRequest, void> {
+  const spec = json.object('Spec');
+  if (!spec) throw badRequest('a deploy requires a Spec');
+  function* each<T>(
+    items: readonly JsonReader[],
+    convert: (item: JsonReader) => T,
+  ): Generator<void, T[], void> {
+    const converted: T[] = [];
+    for (const item of items) {
+      converted.push(convert(item));
+      yield;
+    }
+    return converted;
+  }
+  return {
+    name,
+    options: optionsFromApi(json),
+    model: {
+      services: yield* each(spec.objects('Services'), serviceFromApi),
+      networks: yield* each(spec.objects('Networks'), networkFromApi),
+      secrets: yield* each(spec.objects('Secrets'), secretSpecFromApi),
+      configs: yield* each(spec.objects('Configs'), configSpecFromApi),
+    },
+    only: json.strings('Only'),
+    prune: json.boolean('Prune'),
+    rollbackOnFailure: json.boolean('RollbackOnFailure'),
+    force: json.boolean('Force'),
+  };
+}
+
+export function rollbackRequestFromApi(
+  name: string,
+  json: JsonReader | undefined,
+): RollbackStackRequest {
+  return { name, options: json && optionsFromApi(json), revision: json?.optionalCount('Revision') };
+}
+
+function optionsFromApi(json: JsonReader): StackOptions {
+  const timeoutSeconds = Math.ceil(json.number('Timeout'));
+  if (timeoutSeconds < 0) json.fail('Timeout', 'a positive number of seconds');
+  checkLimit(CLUSTER_LIMITS.stackTimeout, 'Timeout', timeoutSeconds);
+  return {
+    dryRun: json.boolean('DryRun'),
+    baseRevision: json.optionalCount('BaseRevision'),
+    timeoutSeconds,
+  };
+}
+
+function serviceFromApi(json: JsonReader): StackService {
+  const key = json.string('Key');
+  const spec = json.object('Spec');
+  if (!spec) throw badRequest(`service ${key} has no Spec`);
+  checkPortCount(spec);
+  const converted = withCredentials(serviceSpecFromApi(spec), json.string('RegistryAuth'));
+  const hasReplicas =
+    spec.object('Mode')?.object('Replicated')?.optionalCount('Replicas') !== undefined;
+  return {
+    key,
+    spec: converted,
+    keepsReplicas: converted.mode?.$case === 'replicated' && !hasReplicas,
+    dependsOn: json.objects('DependsOn').map((dependency) => ({
+      key: dependency.string('Key'),
+      condition: conditions.fromField(dependency, 'Condition', Condition.STARTED),
+      isOptional: dependency.boolean('Optional'),
+      restarts: dependency.boolean('Restart'),
+    })),
+    preStart: json.objects('PreStart').map((step) => containerSpecFromApi(step, 0)),
+  };
+}
+
+function withCredentials(spec: ServiceSpec, registryAuth: string): ServiceSpec {
+  const { task } = spec;
+  if (registryAuth === '' || task?.runtime?.$case !== 'container') return spec;
+  checkLimit(REQUEST_LIMITS.registryAuth, 'RegistryAuth', registryAuth.length);
+  if (!decodeAuthHeader(registryAuth, 'RegistryAuth')) {
+    throw badRequest('invalid RegistryAuth: expected a base64-encoded JSON object');
+  }
+  const container = { ...task.runtime.container, pullOptions: { registryAuth } };
+  return { ...spec, task: { ...task, runtime: { $case: 'container', container } } };
+}
+
+function networkFromApi(json: JsonReader): NetworkSpec {
+  const spec = networkSpecFromApi(json);
+  const ipamDriver = spec.ipam?.driver?.name || 'default';
+  if (ipamDriver !== 'default') {
+    throw badRequest(
+      `network ${json.string('Name')}: IPAM driver "${ipamDriver}" is not supported`,
+    );
+  }
+  checkIpam(spec.ipam?.configs ?? [], familiesFromApi(json));
+  const { name, options = {} } = spec.driverConfig ?? {};
+  return { ...spec, driverConfig: { name: name || 'overlay', options } };
+}

@@ -1,0 +1,123 @@
+import { TimeSlices } from '../../../common/async/time-slices.ts';
+import type * as Api from '../../../common/docker/api-stack.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { contentOf, findStack, sharedObjectWarnings, stackNames } from '../../../manager/index.ts';
+import type { StackPlanResponse } from '../../../proto/gen/swarm/control.ts';
+import {
+  StackRevision_State as RevisionState,
+  type StackChange,
+} from '../../../proto/gen/swarm/stacks.ts';
+import type { ApiComponents, RouteGroup } from '../components.ts';
+import { stackChangeToApi } from '../convert/stack-changes.ts';
+import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
+import { requireManager } from '../guards.ts';
+import { readJson, readOptionalJson } from '../http/json-body.ts';
+import { Query } from '../http/query.ts';
+import { clientSignal, streamReply } from '../http/stream-reply.ts';
+import { readStack, stackGone, watchStack } from '../stack-watch.ts';
+
+interface ByName {
+  Params: { name: string };
+}
+
+/** Not of Docker's API, where a stack is only a label. */
+export const stackRoutes: RouteGroup = (app, components) => {
+  const { node } = components;
+
+  app.get('/stacks', async (): Promise<Api.StackObject[]> => {
+    const manager = requireManager(node);
+    const slices = new TimeSlices(components, 'api: stacks');
+    const stacks: Api.StackObject[] = [];
+    for (const name of await manager.read(stackNames)) {
+      const status = await readStack({ ...components, manager }, name, slices);
+      if (status) stacks.push(status.object);
+    }
+    return stacks;
+  });
+
+  app.get<ByName>('/stacks/:name', async (request, reply) => {
+    const { name } = request.params;
+    const source = { ...components, manager: requireManager(node) };
+    const watches = new Query(request).flag('watch');
+    await source.manager.read(() => undefined);
+    const status = await readStack(source, name);
+    if (!status) throw stackNotFound(name);
+    if (!watches) return status.object;
+    return streamReply(reply, 'application/json', watchStack(source, name, clientSignal(reply)));
+  });
+
+  app.get<ByName>('/stacks/:name/revisions', async ({ params: { name } }) => {
+    const history = await requireManager(node).read((tx) => {
+      const stack = findStack(tx, name);
+      if (!stack && tx.find('service', { stack: name }).length === 0) throw stackNotFound(name);
+      return (stack?.revisions ?? []).map((revision) => ({
+        ...revision,
+        changes: contentOf(tx, revision).changes,
+      }));
+    });
+    const revisions: Api.StackRevision[] = [];
+    for (const { number, createdAt, state, message, rollbackOf, changes } of history) {
+      revisions.push({
+        Revision: number,
+        CreatedAt: createdAt?.toISOString() ?? '',
+        State: RevisionState[state].toLowerCase() as Api.StackRevision['State'],
+        ...(message ? { Message: message } : {}),
+        ...(rollbackOf ? { RollbackOf: rollbackOf } : {}),
+        Changes: await changesToApi(components, changes),
+      });
+    }
+    return revisions;
+  });
+
+  app.post<ByName>('/stacks/:name/deploy', async (request) => {
+    const { control } = requireManager(node);
+    const steps = deployRequestFromApi(request.params.name, await readJson(request));
+    const decoded = await new TimeSlices(components, 'api: stacks').run(steps);
+    return planToApi(components, await control.deployStack(decoded));
+  });
+
+  app.post<ByName>('/stacks/:name/rollback', async (request) => {
+    const { control } = requireManager(node);
+    const decoded = rollbackRequestFromApi(request.params.name, await readOptionalJson(request));
+    return planToApi(components, await control.rollbackStack(decoded));
+  });
+
+  app.delete<ByName>('/stacks/:name', async (request, reply): Promise<Api.StackRemoval> => {
+    const { name } = request.params;
+    const manager = requireManager(node);
+    const detaches = new Query(request).flag('detach');
+    const warnings = await manager.read((tx) => sharedObjectWarnings(tx, name));
+    await manager.control.removeStack({ name });
+    if (!detaches) await stackGone({ ...components, manager }, name, clientSignal(reply));
+    return { Warnings: warnings };
+  });
+};
+
+async function planToApi(
+  components: ApiComponents,
+  plan: StackPlanResponse,
+): Promise<Api.StackPlan> {
+  return {
+    BaseRevision: plan.baseRevision,
+    Revision: plan.revision,
+    Changes: await changesToApi(components, plan.changes),
+    Warnings: plan.warnings,
+  };
+}
+
+async function changesToApi(
+  components: ApiComponents,
+  changes: readonly StackChange[],
+): Promise<Api.StackChange[]> {
+  const slices = new TimeSlices(components, 'api: stacks');
+  const converted: Api.StackChange[] = [];
+  for (const change of changes) {
+    converted.push(stackChangeToApi(change));
+    if (slices.isUsedUp) await slices.next();
+  }
+  return converted;
+}
+
+function stackNotFound(name: string): SwarmError {
+  return new SwarmError('SWM_NOT_FOUND', `stack ${name} not found`);
+}
