@@ -1,0 +1,81 @@
+/** The command line's side of the loader: its options, and the real file system. */
+import { statSync } from 'node:fs';
+import type { Command } from 'commander';
+import { COMPOSE_LIMITS } from '../../common/limits/compose.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { decodeText, readTextFile } from '../../common/text-file.ts';
+import type { Context } from '../context.ts';
+import { collect } from '../options/parse.ts';
+import type { LoadOptions } from './load/load-project.ts';
+import type { Host } from './load/session.ts';
+import type { LoadedProject } from './project.ts';
+
+export interface ComposeOptions {
+  readonly file?: string[];
+  readonly envFile?: string[];
+  readonly profile?: string[];
+  readonly projectDirectory?: string;
+  readonly projectName?: string;
+}
+
+export function addComposeOptions(command: Command): Command {
+  return command
+    .option('-f, --file <path>', 'Compose file, or "-" for standard input', collect, [])
+    .option('-c, --compose-file <paths>', 'the same as --file, separated by commas')
+    .option('--env-file <path>', 'file of variables to use instead of .env', collect, [])
+    .option('--profile <name>', 'profile to enable, or "*" for all', collect, [])
+    .option('--project-directory <path>', "base of relative paths (default: the first file's)")
+    .option('-p, --project-name <name>', "project name (default: the file's, or its directory's)")
+    .on('option:compose-file', (paths: string) => {
+      // One list keeps the order in which -f and -c were given.
+      command.setOptionValue('file', [...command.getOptionValue('file'), ...paths.split(',')]);
+    });
+}
+
+/** Loads the project that the options name. The caller prints its warnings. */
+export async function loadComposeProject(
+  context: Pick<Context, 'env' | 'input'>,
+  flags: ComposeOptions,
+  overrides: LoadOptions = {},
+): Promise<LoadedProject> {
+  // Imported here, so that help and the commands without a file do not load the YAML parser.
+  const { loadProject } = await import('./load/load-project.ts');
+  const options = {
+    files: flags.file,
+    envFiles: flags.envFile,
+    profiles: flags.profile,
+    directory: flags.projectDirectory,
+    ...overrides,
+    name: overrides.name ?? flags.projectName,
+  };
+  const usesStdin = options.files?.includes('-') || context.env.COMPOSE_FILE === '-';
+  const stdin = usesStdin ? await readInput(context.input) : undefined;
+  return loadProject(options, systemHost(process.cwd(), context.env, stdin));
+}
+
+export function systemHost(cwd: string, env: Host['env'], stdin: Buffer = Buffer.alloc(0)): Host {
+  return {
+    cwd,
+    env,
+    isFile: (path) => {
+      try {
+        return !statSync(path).isDirectory();
+      } catch {
+        return false;
+      }
+    },
+    readText: (path, format) =>
+      path === '-' ? decodeText(stdin, format) : readTextFile(path, COMPOSE_LIMITS.file, format),
+  };
+}
+
+async function readInput(input: Context['input']): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of input) {
+    size += chunk.length;
+    checkLimit(COMPOSE_LIMITS.file, 'standard input', size);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}

@@ -1,0 +1,3 @@
+export { addComposeOptions, type ComposeOptions, loadComposeProject } from './cli.ts';
+export { ComposeError } from './compose-error.ts';
+export type * from './project.ts';
