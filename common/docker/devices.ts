@@ -13,6 +13,15 @@ export interface DeviceMapping {
   CgroupPermissions: string;
 }
 
+/** A rule of the device cgroup. An absent number matches any. */
+interface DeviceRule {
+  allow: true;
+  type: string;
+  major?: number;
+  minor?: number;
+  access: string;
+}
+
 /** Devices by name or by count, as `--device CDI-NAME` and `--gpus` send them. */
 export interface DeviceRequest {
   Driver?: string;
@@ -60,6 +69,32 @@ export function deviceConfig(texts: readonly string[]): {
     ...(Devices.length > 0 ? { Devices } : {}),
     ...(DeviceIDs.length > 0 ? { DeviceRequests: [{ Driver: 'cdi', DeviceIDs }] } : {}),
   };
+}
+
+/** Throws SWM_INVALID_ARGUMENT unless `text` has the form `c 1:3 rwm`. */
+export function parseDeviceRule(text: string): DeviceRule {
+  const [, type, major, minor, access] =
+    /^([abc]) (\d+|\*):(\d+|\*) ([rwm]{1,3})$/.exec(text) ?? [];
+  if (!type || !access) {
+    const message = `invalid device cgroup rule format: '${text}'`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint: "Use the format 'c 1:3 rwm'." });
+  }
+  return {
+    allow: true,
+    type,
+    ...(major === '*' ? {} : { major: Number(major) }),
+    ...(minor === '*' ? {} : { minor: Number(minor) }),
+    access,
+  };
+}
+
+/** Parses `--gpus`: all, a count, or device=ID[,ID…], which Docker wants in double quotes. */
+export function gpuRequest(text: string): DeviceRequest | undefined {
+  const [, count, ids] =
+    /^"?(?:(?:count=)?(all|\d+)|device=([^=",]+(?:,[^=",]+)*))"?$/.exec(text) ?? [];
+  const Capabilities = [['gpu']];
+  if (ids) return { DeviceIDs: ids.split(','), Capabilities };
+  return count ? { Count: count === 'all' ? -1 : Number(count), Capabilities } : undefined;
 }
 
 /** The `--device` values in a service's container labels. */

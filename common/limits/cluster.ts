@@ -78,6 +78,11 @@ export const CLUSTER_LIMITS = {
   constraints: { subject: 'placement constraints, or platforms, of a service', max: 256 },
   preferences: { subject: 'placement preferences of a service', max: 16 },
   genericResources: { subject: 'generic resources that a service reserves', max: 64 },
+  optionValue: {
+    subject: 'value of a container option of a service, or one entry of it',
+    max: 4_096,
+    unit: 'characters',
+  },
   expression: {
     subject: 'length of a constraint, a placement preference or a hostname template',
     max: 1_024,

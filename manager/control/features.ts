@@ -1,7 +1,10 @@
 import { hasSchedule } from '../../common/cron/labels.ts';
-import { devicesIn } from '../../common/docker/devices.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
+import {
+  SERVICE_OPTION_NAMES,
+  type ServiceOptionName,
+} from '../../common/docker/service-options.ts';
 import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
@@ -39,7 +42,9 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'managers', 'service', 'a cron job', ({ spec }) =>
     hasSchedule(spec?.annotations?.labels),
   ),
-  feature(2, 'nodes', 'service', 'a service with devices', hasDevices),
+  ...SERVICE_OPTION_NAMES.map((name) =>
+    feature(2, 'nodes', 'service', `the container option ${name}`, hasOption(name)),
+  ),
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
   feature(2, 'managers', 'stack', 'a stack', () => true),
   feature(2, 'managers', 'move', 'a volume move', () => true),
@@ -111,7 +116,9 @@ function hasFixedVip({ spec }: Service): boolean {
   return networks.some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
 }
 
-function hasDevices({ spec }: Service): boolean {
-  const runtime = spec?.task?.runtime;
-  return runtime?.$case === 'container' && devicesIn(runtime.container.labels).length > 0;
+function hasOption(name: ServiceOptionName): (service: Service) => boolean {
+  return ({ spec }) => {
+    const runtime = spec?.task?.runtime;
+    return runtime?.$case === 'container' && runtime.container.enabledOptions.includes(name);
+  };
 }

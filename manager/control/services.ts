@@ -22,6 +22,7 @@ import {
 } from './control-context.ts';
 import { nextIteration, withCronStatus } from './jobs.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './service-limits.ts';
+import { withoutInheritedOptions } from './service-options.ts';
 import { withSettledPorts } from './settled-ports.ts';
 import { attachmentsOf, attachmentViolations } from './validate-attachments.ts';
 import { invalid } from './validate-names.ts';
@@ -72,7 +73,8 @@ export async function updateService(
 ): Promise<Service> {
   return updateObject(context, 'service', { id, version }, (service, tx) => {
     if (rollback) return completed(context, tx, service, rolledBack(context, tx, service));
-    return withSpec(context, tx, service, withSettledPorts(spec, service.spec));
+    const wanted = withoutInheritedOptions(spec, service.spec);
+    return withSpec(context, tx, service, withSettledPorts(wanted, service.spec));
   });
 }
 

@@ -1,5 +1,4 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { DEVICES_LABEL } from '../../common/docker/devices.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { constraintWarnings } from '../scheduler/unknown-attributes.ts';
@@ -7,6 +6,7 @@ import { isFrozen } from '../store/footprint.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
 import { fileOverLimits, networkOverLimits, nodeOverLimits } from './object-limits.ts';
 import { footprintOverLimits, specOverLimits } from './service-limits.ts';
+import { optionWarnings } from './service-options.ts';
 import { attachmentsOf, attachmentViolations, attachmentWarnings } from './validate-attachments.ts';
 import { clusterViolations } from './validate-cluster.ts';
 import { containerWarnings } from './validate-container.ts';
@@ -89,10 +89,10 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   }
   const runtime = spec.task?.runtime;
   if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);
-  for (const label of [DEVICES_LABEL, INCLUDE_UNREADY_LABEL]) {
-    if (!spec.annotations?.labels[label]) continue;
-    yield `The service label ${label} is ignored: set it as a container label`;
+  if (spec.annotations?.labels[INCLUDE_UNREADY_LABEL]) {
+    yield `The service label ${INCLUDE_UNREADY_LABEL} is ignored: set it as a container label`;
   }
+  yield* optionWarnings(spec);
   yield* volumePolicyWarnings(tx, spec);
   yield* constraintWarnings(spec.task?.placement?.constraints ?? []);
   yield* attachmentWarnings(attachments);

@@ -4,13 +4,11 @@ import {
   checkHostname,
   checkSysctls,
 } from '../../common/docker/container-names.ts';
-import { DEVICES_LABEL, deviceSource, devicesIn } from '../../common/docker/devices.ts';
 import { durationMs } from '../../common/docker/duration.ts';
 import { parseSeccompProfile } from '../../common/docker/seccomp-parser.ts';
 import { isTmpfsOption } from '../../common/docker/tmpfs-options.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
 import {
   type ConfigReference,
@@ -23,10 +21,11 @@ import {
   type SecretReference,
   type Ulimit,
 } from '../../proto/gen/swarm/specs.ts';
+import { optionViolations } from './service-options.ts';
 import { negative } from './validate-duration.ts';
 import { validateImage } from './validate-image.ts';
 import { invalid } from './validate-names.ts';
-import { amountOver, attempt, type Violations, violation } from './violations.ts';
+import { attempt, type Violations, violation } from './violations.ts';
 
 const MIN_HEALTH_MS = 1;
 const OOM_SCORE_MAX = 1000;
@@ -36,7 +35,7 @@ export function* containerViolations(spec: ContainerSpec): Violations {
   yield* attempt(validateImage, spec.image);
   yield* nameViolations(spec);
   yield* mountViolations(spec.mounts);
-  yield* deviceViolations(devicesIn(spec.labels));
+  yield* optionViolations(spec);
   yield* attempt(validateIncludeUnready, spec.labels[INCLUDE_UNREADY_LABEL]);
   yield* attempt(validateHealth, spec.healthcheck);
   const seccomp = spec.privileges?.seccomp;
@@ -96,12 +95,6 @@ function* nameViolations({ dnsConfig, hostname, hosts, sysctls }: ContainerSpec)
   for (const [address = '', name] of hosts.map(hostFields)) {
     if (name !== undefined) yield* attempt(checkExtraHost, name, address);
   }
-}
-
-function* deviceViolations(devices: readonly string[]): Violations {
-  const limit = ENGINE_LIMITS.devices;
-  yield* amountOver(limit, DEVICES_LABEL, devices.length);
-  for (const device of devices.slice(0, limit.max)) yield* attempt(deviceSource, device);
 }
 
 function hostFields(line: string): string[] {

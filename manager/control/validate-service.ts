@@ -12,6 +12,7 @@ import {
   type UpdateConfig,
 } from '../../proto/gen/swarm/types.ts';
 import { specOverLimits } from './service-limits.ts';
+import { networkModeViolations } from './service-options.ts';
 import { validateCron } from './validate-cron.ts';
 import { negative } from './validate-duration.ts';
 import { invalid, validateDnsName } from './validate-names.ts';
@@ -50,6 +51,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   yield* attempt(checkRebalanceLabel, rebalance, spec.mode?.$case === 'replicated');
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
+  yield* networkModeViolations(spec);
 }
 
 export function isJob(spec: ServiceSpec): boolean {

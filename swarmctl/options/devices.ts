@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { type DeviceRequest, deviceSource } from '../../common/docker/devices.ts';
+import { type DeviceRequest, deviceSource, gpuRequest } from '../../common/docker/devices.ts';
 import { errorMessage } from '../../common/errors.ts';
 
 export const DEVICE_SYNTAX = 'HOST[:CONTAINER][:rwm], or a CDI name such as vendor.com/gpu=0';
@@ -14,12 +14,8 @@ export function parseDevice(text: string): string {
   }
 }
 
-/** `--gpus`: all, a count, or device=ID[,ID…], which Docker wants in double quotes. */
 export function parseGpus(text: string): DeviceRequest {
-  const [, count, ids] =
-    /^"?(?:(?:count=)?(all|\d+)|device=([^=",]+(?:,[^=",]+)*))"?$/.exec(text) ?? [];
-  const Capabilities = [['gpu']];
-  if (ids) return { DeviceIDs: ids.split(','), Capabilities };
-  if (count) return { Count: count === 'all' ? -1 : Number(count), Capabilities };
+  const request = gpuRequest(text);
+  if (request) return request;
   throw new InvalidArgumentError(`"${text}": use all, a count, or device=ID[,ID…].`);
 }

@@ -1,7 +1,5 @@
 import { InvalidArgumentError } from 'commander';
 import type { TaskTemplate } from '../../common/docker/api-types.ts';
-import { DEVICES_LABEL, deviceSource, devicesIn } from '../../common/docker/devices.ts';
-import { CliError } from '../cli-error.ts';
 import { parseDevice } from '../options/devices.ts';
 import { changeKeyed } from './list-changes.ts';
 
@@ -19,22 +17,6 @@ export function parseGenericResource(text: string): GenericResource {
 export function parseServiceDevice(text: string): string {
   if (!text.includes(',')) return parseDevice(text);
   throw new InvalidArgumentError(`"${text}": a service's device cannot contain a comma.`);
-}
-
-/** Container labels with devices added and removed. A device replaces one of the same source. */
-export function changeDevices(
-  labels: Record<string, string>,
-  added: readonly string[],
-  removed: readonly string[] = [],
-): Record<string, string> {
-  if (added.length + removed.length === 0) return labels;
-  const before = devicesIn(labels);
-  const absent = removed.find((text) => !before.map(deviceSource).includes(deviceSource(text)));
-  if (absent) throw new CliError(`the service has no device ${absent}`);
-  const replaced = [...added, ...removed].map(deviceSource);
-  const devices = [...before.filter((text) => !replaced.includes(deviceSource(text))), ...added];
-  const { [DEVICES_LABEL]: _, ...others } = labels;
-  return devices.length > 0 ? { ...others, [DEVICES_LABEL]: devices.join(',') } : others;
 }
 
 /** A task's resources with generic reservations added, and removed by kind. */

@@ -40,6 +40,7 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
     ...task,
     ContainerSpec: containerSpec(task.ContainerSpec as ContainerSpec, flags),
     Resources: {
+      ...task.Resources,
       Limits: {
         ...task.Resources?.Limits,
         ...definedOnly({

@@ -49,11 +49,10 @@ export const NOT_IN_CLI: Exemptions = {
   'task.placement.platforms': "taken from the image's manifest",
   'task.resources.limits.generic': 'generic resources can only be reserved',
   'task.resources.reservations.generic.named': 'a service reserves a count, never a name',
-  'task.resources.swapBytes': API_ONLY,
-  'task.resources.memorySwappiness': API_ONLY,
   [`${CONTAINER}.isolation`]: 'Windows only',
   [`${CONTAINER}.configs.runtime`]: 'Windows only',
-  [`${CONTAINER}.privileges`]: API_ONLY,
+  [`${CONTAINER}.privileges.credentialSpec`]: 'Windows only',
+  [`${CONTAINER}.privileges.seccomp.profile`]: 'read from the file of --security-opt seccomp=FILE',
   [`${CONTAINER}.openStdin`]: API_ONLY,
 };
 

@@ -1,6 +1,7 @@
 /** The flags of both `service create` and `service update`. */
 const COMMON = `
   --endpoint-mode dnsrr --entrypoint sh --hostname h --init --limit-cpu 1 --limit-memory 1g
+  --memory-swap 1g --memory-swappiness 10
   --limit-pids 9 --log-driver json-file --log-opt tag=v --oom-score-adj 1 --read-only --replicas 2
   --replicas-max-per-node 1 --reserve-cpu 1 --reserve-memory 1g --restart-condition any
   --restart-delay 1s --restart-max-attempts 2 --restart-window 3s --stop-grace-period 1s
@@ -17,6 +18,9 @@ const LISTS = `
   --config source=c,uid=1,gid=2 --secret source=s,uid=1,gid=2 --constraint node.role==worker
   --container-label k=v --dns 10.0.0.2 --dns-option ndots:2 --dns-search example --env A=1
   --device /dev/zero --generic-resource gpu=1
+  --security-opt no-new-privileges --security-opt seccomp=unconfined --security-opt apparmor=unconfined
+  --security-opt label=disable --security-opt label=user:u --security-opt label=role:r
+  --security-opt label=type:t --security-opt label=level:s0
   --group g --host db:10.0.0.1 --label k=v --sysctl k=v --ulimit nofile=1:2
   --network name=net,alias=a,driver-opt=k=v --placement-pref spread=node.labels.a
   --mount type=bind,source=/a,target=/a,readonly,consistency=cached,bind-propagation=shared,bind-create-src

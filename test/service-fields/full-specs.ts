@@ -40,7 +40,7 @@ const MOUNTS: Api.Mount[] = [
 
 const CONTAINER: Required<Api.ContainerSpec> = {
   Image: 'nginx',
-  Labels: labels,
+  Labels: { ...labels, 'swarm.container.shm-size': '1g' },
   Command: ['sh'],
   Args: ['-c'],
   Hostname: 'h',

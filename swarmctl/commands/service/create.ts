@@ -3,7 +3,6 @@ import { hasSchedule } from '../../../common/cron/labels.ts';
 import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
@@ -17,11 +16,9 @@ import {
   resolveNetworks,
 } from '../../service/attachments.ts';
 import {
-  changeDevices,
   changeGenericResources,
   type GenericResource,
   parseGenericResource,
-  parseServiceDevice,
 } from '../../service/devices.ts';
 import {
   addCommonFlags,
@@ -29,6 +26,7 @@ import {
   type CommonFlags,
   collectPublish,
 } from '../../service/flags.ts';
+import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
@@ -41,7 +39,6 @@ interface CreateFlags extends CommonFlags {
   config: FileFlag[];
   constraint: string[];
   containerLabel: string[];
-  device: string[];
   dns: string[];
   dnsOption: string[];
   dnsSearch: string[];
@@ -86,12 +83,6 @@ export function register(service: Command, context: Context): void {
       [],
     )
     .option('--container-label <key=value>', 'set a label on the containers', collect, [])
-    .option(
-      '--device <device>',
-      `add a device: ${DEVICE_SYNTAX}`,
-      collectParsed(parseServiceDevice),
-      [],
-    )
     .option('--dns <ip>', 'add a DNS server', collect, [])
     .option('--dns-option <option>', 'add a resolv.conf option', collect, [])
     .option('--dns-search <domain>', 'add a DNS search domain', collect, [])
@@ -150,7 +141,7 @@ export function register(service: Command, context: Context): void {
       collectParsed(parseUlimit),
       [],
     );
-  addUpdateFlags(addCommonFlags(command)).action(
+  addUpdateFlags(addOptionFlags(addCommonFlags(command), 'create')).action(
     async (image: string, args: string[], flags: CreateFlags) =>
       create(context, image, args, flags),
   );
@@ -166,7 +157,8 @@ async function create(
     throw new CliError('--mode cron requires --schedule, e.g. --schedule "30 2 * * *"');
   }
   const bare = await bareSpec(context, image, args, flags);
-  const spec = await pinImage(context, applyCommonFlags(bare, flags), flags.resolveImage !== false);
+  const wanted = applyOptionFlags(applyCommonFlags(bare, flags), flags);
+  const spec = await pinImage(context, wanted, flags.resolveImage !== false);
   const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>('/services/create', {
     body: spec,
     headers: await authHeaders(context, spec, flags),
@@ -193,7 +185,7 @@ async function bareSpec(
     TaskTemplate: {
       ContainerSpec: {
         Image: image,
-        Labels: changeDevices(toMap(flags.containerLabel), flags.device),
+        Labels: toMap(flags.containerLabel),
         ...(args.length > 0 ? { Args: [...args] } : {}),
         Env: environment(flags.envFile, flags.env, context),
         Groups: flags.group,

@@ -7,7 +7,6 @@ import type {
 } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { DEVICE_SYNTAX } from '../../options/devices.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
@@ -21,11 +20,9 @@ import {
   resolveNetworks,
 } from '../../service/attachments.ts';
 import {
-  changeDevices,
   changeGenericResources,
   type GenericResource,
   parseGenericResource,
-  parseServiceDevice,
 } from '../../service/devices.ts';
 import {
   addCommonFlags,
@@ -43,6 +40,7 @@ import {
   removePorts,
 } from '../../service/list-changes.ts';
 import { missingRemovals } from '../../service/missing-removals.ts';
+import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
@@ -58,8 +56,6 @@ interface UpdateFlags extends CommonFlags {
   image?: string;
   rollback?: boolean;
   configAdd: FileFlag[];
-  deviceAdd: string[];
-  deviceRm: string[];
   genericResourceAdd: GenericResource[];
   mountAdd: Record<string, unknown>[];
   networkAdd: NetworkFlag[];
@@ -100,18 +96,6 @@ export function register(service: Command, context: Context): void {
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
     .option('--config-add <config>', 'add a config', collectParsed(parseFile), [])
     .option('--config-rm <name>', 'remove a config', collect, [])
-    .option(
-      '--device-add <device>',
-      `add or update a device: ${DEVICE_SYNTAX}`,
-      collectParsed(parseServiceDevice),
-      [],
-    )
-    .option(
-      '--device-rm <device>',
-      'remove a device, by host path or CDI name',
-      collectParsed(parseServiceDevice),
-      [],
-    )
     .option(
       '--generic-resource-add <kind=count>',
       'add or update a generic resource reservation',
@@ -155,8 +139,8 @@ export function register(service: Command, context: Context): void {
     command.option(`--${name}-add ${value}`, `add or update ${noun}`, collect, []);
     command.option(`--${name}-rm <key>`, `remove ${noun}`, collect, []);
   }
-  addUpdateFlags(addCommonFlags(command)).action((name: string, flags: UpdateFlags) =>
-    update(context, name, flags),
+  addUpdateFlags(addOptionFlags(addCommonFlags(command), 'update')).action(
+    (name: string, flags: UpdateFlags) => update(context, name, flags),
   );
   service
     .command('rollback')
@@ -171,7 +155,8 @@ async function update(context: Context, name: string, flags: UpdateFlags): Promi
   if (flags.rollback) return rollback(context, name, flags);
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
   printWarnings(context, { Warnings: missingRemovals(service.Spec, flags) });
-  const changed = applyCommonFlags(await applyLists(context, service.Spec, flags), flags);
+  const listed = await applyLists(context, service.Spec, flags);
+  const changed = applyOptionFlags(applyCommonFlags(listed, flags), flags);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
     query: { version: service.Version.Index, registryAuthFrom: 'spec' },
@@ -295,7 +280,7 @@ async function changeContainer(
     ...(flags.image === undefined ? {} : { Image: flags.image }),
     ...(flags.args === undefined ? {} : { Args: splitCommand(flags.args) }),
     Env: changeKeyed(container.Env, variables, strings(flags, 'envRm'), (e) => splitPair(e)[0]),
-    Labels: changeDevices(map(container.Labels, 'containerLabel'), flags.deviceAdd, flags.deviceRm),
+    Labels: map(container.Labels, 'containerLabel'),
     Sysctls: map(container.Sysctls, 'sysctl'),
     Groups: list(container.Groups, 'group'),
     Hosts: changeList(

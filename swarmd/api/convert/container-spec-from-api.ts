@@ -1,4 +1,5 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { optionsIn } from '../../../common/docker/service-option-labels.ts';
 import {
   AppArmorOpts_AppArmorMode as AppArmor,
   type ConfigReference,
@@ -19,9 +20,11 @@ import { mountFromApi } from './mount.ts';
 export function containerSpecFromApi(json: JsonReader, pidsLimit: number): Complete<ContainerSpec> {
   const privileges = json.object('Privileges');
   const health = json.object('Healthcheck');
+  const labels = json.stringMap('Labels');
   return {
     image: json.string('Image'),
-    labels: json.stringMap('Labels'),
+    labels,
+    enabledOptions: optionsIn(labels),
     ...processFromApi(json),
     privileges: privileges && privilegesFromApi(privileges),
     stopSignal: json.string('StopSignal'),

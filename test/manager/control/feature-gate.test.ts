@@ -63,12 +63,16 @@ test('a service with devices is checked, and waits for workers that would ignore
   const old = nodeOfRelease('worker-1', '333c462d');
   const { control } = await benchWith(old);
   const create = (devices: string) => {
-    const container = { image: 'busybox', labels: { 'swarm.devices': devices } };
+    const container = {
+      image: 'busybox',
+      labels: { 'swarm.devices': devices },
+      enabledOptions: ['device'],
+    };
     return control.createService(
       serviceSpec('gpu', { task: { runtime: { $case: 'container', container } } }),
     );
   };
-  await assert.rejects(create('/dev/zero'), /with devices requires feature level 2 on all nodes/);
+  await assert.rejects(create('/dev/zero'), /option device requires feature level 2 on all nodes/);
   await control.removeNode(old.id, true);
   await assert.rejects(create('/dev/zero,gpu'), /invalid device "gpu"/);
   await create('/dev/zero,vendor.com/gpu=0');

@@ -6,7 +6,12 @@ import { AgentWorld } from './harness.ts';
 
 function reserving(id: string, names: readonly string[], labels = {}) {
   return task(id, 'n1', {
-    spec: { runtime: { $case: 'container', container: { image: 'busybox', labels } } },
+    spec: {
+      runtime: {
+        $case: 'container',
+        container: { image: 'busybox', labels, enabledOptions: ['device'] },
+      },
+    },
     assignedGenericResources: names.map((value) => ({
       resource: { $case: 'named', named: { kind: 'gpu', value } },
     })),
@@ -23,7 +28,8 @@ test('a task gets the devices of its spec and of its generic resources', async (
     { PathOnHost: '/dev/zero', PathInContainer: '/dev/a', CgroupPermissions: 'r' },
   ]);
   assert.deepEqual(DeviceRequests, [
-    { Driver: 'cdi', DeviceIDs: ['vendor.com/nic=x', 'vendor.com/gpu=1'] },
+    { Driver: 'cdi', DeviceIDs: ['vendor.com/nic=x'] },
+    { Driver: 'cdi', DeviceIDs: ['vendor.com/gpu=1'] },
   ]);
   await world.agent.stop({ leave: false });
 });

@@ -1,4 +1,5 @@
 import { durationMs, durationNs } from '../../../common/docker/duration.ts';
+import { mergeSettings, optionSettings } from '../../../common/docker/service-option-labels.ts';
 import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
@@ -16,7 +17,7 @@ import {
   PortConfig_Protocol as Protocol,
 } from '../../../proto/gen/swarm/types.ts';
 import type { ContainerCreateBody, HealthcheckConfig, HostConfig } from '../../engine/types.ts';
-import { taskDevices } from './devices.ts';
+import { reservedDeviceSettings } from './devices.ts';
 import { isPredefined } from './endpoints.ts';
 import { mountConfig } from './mounts.ts';
 import { systemLabels } from './task-context.ts';
@@ -35,9 +36,15 @@ export function createBody(
   spec: ContainerSpec,
   scope: TemplateScope,
 ): ContainerCreateBody {
+  const { Domainname, ...settings } = mergeSettings([
+    { SecurityOpt: securityOptions(spec.privileges) },
+    optionSettings(spec),
+    reservedDeviceSettings(task),
+  ]);
   return {
     Image: spec.image,
     Hostname: expandTemplate(spec.hostname, scope),
+    ...(Domainname ? { Domainname } : {}),
     Env: environment(task, spec, scope),
     Labels: { ...spec.labels, ...systemLabels(task) },
     ...(spec.command.length > 0 ? { Entrypoint: [...spec.command] } : {}),
@@ -51,7 +58,7 @@ export function createBody(
     Tty: spec.tty,
     OpenStdin: spec.openStdin,
     ExposedPorts: exposedPorts(task),
-    HostConfig: hostConfig(task, spec, scope),
+    HostConfig: { ...hostConfig(task, spec, scope), ...settings },
   };
 }
 
@@ -104,12 +111,10 @@ function hostConfig(task: Task, spec: ContainerSpec, scope: TemplateScope): Host
     ExtraHosts: spec.hosts.flatMap(extraHost),
     Sysctls: { ...spec.sysctls },
     Ulimits: spec.ulimits.map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard })),
-    SecurityOpt: securityOptions(spec.privileges),
     ...(spec.init === undefined ? {} : { Init: spec.init }),
     ...(spec.pidsLimit ? { PidsLimit: spec.pidsLimit } : {}),
     ...(spec.oomScoreAdj ? { OomScoreAdj: spec.oomScoreAdj } : {}),
     ...resources(task),
-    ...taskDevices(task, spec),
     ...(task.logDriver
       ? { LogConfig: { Type: task.logDriver.name, Config: { ...task.logDriver.options } } }
       : {}),

@@ -1,25 +1,20 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
-import {
-  deviceConfig,
-  deviceSource,
-  devicesIn,
-  namesDevice,
-} from '../../../common/docker/devices.ts';
+import { deviceConfig, deviceSource, namesDevice } from '../../../common/docker/devices.ts';
+import type { ContainerSettings } from '../../../common/docker/service-options.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
-import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { Container, EngineApi, HostConfig } from '../../engine/types.ts';
+import type { Container, EngineApi } from '../../engine/types.ts';
 
 /** Lists the devices that a container has exclusively. Unlike a label, no image or spec can set it. */
 const RESERVED_ANNOTATION = 'swarm.reserved-devices';
 
-/** The devices of a task: those that its spec names, and its generic resources that are devices. */
-export function taskDevices(task: Task, spec: ContainerSpec): HostConfig {
+/** The generic resources of a task that are devices. */
+export function reservedDeviceSettings(task: Task): ContainerSettings {
   const reserved = task.assignedGenericResources
     .map(({ resource }) => (resource?.$case === 'named' ? resource.named.value : ''))
     .filter(namesDevice);
   const Annotations = { [RESERVED_ANNOTATION]: reserved.map(deviceSource).join(' ') };
   return {
-    ...deviceConfig([...devicesIn(spec.labels), ...reserved]),
+    ...deviceConfig(reserved),
     ...(reserved.length > 0 ? { Annotations } : {}),
   };
 }

@@ -1,17 +1,16 @@
+import { BLKIO_WEIGHT } from '../../../common/docker/cgroup-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { OciBlockIo, OciBlockRate } from '../../runtime/oci/types.ts';
 import type { DeviceRate, HostConfig } from '../types.ts';
 import { deviceAt } from './devices.ts';
 
-const WEIGHT_MIN = 10;
-const WEIGHT_MAX = 1000;
-
 /** Throws SWM_INVALID_ARGUMENT. */
 export function checkBlockLimits(host: HostConfig): void {
   const { BlkioWeight: weight = 0, BlkioWeightDevice: weights } = host;
+  const { min, max } = BLKIO_WEIGHT;
   for (const { Weight } of [{ Weight: weight }, ...(weights ?? [])]) {
-    if (Weight === 0 || (Weight >= WEIGHT_MIN && Weight <= WEIGHT_MAX)) continue;
-    throw invalid(`blkio weight must be between ${WEIGHT_MIN} and ${WEIGHT_MAX}, found ${Weight}`);
+    if (Weight === 0 || (Weight >= min && Weight <= max)) continue;
+    throw invalid(`blkio weight must be between ${min} and ${max}, found ${Weight}`);
   }
   const limits = [
     host.BlkioDeviceReadBps,

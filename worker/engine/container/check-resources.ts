@@ -1,13 +1,10 @@
+import { CPU_PERIOD_US, CPU_QUOTA_MIN_US, CPUSET } from '../../../common/docker/cgroup-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { HostConfig } from '../types.ts';
 
 const MEMORY_MIN_BYTES = 6 * 1024 * 1024;
 const CPU_MIN = 0.01;
-const QUOTA_MIN_US = 1_000;
-const PERIOD_US = { min: 1_000, max: 1_000_000 } as const;
 const OOM_SCORE_MAX = 1_000;
-/** A cpuset list, such as `0-2,7`. */
-const SET = /^\d{1,5}(-\d{1,5})?(,\d{1,5}(-\d{1,5})?)*$/;
 
 /** The host's resources. */
 export interface Machine {
@@ -63,19 +60,19 @@ function checkCpus({ CpuPeriod = 0, CpuQuota = 0, NanoCpus = 0 }: HostConfig, cp
       `Range of CPUs is from ${CPU_MIN.toFixed(2)} to ${cpus.toFixed(2)}, as there are only ${cpus} CPUs available`,
     );
   }
-  if (CpuPeriod !== 0 && (CpuPeriod < PERIOD_US.min || CpuPeriod > PERIOD_US.max)) {
+  if (CpuPeriod !== 0 && (CpuPeriod < CPU_PERIOD_US.min || CpuPeriod > CPU_PERIOD_US.max)) {
     throw invalid(
       'CPU cfs period can not be less than 1ms (i.e. 1000) or larger than 1s (i.e. 1000000)',
     );
   }
-  if (CpuQuota > 0 && CpuQuota < QUOTA_MIN_US) {
+  if (CpuQuota > 0 && CpuQuota < CPU_QUOTA_MIN_US) {
     throw invalid('CPU cfs quota can not be less than 1ms (i.e. 1000)');
   }
 }
 
 function checkSet(wanted: string, available: string, of: { name: string; what: string }): void {
   if (wanted === '') return;
-  if (!SET.test(wanted)) {
+  if (!CPUSET.test(wanted)) {
     throw invalid(`Invalid value ${wanted} for cpuset ${of.name}: invalid format: ${wanted}`);
   }
   if (available === '') return;

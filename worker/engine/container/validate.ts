@@ -1,3 +1,4 @@
+import { checkCgroupParent } from '../../../common/docker/cgroup-options.ts';
 import {
   checkDns,
   checkExtraHost,
@@ -6,7 +7,6 @@ import {
 } from '../../../common/docker/container-names.ts';
 import { logAttributes, SAMPLE_SOURCE } from '../../../common/docker/logs/attributes.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { isSlice } from '../../runtime/oci/cgroups-path.ts';
 import { signalNumber } from '../../runtime/signals.ts';
 import { logSettings } from '../logs/settings.ts';
 import { checkNetworkMode, portBindings, sandboxMode } from '../network/plan.ts';
@@ -72,10 +72,7 @@ function checkNamespaces(host: HostConfig): void {
   if (!['', 'host', 'private'].includes(CgroupnsMode)) {
     throw invalid(`invalid cgroup namespace mode: ${CgroupnsMode}`);
   }
-  const isInside = CgroupParent?.startsWith('/') && !CgroupParent.split('/').includes('..');
-  if (CgroupParent && !isInside && !isSlice(CgroupParent)) {
-    throw invalid(`cgroup-parent "${CgroupParent}" must be an absolute cgroup path`);
-  }
+  if (CgroupParent) checkCgroupParent(CgroupParent);
 }
 
 function checkNames(config: ContainerConfig, host: HostConfig): void {

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { isSlice } from '../../../common/docker/cgroup-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
 
 const SCOPE_PREFIX = 'swarm';
@@ -22,10 +23,6 @@ export function cgroupParent(text: string, host: { readonly systemd: boolean }):
       hint: 'Use names separated by single dashes, as in my-app.slice, or an absolute cgroup path.',
     },
   );
-}
-
-export function isSlice(parent: string): boolean {
-  return parent.endsWith('.slice') && !parent.includes('/');
 }
 
 /** The OCI `cgroupsPath` of a container. In a slice, runc has systemd create a scope for it. */

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { parseDeviceRule } from '../../../common/docker/devices.ts';
 import type { HostConfig } from '../config-types.ts';
 import type { OciDevice, OciDeviceRule, OciResources } from './types.ts';
 
@@ -38,23 +38,6 @@ function deviceRules(
   }));
   const rules = (host.DeviceCgroupRules ?? []).map(parseDeviceRule);
   return [{ allow: false, access: 'rwm' }, ...granted, ...rules];
-}
-
-/** Throws SWM_INVALID_ARGUMENT for what is not like `c 1:3 rwm`. */
-export function parseDeviceRule(text: string): OciDeviceRule {
-  const [, type, major, minor, access] =
-    /^([abc]) (\d+|\*):(\d+|\*) ([rwm]{1,3})$/.exec(text) ?? [];
-  if (!type || !access) {
-    const message = `invalid device cgroup rule format: '${text}'`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint: "Use the format 'c 1:3 rwm'." });
-  }
-  return {
-    allow: true,
-    type,
-    ...(major === '*' ? {} : { major: Number(major) }),
-    ...(minor === '*' ? {} : { minor: Number(minor) }),
-    access,
-  };
 }
 
 function memoryLimits(
