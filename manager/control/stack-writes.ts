@@ -48,7 +48,7 @@ export function writeStep(
   step: Step,
 ): void {
   if (step.type === 'remove-replaced') {
-    if (tx.get('service', entry.replacedId)) tx.remove('service', entry.replacedId);
+    for (const id of entry.replacedIds) if (tx.get('service', id)) tx.remove('service', id);
     return;
   }
   const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));

@@ -21,7 +21,7 @@ import {
 import type { Steps } from '../orchestrator/plan.ts';
 import { healthOf } from '../stacks/health.ts';
 import { SHARED_KINDS } from '../stacks/leftovers.ts';
-import { isUnchanged, planDeploy, planRollback } from '../stacks/plan.ts';
+import { isCoveredBy, isEmpty, planDeploy, planRollback } from '../stacks/plan.ts';
 import type { PlanContext } from '../stacks/plan-service.ts';
 import {
   contentOf,
@@ -44,10 +44,12 @@ import {
 import { checkedModel } from './validate-stack.ts';
 
 const DEFAULT_TIMEOUT_SECONDS = 300;
+/** The recorded result of a request that stored no revision. Otherwise it is the revision's number. */
+const NO_REVISION = 'none';
 
 /**
  * Validates and plans a deploy, and stores it as a revision for the leader's loop to roll out. Throws
- * SWM_CONFLICT while another is under way, and whatever the write of one of its objects would.
+ * SWM_CONFLICT while a different one is under way, and whatever the write of one of its objects would.
  */
 export function deployStack(
   context: StackContext,
@@ -57,29 +59,24 @@ export function deployStack(
   return planOnce(context, name, async (stack) => {
     const slices = new TimeSlices(context, 'stacks: plan');
     const request = { ...sent, model: await slices.run(checkedModel(sent)) };
-    refuseConflict(name, stack, options, sent.force || (options?.dryRun ?? false));
+    refuseConflict(name, stack, options);
     const planning = planContext(context, name, false);
     const previous = stack && contentOf(planning.tx, stack.revisions.at(-1));
     const plan = await slices.run(planDeploy(planning, request, previous));
     const spec = { ...specOf(name, options), rollsBackOnFailure: sent.rollbackOnFailure };
-    const isSame =
-      previous && !isUnderWay(stack) && (await slices.run(isUnchanged(plan.content, previous)));
-    if (!stack || !isSame) return submit(context, stack, { spec, plan }, options);
-
-    const revision = revisionOf(stack);
+    const isCovered = previous !== undefined && (await slices.run(isCoveredBy(plan, previous)));
+    if (stack && isUnderWay(stack)) {
+      if (sent.force || options?.dryRun) return submit(context, stack, { spec, plan }, options);
+      if (!isCovered || stack.state !== State.DEPLOYING) throw busy(stack);
+      const warning = `the same deploy is already under way as revision ${revisionOf(stack)}`;
+      return { ...unchanged(stack), warnings: [warning] };
+    }
+    if (!stack || !isCovered || !isEmpty(plan))
+      return submit(context, stack, { spec, plan }, options);
     const isFine =
       stack.state === State.DEPLOYED && (await slices.run(isHealthy(planning, plan.content)));
-    if (!isFine && !options?.dryRun) {
-      await writeOnce(context, (tx) => {
-        putStack(context, tx, {
-          spec: { ...spec, verifiesOnly: true },
-          state: State.DEPLOYING,
-          failures: [],
-        });
-        return '0';
-      });
-    }
-    return { baseRevision: revision, revision, changes: [], warnings: [...plan.warnings] };
+    if (!isFine && !options?.dryRun) await startVerifying(context, spec);
+    return { ...unchanged(stack), warnings: plan.warnings };
   });
 }
 
@@ -90,7 +87,7 @@ export function rollbackStack(
 ): Promise<StackPlanResponse> {
   return planOnce(context, name, async (stack) => {
     if (!stack) throw withoutRevisions(context, name);
-    refuseConflict(name, stack, options, true);
+    refuseConflict(name, stack, options);
     return startRollback(context, stack, { options, revision });
   });
 }
@@ -153,15 +150,8 @@ function planOnce(
     const earlier = await writeOnce(context, () => '');
     const stack = store.view((tx) => findStack(tx, name));
     if (earlier === '') return plan(stack);
+    if (earlier === NO_REVISION) return unchanged(stack);
     const revision = Number(earlier);
-    // 0 stands for a request that changed nothing.
-    if (revision === 0)
-      return {
-        baseRevision: revisionOf(stack),
-        revision: revisionOf(stack),
-        changes: [],
-        warnings: [],
-      };
     const stored = stack?.revisions.find(({ number }) => number === revision);
     const { changes } = store.view((tx) => contentOf(tx, stored));
     return { baseRevision: revision - 1, revision, changes, warnings: [] };
@@ -181,30 +171,49 @@ async function submit(
   return { baseRevision, revision, changes: content.changes, warnings: all };
 }
 
+/** A rollout without writes, so that an unchanged deploy of a broken stack does not end as a success. */
+async function startVerifying(context: StackContext, spec: StackSpec): Promise<void> {
+  await writeOnce(context, (tx) => {
+    putStack(context, tx, {
+      spec: { ...spec, verifiesOnly: true },
+      state: State.DEPLOYING,
+      failures: [],
+    });
+    return NO_REVISION;
+  });
+}
+
+function unchanged(stack: Stack | undefined): StackPlanResponse {
+  const revision = revisionOf(stack);
+  return { baseRevision: revision, revision, changes: [], warnings: [] };
+}
+
 function refuseConflict(
   name: string,
   stack: Stack | undefined,
   options: StackOptions | undefined,
-  supersedes: boolean,
 ): void {
-  const conflict = (message: string, hint: string) =>
-    new SwarmError('SWM_CONFLICT', `stack ${name} ${message}`, { hint });
-  const revision = revisionOf(stack);
   if (stack?.state === State.REMOVING)
-    throw conflict('is being removed', 'Try again when it is gone.');
-  if (stack && isUnderWay(stack) && !supersedes) {
-    throw conflict(
-      `is busy: revision ${revision} is ${stackState(stack).replace('-', ' ')}`,
-      'Wait until it has ended, or supersede it with a rollback or a forced deploy.',
-    );
-  }
-  const base = options?.baseRevision;
-  if (base !== undefined && base !== revision) {
-    throw conflict(
-      `was changed by another client: it is at revision ${revision}, not ${base}`,
-      'Try again.',
-    );
-  }
+    throw conflict(name, 'is being removed', 'Try again when it is gone.');
+  const [base, revision] = [options?.baseRevision, revisionOf(stack)];
+  if (base === undefined || base === revision) return;
+  throw conflict(
+    name,
+    `was changed by another client: it is at revision ${revision}, not ${base}`,
+    'Try again.',
+  );
+}
+
+function busy(stack: Stack): SwarmError {
+  return conflict(
+    nameOf(stack.spec),
+    `is busy: revision ${revisionOf(stack)} is ${stackState(stack).replace('-', ' ')}`,
+    'Wait until it has ended, or supersede it with a rollback or a forced deploy.',
+  );
+}
+
+function conflict(name: string, message: string, hint: string): SwarmError {
+  return new SwarmError('SWM_CONFLICT', `stack ${name} ${message}`, { hint });
 }
 
 function* isHealthy({ tx, now }: PlanContext, { entries }: StackContent): Steps<boolean> {

@@ -48,7 +48,10 @@ export function planService(
     ...wanted,
     action: action === Action.NONE && wanted.preStartHash !== passed ? Action.WRITE : action,
     runsPreStart,
-    replacedId: current && change?.action === 'replace' ? current.id : '',
+    replacedIds: [
+      ...wanted.replacedIds,
+      ...(current && change?.action === 'replace' ? [current.id] : []),
+    ],
   };
   const steps = runsPreStart ? (wanted.service?.preStart ?? []) : [];
   const runs = steps.flatMap((_, step) => {

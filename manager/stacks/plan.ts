@@ -1,15 +1,18 @@
 // Plans are pure functions of a model and the store. They yield after each object, for `TimeSlices`.
+import { SwarmError } from '../../common/errors.ts';
 import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
+  type StackChange,
   type StackContent,
   StackEntry,
   type StackModel,
   StackService,
 } from '../../proto/gen/swarm/stacks.ts';
 import type { Steps } from '../orchestrator/plan.ts';
+import { stackOf } from '../store/index-keys.ts';
 import type { FileKind } from '../store/types.ts';
 import { FileVersions, type FileWrite, fileKey } from './files.ts';
 import { compareNetworks } from './networks.ts';
@@ -79,7 +82,7 @@ export function* planDeploy(
   ]);
   const keeps = (kind: string, name: string) => !prune || listed.has(fileKey(kind, name));
   for (const name of yield* planOthers(context, content, previous, keeps)) {
-    if (listed.has(fileKey('service', name))) continue;
+    if (only.length > 0) continue;
     warnings.push(`service ${name} is no longer in the file: deploy with --prune to remove it`);
   }
   return { content, fileWrites: versions.writes, warnings };
@@ -111,23 +114,33 @@ export function* planRollback(context: PlanContext, target: StackContent): Steps
   return { content, fileWrites: [], warnings };
 }
 
-/** True if the plan changes no object, and `previous` already defines its services in the same way. */
-export function* isUnchanged(
-  { entries, changes }: StackContent,
+/** True if the plan needs no write at all. */
+export function isEmpty({ content }: StackPlan): boolean {
+  return (
+    content.changes.length === 0 && content.entries.every(({ action }) => action < Action.WRITE)
+  );
+}
+
+/** True if the revision `previous` asks for everything that the plan does, and for no other service. */
+export function* isCoveredBy(
+  { content, fileWrites }: StackPlan,
   previous: StackContent,
 ): Steps<boolean> {
-  const keys = new Set(entries.map(keyOf));
-  const isListed = (entry: StackEntry) => entry.action === Action.KEEP || keys.has(keyOf(entry));
-  if (changes.length > 0 || !previous.entries.every(isListed)) return false;
-  const before = new Map(previous.entries.map((entry) => [keyOf(entry), entry]));
-  for (const entry of entries) {
-    if (entry.action === Action.KEEP) continue;
+  const changeKey = ({ action, kind, name }: StackChange) => `${action} ${fileKey(kind, name)}`;
+  const planned = new Set(previous.changes.map(changeKey));
+  const isNew = (change: StackChange) =>
+    (change.kind === 'network' || change.action === 'remove') && !planned.has(changeKey(change));
+  if (fileWrites.length > 0 || content.changes.some(isNew)) return false;
+  const deployed = previous.entries.filter(({ action }) => action !== Action.KEEP);
+  const before = new Map(deployed.map((entry) => [keyOf(entry), entry.service]));
+  for (const entry of content.entries) {
     const earlier = before.get(keyOf(entry));
-    if (entry.action !== Action.NONE || earlier?.action === Action.KEEP) return false;
-    if (!isSameMessage(StackService, entry.service, earlier?.service)) return false;
+    before.delete(keyOf(entry));
+    if (entry.action !== Action.KEEP && !isSameMessage(StackService, entry.service, earlier))
+      return false;
     yield;
   }
-  return true;
+  return before.size === 0;
 }
 
 /** The named services, with the networks, secrets and configs that they use. */
@@ -196,19 +209,36 @@ function* planObjects(context: PlanContext, content: ContentDraft): Steps<string
 
 /** The entries by key, each with the services that hand a port over to it. */
 function* withPortHolders(
-  { tx }: PlanContext,
+  { tx, stack, isRollback }: PlanContext,
   entries: readonly StackEntry[],
 ): Steps<Map<string, StackEntry>> {
   const keys = new Map(entries.map((entry) => [nameOf(entry.service?.spec), keyOf(entry)]));
   const byKey = new Map<string, StackEntry>();
   for (const entry of entries) {
-    const holders = portHolders(tx, entry.service?.spec).flatMap(
-      ({ spec }) => keys.get(nameOf(spec)) ?? [],
+    const holders = portHolders(tx, entry.service?.spec).filter(
+      (one) => stackOf('service', one) === stack,
     );
-    byKey.set(keyOf(entry), { ...entry, portHolders: holders });
+    const unplanned = holders.filter(({ spec }) => !keys.has(nameOf(spec)));
+    if (unplanned[0] && !isRollback) throw portNotReleased(entry, unplanned[0]);
+    byKey.set(keyOf(entry), {
+      ...entry,
+      portHolders: holders.flatMap(({ spec }) => keys.get(nameOf(spec)) ?? []),
+      replacedIds: unplanned.map(({ id }) => id),
+    });
     yield;
   }
   return byKey;
+}
+
+function portNotReleased({ service }: StackEntry, holder: Service): SwarmError {
+  const name = nameOf(holder.spec);
+  return new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `service ${nameOf(service?.spec)} publishes a port that service ${name} still holds`,
+    {
+      hint: `Pruning comes last. Remove ${name} first, with "swarmctl service rm ${name}", or deploy it with another port.`,
+    },
+  );
 }
 
 /**

@@ -130,14 +130,13 @@ function nextStep(
       serviceId: run.job.id,
     };
   }
-  const { replacedId } = entry;
-  if (!replacedId) return { state: 'updating', step: { type: 'write' } };
-  if (tx.get('service', replacedId))
+  const { replacedIds } = entry;
+  if (replacedIds.some((id) => tx.get('service', id)))
     return { state: 'removing', step: { type: 'remove-replaced' } };
   // The old tasks could still write to the volumes of the new ones.
-  const isStopping = tx
-    .find('task', { serviceId: replacedId })
-    .some((task) => isLingering(tx, task));
+  const isStopping = replacedIds.some((serviceId) =>
+    tx.find('task', { serviceId }).some((task) => isLingering(tx, task)),
+  );
   return isStopping
     ? { state: 'removing', message: 'stopping the old tasks' }
     : { state: 'updating', step: { type: 'write' } };

@@ -4,7 +4,9 @@ import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { STABILITY_MS } from '../../../manager/stacks/health.ts';
 import { withContainer } from '../../../manager/stacks/specs.ts';
+import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NetworkSpec, SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { describeChanges, StackBench } from './bench.ts';
 import { deployOf, service } from './models.ts';
 
@@ -135,6 +137,7 @@ test('of two deploys at once one wins, and only a forced one supersedes it', asy
   const [first, second] = await Promise.allSettled([deploy('a'), deploy('b')]);
   assert.equal(first?.status, 'fulfilled');
   assert.equal(second?.status === 'rejected' && second.reason.httpStatus, 409);
+  assert.match((await deploy('a')).warnings.join(), /already under way as revision 1/);
   await bench.deploy([service('web', { image: 'c' })], { force: true });
   assert.equal(await bench.state(), 'deployed 2');
   assert.equal(bench.image('web'), 'c');
@@ -216,4 +219,18 @@ test('500 services are written in a few Raft entries', async (t) => {
   assert.equal(await bench.state(), 'deployed 1');
   assert.equal(bench.names('service').length, 500);
   assert.equal(entries, 3);
+});
+
+test('a deploy is refused while a manager would drop stacks', async (t) => {
+  const bench = await StackBench.start(t, 0);
+  const { store } = bench.plane;
+  const description = { hostname: 'old', engine: { engineVersion: '0.1.0' }, featureLevel: 1 };
+  await store.update((tx) =>
+    tx.create('node', Node.fromPartial({ id: 'old', role: NodeRole.MANAGER, description })),
+  );
+  await assert.rejects(
+    bench.submit([service('web')], { password: 'x' }),
+    /a stack requires feature level 2 on all managers/,
+  );
+  assert.deepEqual(bench.names('secret'), []);
 });

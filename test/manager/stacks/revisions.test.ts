@@ -71,11 +71,9 @@ test('services that a deploy leaves out stay, and are part of its revision', asy
   const bench = await StackBench.start(t);
   await bench.deploy([service('a'), service('b'), service('c')]);
   const file = [service('a', { image: 'a2' }), service('b', { image: 'b2' })];
-  const { warnings } = await bench.submit(file, { only: ['a'] });
-  assert.deepEqual(warnings, [
-    'service app_c is no longer in the file: deploy with --prune to remove it',
-  ]);
-  await bench.settle();
+  await bench.deploy(file, { only: ['a'] });
+  const { warnings } = await bench.submit(file, { options: { dryRun: true } });
+  assert.match(warnings.join(), /^service app_c is no longer in the file: deploy with --prune/);
   await bench.deploy(file, { prune: true });
   await bench.rollback(2);
   assert.deepEqual(
@@ -139,4 +137,14 @@ test('the stack object goes when another client removes its services', async (t)
     bench.plane.store.view((tx) => tx.count('stackPart')),
     0,
   );
+});
+
+test('a rollback takes a port back from a service that it removes, and a deploy does not', async (t) => {
+  const bench = await StackBench.start(t);
+  await bench.deploy([service('web', { port: 80 })]);
+  const proxy = service('proxy', { port: 80, image: 'crash' });
+  await assert.rejects(bench.submit([proxy], { prune: true }), /service app_web still holds/);
+  await bench.deploy([proxy, service('web')], { rollbackOnFailure: true });
+  assert.match(await bench.state(), /^rolled-back 3: service app_proxy/);
+  assert.equal(bench.service('web')?.endpoint?.ports[0]?.publishedPort, 80);
 });
