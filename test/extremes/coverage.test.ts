@@ -22,7 +22,7 @@ const ROUTES = routesOf({
 
 /** Read only to see whether they are present, or, in a seccomp profile, part of a string field. */
 const MARKERS =
-  /(PluginSpec|ContainerSpec\.Mounts\.ImageOptions|NetworkAttachmentSpec|ClusterVolumeSpec|Global|GlobalJob|Configs\.Runtime|EncryptionConfig| profile\..*)$/;
+  /(PluginSpec|(ContainerSpec|PreStart)\.Mounts\.ImageOptions|NetworkAttachmentSpec|ClusterVolumeSpec|Global|GlobalJob|Configs\.Runtime|EncryptionConfig| profile\..*)$/;
 
 test('every POST and PUT route has extreme values, or a reason not to', () => {
   const paths = new Set<string>();

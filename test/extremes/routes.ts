@@ -5,7 +5,7 @@ import {
   hostSamples,
   MAC,
 } from './container-samples.ts';
-import type { Parts } from './mutations.ts';
+import { merged, type Parts } from './mutations.ts';
 import {
   DATA,
   each,
@@ -33,7 +33,7 @@ export const OTHER_ROUTES = {
       (action) => `/containers/:name/${action}`,
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
-    ...['/nodes/:id/drain', '/services/rebalance'],
+    ...['/nodes/:id/drain', '/services/rebalance', '/stacks/:name/rollback'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel', '/volume-claims/release'],
   ],
@@ -55,6 +55,7 @@ export function routesOf(fixtures: Fixtures): Route[] {
     ...engineRoutes(fixtures),
     ...networkRoutes(),
     ...objectRoutes(fixtures),
+    stackRoute(fixtures),
     ...swarmRoutes(fixtures),
   ];
 }
@@ -224,6 +225,41 @@ function objectRoutes(fixtures: Fixtures): Route[] {
       ],
     },
   ];
+}
+
+/** A stack is made of the bodies of other routes, so their samples are its samples. */
+function stackRoute(fixtures: Fixtures): Route {
+  const Spec = serviceSpec(fixtures);
+  const wrap = (field: string, item: object) => ({ Spec: { [field]: [item] } });
+  const service = (fields: object) => wrap('Services', { Key: SUBJECT, Spec, ...fields });
+  const bodiesOf = (routes: readonly Route[], path: string) =>
+    routes
+      .filter((route) => route.path === path)
+      .flatMap(({ base, samples }) =>
+        samples.map(
+          ({ context = {}, body = {} }) =>
+            [context, { body }].reduce<Parts>(merged, base).body ?? {},
+        ),
+      );
+  const others = [...networkRoutes(), ...objectRoutes(fixtures)];
+  const specs = bodiesOf(others, '/services/create') as (typeof Spec)[];
+  const objects = ['Networks', 'Secrets', 'Configs'].flatMap((field) =>
+    bodiesOf(others, `/${field.toLowerCase()}/create`).map((body) => wrap(field, body)),
+  );
+  const DependsOn = [{ Key: 'absent', Condition: 'healthy', Optional: true }];
+  const RegistryAuth = Buffer.from(JSON.stringify(REGISTRY_AUTH)).toString('base64url');
+  const bodies = [
+    { Only: [SUBJECT], BaseRevision: 0, Timeout: 60 },
+    service({ DependsOn, RegistryAuth }),
+    ...specs.map((spec) => service({ Spec: spec })),
+    ...specs.map(({ TaskTemplate }) => service({ PreStart: [TaskTemplate.ContainerSpec] })),
+    ...objects,
+  ];
+  return {
+    path: '/stacks/:name/deploy',
+    base: { body: service({}) },
+    samples: [...new Map(bodies.map((body) => [JSON.stringify(body), { body }])).values()],
+  };
 }
 
 function swarmRoutes({ address, joinToken, manager }: Fixtures): Route[] {

@@ -5,7 +5,7 @@ import { Api } from '../bench/support/api.ts';
 import { CLIENT_ADDRESS, converges, image, type Lab } from '../e2e/lab.ts';
 import { merged, type Parts } from './mutations.ts';
 import { containerSpec, serviceSpec } from './routes.ts';
-import { DATA, FIXTURE, type Fixtures, type Sample, UNSCHEDULABLE } from './sample.ts';
+import { DATA, FIXTURE, type Fixtures, type Sample, SUBJECT, UNSCHEDULABLE } from './sample.ts';
 
 interface Versioned {
   readonly ID: string;
@@ -84,6 +84,7 @@ export class Stage {
     if (route.startsWith('/containers/:name') || action === 'connect') return this.#change(route);
     if (action === 'update') return this.#update(kind, parts);
     if (['build', 'commit', 'images'].includes(kind)) return this.#image(route);
+    if (kind === 'stacks') return this.#stack(route);
     const isStored = ['services', 'secrets', 'configs'].includes(kind);
     return {
       apis: isStored ? this.managers : [this.leader, this.cluster],
@@ -100,6 +101,22 @@ export class Stage {
         } finally {
           await converges(() => api.call('DELETE', `${path}?force=1&v=1`));
           if (kind === 'services') await this.#noTasks();
+        }
+      },
+    };
+  }
+
+  #stack(route: string): Target {
+    const path = `/stacks/${SUBJECT}`;
+    return {
+      apis: this.managers,
+      path: route.replace(':name', SUBJECT),
+      settle: async () => {
+        try {
+          await this.leader.call('GET', path);
+          await this.leader.call('GET', `${path}/revisions`);
+        } finally {
+          await this.leader.call('DELETE', path);
         }
       },
     };

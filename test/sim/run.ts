@@ -7,6 +7,7 @@ import { MoveClients } from './cluster/move-clients.ts';
 import { RegisterClients } from './cluster/register-clients.ts';
 import { ServiceClients } from './cluster/service-clients.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
+import { StackClients } from './cluster/stack-clients.ts';
 import { VolumeClients } from './cluster/volume-clients.ts';
 import { Trace } from './world/trace.ts';
 import { Violation, World } from './world/world.ts';
@@ -61,9 +62,10 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
   const cron = new CronClients({ world, cluster });
   const moves = new MoveClients({ world, cluster });
   const volumeUsers = new VolumeClients({ world, cluster });
+  const stacks = new StackClients({ world, cluster });
   const failure = await outcomeOf(
     world,
-    story({ world, cluster, cron, clients, users, volumeUsers, moves, operator, faults }),
+    story({ world, cluster, cron, clients, users, volumeUsers, moves, stacks, operator, faults }),
   );
   return {
     seed: init.seed,
@@ -100,6 +102,7 @@ interface Cast {
   readonly volumeUsers: VolumeClients;
   readonly operator: MaintenanceClient;
   readonly moves: MoveClients;
+  readonly stacks: StackClients;
   readonly faults: Faults;
 }
 
@@ -112,6 +115,7 @@ async function story(cast: Cast): Promise<void> {
   cast.cron.start();
   cast.volumeUsers.start();
   cast.moves.start();
+  cast.stacks.start();
   await world.run(1_000);
   faults.start();
   await world.run(FAULTY_MS);
@@ -123,6 +127,7 @@ async function story(cast: Cast): Promise<void> {
   cast.cron.stop();
   cast.volumeUsers.stop();
   cast.moves.stop();
+  cast.stacks.stop();
   await world.run(SETTLING_MS);
   if (!(await world.until(() => isSettled(cast), RECOVERY_MS, 100))) {
     throw new Violation('the members do not agree, a minute after the faults');
@@ -158,7 +163,8 @@ async function converge(cast: Cast): Promise<void> {
     cast.cron.removeAll();
     cast.volumeUsers.releaseLost(faults.lost);
     const store = cluster.leader()?.life?.store;
-    missing = store ? missingFrom(store, cluster.workers, faults.lost) : 'a leader';
+    missing = store ? cast.stacks.windUp(cluster.leader()!.life!) : 'a leader';
+    if (store) missing ||= missingFrom(store, cluster.workers, faults.lost);
     missing ||= cast.operator.missing(cluster.leader()!.life!);
     if (store) missing ||= cast.moves.unfinished(store, faults.lost);
     return missing === '';

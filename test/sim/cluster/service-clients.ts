@@ -1,5 +1,6 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
+import { stackOf } from '../../../manager/store/index-keys.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import type { ControlApi } from '../../../manager/types.ts';
 import { KeyRotation } from '../../../proto/gen/swarm/control.ts';
@@ -109,10 +110,12 @@ export class ServiceClients {
   }
 
   #actions(life: ManagerLife): readonly Action[] {
-    const services = this.#all(life, (tx) => tx.all('service'));
-    const networks = this.#all(life, (tx) => tx.all('network')).filter(
-      ({ spec }) => spec?.driverConfig?.name === 'overlay' && !spec.ingress,
+    const services = this.#all(life, (tx) => tx.all('service')).filter(
+      (one) => !stackOf('service', one),
     );
+    const networks = this.#all(life, (tx) => tx.all('network'))
+      .filter((one) => !stackOf('network', one))
+      .filter(({ spec }) => spec?.driverConfig?.name === 'overlay' && !spec.ingress);
     const nodes = this.#all(life, (tx) => tx.all('node')).filter(({ id }) => id.startsWith('n'));
     const service = this.#pick(services);
     const network = this.#pick(networks);

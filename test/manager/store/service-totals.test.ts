@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { randomInt } from '../../../common/random.ts';
+import { totalsOverLimits } from '../../../manager/control/service-limits.ts';
+import { addTotals, totalsOf } from '../../../manager/store/service-totals.ts';
+import type { ReadTx, WriteTx } from '../../../manager/store/types.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
+import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { localStore } from '../../support/local-store.ts';
+import { seededRandom } from '../../support/seeded-random.ts';
+
+function assertTotals(tx: ReadTx): void {
+  const shares = Array.from(tx.all('service'), ({ spec }) => totalsOf(tx, spec));
+  assert.deepEqual(
+    tx.serviceTotals(),
+    shares.reduce((a, b) => addTotals(a, b), totalsOf(tx, undefined)),
+  );
+}
+
+test('the totals of services follow committed, proposed, undone and drafted writes', async () => {
+  const { store } = localStore();
+  const random = seededRandom(1);
+  const write = (tx: WriteTx) => {
+    const id = `s${randomInt(random, 0, 5)}`;
+    const replicas = randomInt(random, 0, 9);
+    const mode = replicas
+      ? { $case: 'replicated' as const, replicated: { replicas } }
+      : { $case: 'global' as const, global: {} };
+    const spec = ServiceSpec.fromPartial({ annotations: { name: id }, mode });
+    const stored = tx.get('service', id);
+    if (!stored) tx.create('service', Service.fromPartial({ id, spec }));
+    else if (random.float() < 0.3) tx.remove('service', id);
+    else tx.update('service', { ...stored, spec });
+    if (random.float() < 0.5) assertTotals(tx);
+  };
+  for (let round = 0; round < 50; round++) {
+    const undone = store.update((tx) => {
+      write(tx);
+      throw new Error('undone');
+    });
+    await Promise.all([assert.rejects(undone, /undone/), store.update(write), store.update(write)]);
+    const index = store.appliedIndex;
+    write(store.draft());
+    assert.equal(store.appliedIndex, index);
+    store.view(assertTotals);
+  }
+});
+
+test('checking the limits of one service visits no other', () => {
+  localStore().store.view((tx) => {
+    tx.all = () => assert.fail('all services were visited');
+    assert.deepEqual([...totalsOverLimits(tx, 'a', ServiceSpec.fromPartial({}))], []);
+  });
+});
