@@ -2,14 +2,10 @@ import { isAbsolute, resolve } from 'node:path';
 import type { Build } from '../../compose/project.ts';
 import { parseHost } from '../../options/container-values.ts';
 import { ulimits } from './container.ts';
+import { normalizedImage, writtenImage } from './images.ts';
 import type { ServiceScope } from './scope.ts';
 import type { ServiceBuild } from './types.ts';
 import { compact, nonEmpty } from './values.ts';
-
-/** The image as the file names it, or Compose's name for a built one. */
-export function imageName({ stack, key, service }: ServiceScope): string {
-  return service.image || `${stack.project.name}-${key}`.toLowerCase();
-}
 
 export function convertBuild(scope: ServiceScope, build: Build): ServiceBuild {
   const report = scope.report.at('build');
@@ -27,7 +23,7 @@ export function convertBuild(scope: ServiceScope, build: Build): ServiceBuild {
   });
   const platform = scope.service.platform ?? platforms[0];
   if (platforms.length > 1) report.at('platforms').warn(`only ${platform} is built`);
-  const image = imageName(scope);
+  const image = normalizedImage(writtenImage(scope), scope.report);
   const args = Object.entries(build.args ?? {}).filter(([, value]) => value !== null);
   const query = compact({
     t: [...new Set([image, ...(build.tags ?? [])])],

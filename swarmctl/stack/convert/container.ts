@@ -4,13 +4,14 @@ import type {
   Ulimit,
 } from '../../../common/docker/api-service-spec.ts';
 import { checkDns, checkSysctls } from '../../../common/docker/container-names.ts';
-import { DEVICES_LABEL, devicesIn } from '../../../common/docker/devices.ts';
+import { withOption } from '../../../common/docker/service-option-labels.ts';
 import { expandTemplate, sampleScope } from '../../../common/docker/task-template.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import type * as Compose from '../../compose/project.ts';
 import { hostLine } from '../../service/values.ts';
+import { withContainerOptions } from './container-options.ts';
+import { normalizedImage, writtenImage } from './images.ts';
 import type { Report } from './report.ts';
-import { sharedDevices } from './resources.ts';
 import { type ServiceScope, stackLabels } from './scope.ts';
 import { convertSecurity } from './security.ts';
 import { compact, nonEmpty, sortedBy } from './values.ts';
@@ -27,9 +28,9 @@ export function convertContainer(
     report.at('command').warn("the image's command still applies: set `entrypoint` to drop it");
   }
   report.at('sysctls').attempt(() => checkSysctls(service.sysctls ?? {}));
+  const labels = stackLabels(scope.stack, { ...service.labels, ...ownLabels });
   return compact({
     Image,
-    Labels: containerLabels(scope, ownLabels),
     // One empty word clears the image's entrypoint.
     Command: entrypoint?.length === 0 ? [''] : entrypoint,
     Args: nonEmpty(command),
@@ -50,7 +51,7 @@ export function convertContainer(
     Sysctls: nonEmpty(service.sysctls),
     Ulimits: nonEmpty(ulimits(service.ulimits)),
     OomScoreAdj: service.oom_score_adj || undefined,
-    ...convertSecurity(scope),
+    ...convertSecurity(scope, withContainerOptions(scope, labels)),
   });
 }
 
@@ -58,27 +59,23 @@ export function convertContainer(
 export function convertPreStart(scope: ServiceScope, container: ContainerSpec): ContainerSpec[] {
   const { service, report } = scope;
   return (service.pre_start ?? []).map((step, index) => {
-    const hasOwnImage =
-      Boolean(step.image) && step.image !== service.image && !isDefaultTag(scope, step);
-    const own = environment(scope, step.environment, report.at('pre_start', index));
+    const at = report.at('pre_start', index);
+    const ownImage = step.image === writtenImage(scope) ? undefined : step.image;
+    const own = environment(scope, step.environment, at);
     const inherited = (container.Env ?? []).filter(
       (entry) => !Object.hasOwn(step.environment ?? {}, entry.replace(/=.*/s, '')),
     );
     return compact({
-      Image: hasOwnImage ? (step.image ?? '') : '',
+      Image: ownImage ? normalizedImage(ownImage, at) : '',
       Args: nonEmpty(step.command),
       Env: nonEmpty([...inherited, ...own].sort()),
-      User: step.user || (hasOwnImage ? undefined : container.User),
+      User: step.user || (ownImage ? undefined : container.User),
       Dir: step.working_dir || container.Dir,
+      Labels: step.privileged ? withOption({}, 'privileged', ['true']) : undefined,
       Hosts: container.Hosts,
       DNSConfig: container.DNSConfig,
     });
   });
-}
-
-/** The loader gives a step the name of the image that the service builds. */
-function isDefaultTag({ stack, key }: ServiceScope, { image }: Compose.PreStartHook): boolean {
-  return image === `${stack.project.name}-${key}`;
 }
 
 export function ulimits(limits: Compose.Ulimits = {}): Ulimit[] {
@@ -88,13 +85,6 @@ export function ulimits(limits: Compose.Ulimits = {}): Ulimit[] {
       : { Name, Soft: limit.soft, Hard: limit.hard },
   );
   return sortedBy(list, ({ Name }) => Name);
-}
-
-function containerLabels(scope: ServiceScope, ownLabels: Compose.Mapping): Compose.Mapping {
-  const labels = stackLabels(scope.stack, { ...scope.service.labels, ...ownLabels });
-  const devices = sharedDevices(scope);
-  if (devices.length > 0) labels[DEVICES_LABEL] = [...devicesIn(labels), ...devices].join(',');
-  return labels;
 }
 
 function environment(

@@ -1,4 +1,6 @@
 /** Converts a resolved Compose project into the spec of a stack. */
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import type { LoadedProject } from '../../compose/project.ts';
 import { convertBuild } from './builds.ts';
 import { checkKeys } from './check-keys.ts';
@@ -6,7 +8,7 @@ import { addDeclaredFiles } from './files.ts';
 import { Mounts } from './mounts.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
-import { type StackScope, serviceScope } from './scope.ts';
+import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
 import { convertService } from './service.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
 import { sortedBy } from './values.ts';
@@ -32,10 +34,11 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>
     serviceScope(stack, key, service),
   );
+  checkNames(scopes);
   const shared = {
     mounts: new Mounts(stack),
     networks: new Networks(stack),
-    awaited: awaitedServices(loaded),
+    awaited: awaitedServices(stack),
   };
   const spec = {
     Services: scopes.map((scope) => convertService(scope, shared)),
@@ -49,9 +52,17 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   return { spec, builds, warnings: report.finish() };
 }
 
-/** Disabled services count too: a service's mode must not depend on the selected profiles. */
-function awaitedServices({ project, disabledServices }: LoadedProject): Set<string> {
-  const keys = [...Object.values(project.services), ...Object.values(disabledServices)]
+function checkNames(scopes: readonly ServiceScope[]): void {
+  const keys = new Map<string, string>();
+  for (const { key, name, report } of scopes) {
+    report.attempt(() => checkLimit(CLUSTER_LIMITS.dnsName, name, name.length));
+    if (keys.has(name)) report.refuse(`${keys.get(name)} has the same name in the swarm, ${name}`);
+    keys.set(name, key);
+  }
+}
+
+function awaitedServices(stack: StackScope): Set<string> {
+  const keys = definedServices(stack)
     .flatMap(({ depends_on }) => Object.entries(depends_on ?? {}))
     .filter(([, { condition }]) => condition === 'service_completed_successfully')
     .map(([key]) => key);

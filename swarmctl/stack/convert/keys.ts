@@ -31,6 +31,10 @@ const under = (parent: string, keys: string): string => keys.replace(/\S+/g, `${
 const UPDATE = 'parallelism delay failure_action monitor max_failure_ratio order';
 const GPU = 'capabilities count device_ids driver';
 const FILE_REFERENCE = 'source target uid gid mode';
+const THROTTLES = 'read_bps read_iops write_bps write_iops'.replace(
+  /\S+/g,
+  'device_$&[].path device_$&[].rate',
+);
 const WINDOWS = 'ignored: it applies to Windows containers';
 const MODELS = 'there is no model runner: run the model server as a service';
 const BUILDKIT = 'requires BuildKit: build and push the image with buildx, and remove `build`';
@@ -67,7 +71,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         'orders the deploy; the target of `service_completed_successfully` becomes a job',
       ),
       honour(
-        under('pre_start[]', 'command image user working_dir environment'),
+        under('pre_start[]', 'command image user privileged working_dir environment'),
         "runs once before the service's tasks are created or replaced",
       ),
       warn('pre_start[].per_replica', 'ignored: the step runs once for the whole service'),
@@ -76,38 +80,34 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       honour('restart', 'the restart policy, unless `deploy.restart_policy` is set'),
       honour('scale', 'the number of replicas'),
       honour('platform', 'restricts the nodes, and is the platform of the build'),
-      honour('cpus cpu_quota cpu_period mem_limit pids_limit', 'resource limits'),
+      honour('cpus mem_limit pids_limit', 'resource limits'),
       honour('mem_reservation', 'memory that the scheduler reserves'),
       honour('memswap_limit mem_swappiness', 'swap settings'),
-      warn(
-        'cpu_shares cpuset cpu_rt_period cpu_rt_runtime',
-        'ignored: tasks share all CPUs equally; limit them with `cpus`',
+      honour(
+        'privileged security_opt shm_size runtime annotations domainname cgroup cgroup_parent uts oom_kill_disable cpu_quota cpu_period cpu_shares cpuset',
+        'the service option of the same meaning',
       ),
-      warn('blkio_config', 'ignored: block I/O is not limited'),
-      warn('cgroup cgroup_parent', "ignored: tasks use their node's cgroup defaults"),
-      warn('oom_kill_disable', 'ignored: the OOM killer stays on; lower `oom_score_adj` instead'),
-      warn('storage_opt', "ignored: the container's file system has no quota"),
-      honour('security_opt', 'seccomp, AppArmor, SELinux and `no-new-privileges`'),
-      warn('privileged pre_start[].privileged', 'ignored: use `cap_add` and `devices`'),
-      warn('shm_size', 'ignored: mount a `tmpfs` at /dev/shm'),
-      warn('ipc pid uts', 'ignored: each task has its own namespace'),
-      warn('userns_mode', "ignored: tasks run in their node's user namespace"),
-      honour(under('devices[]', 'source target permissions'), "devices of the task's node"),
-      warn('device_cgroup_rules', 'ignored: only `devices` are accessible'),
+      honour('ipc pid', '`service:` and `container:` are refused'),
+      honour(
+        under('blkio_config', `weight weight_device[].path weight_device[].weight ${THROTTLES}`),
+        "block I/O limits on the task's node",
+      ),
+      honour(
+        `${under('devices[]', 'source target permissions')} device_cgroup_rules`,
+        "devices of the task's node",
+      ),
       honour(
         under('gpus[]', GPU),
-        'a count reserves the generic resource `gpu`; `all` and IDs are CDI devices',
+        "GPUs of the task's node, shared by its tasks; select the nodes with a constraint",
       ),
       warn('gpus[].options', "ignored: the node's CDI spec configures the device"),
-      refuse(
-        'runtime',
-        "tasks use their node's default runtime: remove the key, and add a constraint",
-      ),
+      warn('cpu_rt_period cpu_rt_runtime', 'ignored: tasks get no real-time CPU budget'),
+      warn('storage_opt', "ignored: the container's file system has no quota"),
+      warn('userns_mode', "ignored: tasks always run in their node's user namespace"),
       honour(
         `${under('secrets[]', FILE_REFERENCE)} ${under('configs[]', FILE_REFERENCE)}`,
         'read-only files',
       ),
-      warn('annotations', 'ignored: use `labels`'),
       warn('attach', 'ignored: a deploy does not follow logs'),
       warn('develop', 'ignored: files are not watched; deploy again after a change'),
       warn(
@@ -147,7 +147,6 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         'networks.*.priority networks.*.gw_priority',
         "ignored: egress uses the node's gateway network",
       ),
-      warn('domainname', 'ignored: put the full name in `hostname`'),
     ],
   },
   {

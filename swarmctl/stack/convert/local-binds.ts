@@ -27,10 +27,14 @@ const PLACEHOLDER = /^\.(gitkeep|gitignore|keep|DS_Store)$/;
 /** `nginx.conf`, but not `conf.d`, `.cache` or `v1.2`. */
 const FILE_NAME = /.\.(?!d$)[a-z]\w*$/i;
 
-/** The replacement of a relative bind mount: a volume, copies of the files, or nothing. */
+/**
+ * The replacement of a relative bind mount: a volume, copies of the files, or nothing. `targets`
+ * are those of all the container's mounts.
+ */
 export function convertLocalBind(
   scope: ServiceScope,
   bind: Compose.Mount,
+  targets: readonly string[],
   report: Report,
 ): Mounted {
   const { stack, deployed } = scope;
@@ -68,7 +72,11 @@ export function convertLocalBind(
     const hint = 'Mount a named volume on its directory, or add :ro.';
     throw invalid(`${shown} is empty and writable, but nodes get read-only copies`, hint);
   }
-  const files = info ? filesAt(stack.files, { path: source, info }, shown, report) : [];
+  // A deeper mount hides the files below it, as is usual for node_modules.
+  const hidden = targets
+    .filter((target) => target !== bind.target && isWithin(target, bind.target))
+    .map((target) => join(source, posix.relative(bind.target, target)));
+  const files = info ? filesAt(stack.files, { path: source, info }, { shown, hidden }, report) : [];
   if (info?.kind !== 'file' && files.every(({ path }) => PLACEHOLDER.test(basename(path)))) {
     const state = info ? 'is empty' : 'does not exist';
     report.warn(`${shown} ${state}, so the volume ${volume.Source} is mounted in its place`);
@@ -103,7 +111,12 @@ function isBuiltFrom(
 }
 
 /** Throws as soon as a limit is exceeded, which also ends a loop of symbolic links. */
-function filesAt(access: FileAccess, root: LocalFile, shown: string, report: Report): LocalFile[] {
+function filesAt(
+  access: FileAccess,
+  root: LocalFile,
+  { shown, hidden }: { shown: string; hidden: readonly string[] },
+  report: Report,
+): LocalFile[] {
   const files: LocalFile[] = [];
   const queue = [root];
   let bytes = 0;
@@ -116,7 +129,9 @@ function filesAt(access: FileAccess, root: LocalFile, shown: string, report: Rep
       checkLimit(BIND_COPY_LIMITS.bytes, shown, bytes);
       continue;
     }
-    const names = access.list(path).filter((name) => name !== '.git');
+    const names = access
+      .list(path)
+      .filter((name) => name !== '.git' && !hidden.includes(join(path, name)));
     checkLimit(BIND_COPY_LIMITS.entries, shown, queue.length - 1 + names.length);
     for (const child of names.sort().map((name) => join(path, name))) {
       const found = access.stat(child);

@@ -8,8 +8,8 @@ import { EXTENSION, optionsOf } from './extensions.ts';
 import { declaredFileMounts, type FileMount } from './files.ts';
 import { convertLocalBind, type Mounted } from './local-binds.ts';
 import type { Report } from './report.ts';
-import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
-import { compact, isWithin, nameForPath, nonEmpty, sortedBy } from './values.ts';
+import { definedServices, type ServiceScope, type StackScope, stackLabels } from './scope.ts';
+import { compact, nameForPath, nonEmpty, sortedBy } from './values.ts';
 
 /** An entry of `volumes`, of the service itself or inherited through `volumes_from`. */
 interface Entry {
@@ -27,9 +27,7 @@ export class Mounts {
 
   constructor(stack: StackScope) {
     this.#stack = stack;
-    const references = Object.values(stack.project.services).flatMap(
-      (one) => one.volumes_from ?? [],
-    );
+    const references = definedServices(stack).flatMap((one) => one.volumes_from ?? []);
     this.#lenders = new Set(references.map((text) => text.split(':')[0]));
   }
 
@@ -51,13 +49,10 @@ export class Mounts {
     ];
     const mounts: Mount[] = [];
     for (const entry of entries) {
-      const { mount, copies = [] } = entry.report.attempt(() => this.#convert(scope, entry)) ?? {};
+      const { mount, copies = [] } =
+        entry.report.attempt(() => this.#convert(scope, entry, targets)) ?? {};
       if (mount) mounts.push(mount);
-      if (copies.length === 0) continue;
-      // A deeper mount hides the files below it.
-      const own = entry.volume.target;
-      const deeper = targets.filter((target) => target !== own && isWithin(target, own));
-      files.push(...copies.filter(({ file }) => !deeper.some((one) => isWithin(file.Name, one))));
+      files.push(...copies);
     }
     const sorted = (kind: FileMount['kind']) =>
       sortedBy(
@@ -109,7 +104,7 @@ export class Mounts {
     return entries;
   }
 
-  #convert(scope: ServiceScope, entry: Entry): Mounted | undefined {
+  #convert(scope: ServiceScope, entry: Entry, targets: readonly string[]): Mounted | undefined {
     const { volume, report } = entry;
     const common = {
       Type: volume.type,
@@ -127,7 +122,8 @@ export class Mounts {
       }
       case 'bind':
         if (volume.relative) {
-          if (!isBoundAlready(scope, volume)) return convertLocalBind(scope, volume, report);
+          if (!isBoundAlready(scope, volume))
+            return convertLocalBind(scope, volume, targets, report);
           report.warn(`stays a bind mount of ${volume.source} on the task's node, as deployed`);
         }
         return {

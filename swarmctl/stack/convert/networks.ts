@@ -3,8 +3,14 @@ import type { StackNetwork } from '../../../common/docker/api-stack.ts';
 import { checkAlias } from '../../../common/docker/container-names.ts';
 import { checkEndpointOptions, NAME_OPTION } from '../../../common/docker/endpoint-options.ts';
 import { checkNetworkOptions, VIP_OPTION } from '../../../common/docker/network-options.ts';
-import type { Ipam, Network, NetworkAttachment, Project } from '../../compose/project.ts';
-import { dnsName, type ServiceScope, type StackScope, stackLabels } from './scope.ts';
+import type { Ipam, Network, NetworkAttachment } from '../../compose/project.ts';
+import {
+  definedServices,
+  dnsName,
+  type ServiceScope,
+  type StackScope,
+  stackLabels,
+} from './scope.ts';
 import { compact, nonEmpty, sortedBy } from './values.ts';
 
 /** Networks of each node. They resolve no names, so they take no aliases. */
@@ -18,7 +24,7 @@ export class Networks {
 
   constructor(stack: StackScope) {
     this.#stack = stack;
-    this.#linkAliases = linkAliases(stack.project);
+    this.#linkAliases = linkAliases(stack);
   }
 
   get used(): StackNetwork[] {
@@ -40,17 +46,9 @@ export class Networks {
       report.refuse('tasks cannot share a network namespace: put both services on one network');
       return [];
     }
-    if (mode !== 'none')
-      return [this.#attachment(scope, mode, mode === 'default' ? 'bridge' : mode, {})];
-    // A task without any network would join its node's default bridge.
-    const Name = `${scope.name}_none`;
-    this.#used.set(Name, {
-      Name,
-      Driver: 'overlay',
-      Internal: true,
-      Labels: stackLabels(this.#stack),
-    });
-    return [{ Target: Name }];
+    // `none` is a container option.
+    if (mode === 'none') return [];
+    return [this.#attachment(scope, mode, mode === 'default' ? 'bridge' : mode, {})];
   }
 
   #attachment(
@@ -134,9 +132,9 @@ function convertIpam({ driver, options, config }: Ipam): StackNetwork['IPAM'] {
 }
 
 /** The aliases that `links` give to each service. */
-function linkAliases({ services }: Project): Map<string, string[]> {
+function linkAliases(stack: StackScope): Map<string, string[]> {
   const aliases = new Map<string, string[]>();
-  for (const link of Object.values(services).flatMap(({ links }) => links ?? [])) {
+  for (const link of definedServices(stack).flatMap(({ links }) => links ?? [])) {
     const [key = '', alias = key] = link.split(':');
     const list = aliases.get(key) ?? [];
     list.push(alias);

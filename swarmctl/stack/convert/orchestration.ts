@@ -9,7 +9,7 @@ import type {
   TaskTemplate,
   UpdateConfig,
 } from '../../../common/docker/api-service-spec.ts';
-import { devicesIn } from '../../../common/docker/devices.ts';
+import { optionsIn } from '../../../common/docker/service-option-labels.ts';
 import type * as Compose from '../../compose/project.ts';
 import { parseRestart } from '../../options/container-values.ts';
 import type { Report } from './report.ts';
@@ -64,7 +64,8 @@ export function convertPlacement({ service }: ServiceScope): Placement {
       preferences?.map(({ spread = '' }) => ({ Spread: { SpreadDescriptor: spread } })),
     ),
     MaxReplicas: max_replicas_per_node || undefined,
-    Platforms: OS ? [compact({ Architecture, OS })] : undefined,
+    // No node reports `wasi`: the service's runtime provides it.
+    Platforms: OS && OS !== 'wasi' ? [compact({ Architecture, OS })] : undefined,
   });
 }
 
@@ -112,7 +113,7 @@ function mayOverlap(
     ContainerSpec?.Mounts?.some(isSharedAndWritable) ||
     endpoint.Ports?.some(({ PublishMode }) => PublishMode === 'host') ||
     Networks?.some(({ Target }) => Target === 'host') ||
-    devicesIn(ContainerSpec?.Labels).length > 0 ||
+    optionsIn(ContainerSpec?.Labels ?? {}).some((name) => name === 'device' || name === 'gpus') ||
     Resources?.Reservations?.GenericResources
   );
 }

@@ -38,3 +38,8 @@ export function dnsName(name: string): string {
 export function stackLabels({ project }: StackScope, labels?: Mapping): Mapping {
   return { ...labels, [STACK_LABEL]: project.name };
 }
+
+/** Includes disabled services: a spec must not depend on which other services are selected. */
+export function definedServices({ project, loaded }: StackScope): Service[] {
+  return [...Object.values(project.services), ...Object.values(loaded.disabledServices)];
+}

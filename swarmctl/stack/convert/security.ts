@@ -1,27 +1,31 @@
 import { resolve } from 'node:path';
-import { booleanOf } from '../../../common/boolean.ts';
-import type { ContainerSpec, Privileges } from '../../../common/docker/api-service-spec.ts';
+import type { ContainerSpec } from '../../../common/docker/api-service-spec.ts';
 import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
+import { withSecurityOption } from '../../../common/docker/service-security.ts';
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
-import type { Report } from './report.ts';
+import type { Mapping } from '../../compose/project.ts';
 import type { ServiceScope } from './scope.ts';
 import { nonEmpty } from './values.ts';
 
-type Security = Pick<ContainerSpec, 'Privileges' | 'CapabilityAdd' | 'CapabilityDrop'>;
+type Security = Pick<ContainerSpec, 'Labels' | 'Privileges' | 'CapabilityAdd' | 'CapabilityDrop'>;
 
-export function convertSecurity(scope: ServiceScope): Security {
+/** Some security options are container labels, so the result has `Labels` with those added. */
+export function convertSecurity(scope: ServiceScope, Labels: Mapping): Security {
   const { cap_add, cap_drop, security_opt = [] } = scope.service;
   const added = capabilities(cap_add);
-  const options = security_opt.map((text, index) => {
-    const report = scope.report.at('security_opt', index);
-    return report.attempt(() => privilegeOf(scope, text, report));
-  });
-  return {
+  let security: Security = {
+    Labels,
     // Never absent, as with `docker stack deploy`.
-    Privileges: Object.assign({}, ...options),
+    Privileges: {},
     CapabilityAdd: nonEmpty(added),
     CapabilityDrop: nonEmpty(capabilities(cap_drop).filter((name) => !added.includes(name))),
   };
+  for (const [index, option] of security_opt.entries()) {
+    const report = scope.report.at('security_opt', index);
+    security =
+      report.attempt(() => withSecurityOption(security, withProfile(scope, option))) ?? security;
+  }
+  return security;
 }
 
 /** In the normal form that Docker's CLI sends. */
@@ -31,25 +35,11 @@ function capabilities(names: readonly string[] = []): string[] {
   return [...new Set(upper.map((name) => name.replace(/^(CAP_)?/, 'CAP_')))].sort();
 }
 
-function privilegeOf({ stack }: ServiceScope, text: string, report: Report): Privileges {
-  const [name, value = 'true'] = text.split(/[:=](.*)/);
-  if (name === 'no-new-privileges' && booleanOf(value) !== undefined) {
-    return booleanOf(value) ? { NoNewPrivileges: true } : {};
-  }
-  if (name === 'apparmor' && value === 'unconfined') return { AppArmor: { Mode: 'disabled' } };
-  if (name === 'label' && value === 'disable') {
-    return { SELinuxContext: { Disable: true, User: '', Role: '', Type: '', Level: '' } };
-  }
-  if (name !== 'seccomp') {
-    report.warn("ignored: tasks keep their node's default");
-    return {};
-  }
-  if (value === 'unconfined') return { Seccomp: { Mode: 'unconfined' } };
-  if (value === 'builtin') return { Seccomp: { Mode: 'default' } };
-  const profile = stack.files.read(
-    resolve(stack.loaded.directory, value),
-    CONFIG_FILE_LIMITS.clientFile.max,
-  );
-  parseSeccompProfile(`${profile}`);
-  return { Seccomp: { Mode: 'custom', Profile: profile.toString('base64') } };
+/** A seccomp profile is named by its file, and sent as its text. */
+function withProfile({ stack: { files, loaded } }: ServiceScope, option: string): string {
+  const [, file] = /^seccomp[=:](?!(?:unconfined|builtin)$)(.+)$/.exec(option) ?? [];
+  if (!file) return option;
+  const profile = `${files.read(resolve(loaded.directory, file), CONFIG_FILE_LIMITS.clientFile.max)}`;
+  parseSeccompProfile(profile);
+  return `seccomp=${profile}`;
 }

@@ -7,13 +7,11 @@ import {
 } from '../../../common/docker/api-stack.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
-import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Mapping } from '../../compose/project.ts';
-import { imageName } from './builds.ts';
 import { convertContainer, convertPreStart } from './container.ts';
 import { keepEquivalents } from './equivalents.ts';
 import { booleanOption, cronLabels, EXTENSION, optionsOf } from './extensions.ts';
+import { normalizedImage, writtenImage } from './images.ts';
 import type { Mounts } from './mounts.ts';
 import type { Networks } from './networks.ts';
 import { convertMode, convertPlacement, convertRestart, convertUpdates } from './orchestration.ts';
@@ -41,8 +39,7 @@ export function convertService(
   { mounts, networks, awaited }: Shared,
 ): StackService {
   const { stack, key, name, service, report } = scope;
-  report.attempt(() => checkLimit(CLUSTER_LIMITS.dnsName, name, name.length));
-  const image = imageName(scope);
+  const image = writtenImage(scope);
   const { serviceLabels, containerLabels } = extensionLabels(scope);
   const Labels = stackLabels(stack, {
     ...service.deploy?.labels,
@@ -54,7 +51,7 @@ export function convertService(
   report
     .at(EXTENSION, 'rebalance')
     .attempt(() => checkRebalanceLabel(Labels[REBALANCE_LABEL], Boolean(Mode.Replicated)));
-  const container = convertContainer(scope, stack.images?.get(key) ?? image, containerLabels);
+  const container = convertContainer(scope, normalizedImage(image, report), containerLabels);
   const { logging } = service;
   const spec: ServiceSpec = {
     Name: name,

@@ -3,8 +3,6 @@ import type { StackSpec } from '../../../common/docker/api-stack.ts';
 
 export interface ConvertOptions {
   readonly files: FileAccess;
-  /** Final references of built images, by service key. Default: the build's `image`. */
-  readonly images?: ReadonlyMap<string, string>;
   /** The stack's current services by name, so that equivalent settings restart no task. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec>;
 }
@@ -19,7 +17,7 @@ export interface Conversion {
 export interface ServiceBuild {
   /** The service's name in the Compose file. */
   readonly key: string;
-  /** The service's `image`, or `STACK-KEY`. */
+  /** The service's `image` or `STACK-KEY`, with a tag, as in the spec. */
   readonly image: string;
   /** An absolute directory. */
   readonly context: string;
