@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { validateService } from '../../../manager/control/validate-service.ts';
+import type { FileAccess } from '../../../swarmctl/stack/convert/index.ts';
+import { serviceSpecFromApi } from '../../../swarmd/api/convert/service-spec.ts';
+import { convert, SHARED_DATA } from './fixture.ts';
+
+const SAMPLES = `${SHARED_DATA}/awesome-compose`;
+const skip = !existsSync(SAMPLES) && 'the awesome-compose samples are not in ../shared/data';
+
+/** The test data has only the Compose files, so every path exists here, with one file per directory. */
+const files: FileAccess = {
+  stat(realPath) {
+    const kind = /\.\w+$|Dockerfile$/.test(realPath) ? 'file' : 'directory';
+    return { kind, realPath, size: 9, mode: 0o644, uid: 0, gid: 0 };
+  },
+  list: () => ['a.txt'],
+  read: () => Buffer.from('COPY . /a'),
+};
+
+test('the samples convert into services that a manager accepts', { skip }, () => {
+  const refused: string[] = [];
+  for (const name of readdirSync(SAMPLES).filter((name) => name !== 'LICENSE')) {
+    const file = readdirSync(`${SAMPLES}/${name}`).find((one) => one.startsWith('compose.'));
+    try {
+      const { spec } = convert(readFileSync(`${SAMPLES}/${name}/${file}`, 'utf8'), { files });
+      for (const { Spec } of spec.Services) {
+        const json = JSON.stringify(Spec).replace(/"(Secret|Config)Name"/g, '"$1ID":"id",$&');
+        validateService(serviceSpecFromApi(new JsonReader(JSON.parse(json))));
+      }
+    } catch (error) {
+      refused.push(`${name}: ${error}`);
+    }
+  }
+  assert.deepEqual(refused, []);
+});
