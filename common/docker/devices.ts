@@ -97,12 +97,6 @@ export function gpuRequest(text: string): DeviceRequest | undefined {
   return count ? { Count: count === 'all' ? -1 : Number(count), Capabilities } : undefined;
 }
 
-/** The `--device` values in a service's container labels. */
-export function devicesIn(labels: Readonly<Record<string, string>> = {}): string[] {
-  const entries = (labels[DEVICES_LABEL] ?? '').split(',');
-  return entries.map((entry) => entry.trim()).filter(Boolean);
-}
-
 /** Whether the name of a generic resource is a device; other names are only accounted. */
 export function namesDevice(resourceName: string): boolean {
   return resourceName.startsWith('/dev/') || isCdiName(resourceName);

@@ -1,6 +1,5 @@
 import { InvalidArgumentError } from 'commander';
 import type { TaskTemplate } from '../../common/docker/api-types.ts';
-import { parseDevice } from '../options/devices.ts';
 import { changeKeyed } from './list-changes.ts';
 
 export interface GenericResource {
@@ -12,11 +11,6 @@ export function parseGenericResource(text: string): GenericResource {
   const [, Kind, count] = /^([^=\s]+)=(\d+)$/.exec(text) ?? [];
   if (Kind) return { DiscreteResourceSpec: { Kind, Value: Number(count) } };
   throw new InvalidArgumentError(`"${text}": use KIND=COUNT, such as gpu=1.`);
-}
-
-export function parseServiceDevice(text: string): string {
-  if (!text.includes(',')) return parseDevice(text);
-  throw new InvalidArgumentError(`"${text}": a service's device cannot contain a comma.`);
 }
 
 /** A task's resources with generic reservations added, and removed by kind. */
