@@ -13,3 +13,6 @@ export class ComposeError extends CliError {
     this.location = location;
   }
 }
+
+/** The model has no `version`, so the loader gives this warning in the converter's place. */
+export const VERSION_IGNORED = 'ignored: every file is read by the current specification';

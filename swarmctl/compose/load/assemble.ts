@@ -1,6 +1,7 @@
 /** Turns the documents of a project, and those that they include, into one tree. */
 import { dirname, join } from 'node:path';
 import { COMPOSE_LIMITS } from '../../../common/limits/compose.ts';
+import { VERSION_IGNORED } from '../compose-error.ts';
 import { overLimit } from './budget.ts';
 import { complete, decode } from './decode.ts';
 import { applyExtends } from './extends.ts';
@@ -51,6 +52,8 @@ export class Assembler {
         this.environments.set(document.at.file, scope.environment);
         const written = interpolateTree(document, substitution);
         let own = decode(PROJECT, written, scope, []);
+        const version = child(written, 'version');
+        if (version) this.#session.warn(version.at, `version: ${VERSION_IGNORED}`);
         for (const entry of this.#includesOf(own, scope)) {
           const included = this.#include(entry, scope, [...outer, path]);
           if (included) own = importResources(own, included, written);

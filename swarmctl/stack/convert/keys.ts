@@ -3,6 +3,8 @@
  * table, and docs/reference/compose-keys.md is generated from it.
  */
 
+import { VERSION_IGNORED } from '../../compose/compose-error.ts';
+
 export interface KeyRule {
   /** A warning or a refusal covers the keys below it too. */
   readonly outcome: 'honoured' | 'warning' | 'refused';
@@ -46,7 +48,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
     rules: [
       honour('name', "the stack's name, unless the command gives one"),
       honour(under('include[]', 'path env_file project_directory'), 'adds another project'),
-      warn('version', 'ignored: every file is read by the current specification'),
+      warn('version', VERSION_IGNORED),
       refuse('models', MODELS),
     ],
   },

@@ -7,6 +7,7 @@ import type { Project } from '../../../swarmctl/compose/project.ts';
 import { checkKeys } from '../../../swarmctl/stack/convert/check-keys.ts';
 import { KEY_RULES, KEY_SECTIONS } from '../../../swarmctl/stack/convert/keys.ts';
 import { Report } from '../../../swarmctl/stack/convert/report.ts';
+import { loadFiles } from '../compose/memory-host.ts';
 import { convert, SHARED_DATA } from './fixture.ts';
 import { ALTERNATIVES, GATES, SAMPLE_TREE, SAMPLES } from './key-samples.ts';
 
@@ -132,4 +133,11 @@ test('each other key is reported at its place', () => {
     if (outcome === 'warning') assert.deepEqual(report.finish(), [message]);
     else assert.throws(() => report.finish(), { message });
   }
+});
+
+test('the loader warns about version, which is not in the model', () => {
+  const { warnings } = loadFiles({
+    'compose.yaml': 'version: "3.8"\nservices: { a: { image: a } }',
+  });
+  assert.deepEqual(warnings, [`compose.yaml:1:1: version: ${KEY_RULES.get('version')?.text}`]);
 });
