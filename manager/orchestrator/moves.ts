@@ -25,7 +25,7 @@ import {
 import { canStartFirst, staysForVolumes } from './mobility.ts';
 import type { Plan, Steps } from './plan.ts';
 import { Spread } from './spread.ts';
-import type { StartTimes } from './start-times.ts';
+import { mustWait, type StartTimes, stopTimeoutMs } from './start-times.ts';
 
 /**
  * Moves the tasks of a replicated service off draining nodes, and to the targets of a rebalance. A
@@ -137,8 +137,8 @@ function hasFailed(plan: Plan, task: Task): boolean {
 }
 
 /**
- * A slot uses the budget while it is being moved, and until its task has run for the monitor period.
- * A slot without a place does not: waiting would not bring it back.
+ * A slot uses the budget while it is being moved, until its old container has stopped, and until its task
+ * has run for the monitor period. An unschedulable slot does not: waiting would not bring it back.
  */
 function* disruptedSlots(plan: Plan): Steps<{ busy: number; isStuck: boolean }> {
   const { service, view } = plan;
@@ -153,7 +153,7 @@ function* disruptedSlots(plan: Plan): Steps<{ busy: number; isStuck: boolean }> 
     else if (isUnplaced(task) || isDraining(plan.nodeOf(task))) continue;
     else if (isRunning(task)) {
       const quietMs = Math.max(monitorMs(service), task.replaces ? delayMs(service) : 0);
-      const until = plan.stateSince(task) + quietMs;
+      const until = Math.max(plan.stateSince(task) + quietMs, stopDeadline(plan, key, task));
       if (until <= view.now) continue;
       plan.wake(until);
       busy++;
@@ -163,6 +163,13 @@ function* disruptedSlots(plan: Plan): Steps<{ busy: number; isStuck: boolean }> 
     }
   }
   return { busy, isStuck };
+}
+
+/** How long to wait for the container that `next` replaced; -Infinity once it has stopped. */
+function stopDeadline(plan: Plan, key: string, next: Task): number {
+  const old = next.replaces && plan.slots.get(key)?.find(({ id }) => id === next.replaces);
+  if (!old || !mustWait(plan, old)) return -Infinity;
+  return Math.max(plan.stateSince(next), plan.view.ledSince) + stopTimeoutMs(old);
 }
 
 function mayDrain(plan: Plan, task: Task): boolean {

@@ -24,6 +24,30 @@ test('replacements start first, within the budget, through a failover', async (t
   assert.deepEqual(swarm.service('web'), before);
 });
 
+test('a move uses the budget until its old container has stopped', async (t) => {
+  const swarm = await Swarm.start(t, 2);
+  await swarm.create('web', spec(6));
+  const [source] = swarm.plane.nodes;
+  await swarm.drain('n1');
+  // The node misses the shutdown, as it does while it reconnects to a new leader.
+  source?.cutLine();
+  await swarm.plane.run(8_000);
+  assert.deepEqual(swarm.spread('web'), [3, 4]);
+  source?.mendLine();
+  assert.deepEqual(await swarm.watch('web', () => swarm.isDrained('n1')), [6, 7]);
+});
+
+test('no moment of a failover lets a drain exceed the budget', async (t) => {
+  for (let afterMs = 0; afterMs < 1_500; afterMs += 300) {
+    const swarm = await Swarm.start(t, 2);
+    await swarm.create('web', spec(6));
+    await swarm.drain('n1');
+    await swarm.plane.run(afterMs);
+    await swarm.plane.newLeader();
+    assert.deepEqual(await swarm.watch('web', () => swarm.isDrained('n1')), [6, 7], `${afterMs}`);
+  }
+});
+
 test('each move waits for the monitor period of the one before', async (t) => {
   const swarm = await Swarm.start(t, 2);
   await swarm.create('web', spec(8, { update: { parallelism: 2, monitor: { seconds: 20 } } }));
