@@ -29,21 +29,24 @@ import { admitFeatures, checkFeatures } from './feature-gate.ts';
 const PLANNED = { before: undefined, after: Task.fromPartial({ plannedMove: {} }) };
 
 /**
- * Pauses the node and marks it as draining; the leader's loops do the rest. Repeating it sets
- * `moveVolumes` anew. A node that is drained already stays so, unless its volumes are to move.
+ * Pauses the node and marks it as draining; the leader's loops do the rest. Repeating it can turn
+ * `moveVolumes` on but not off, which would start tasks without their data. A node that is drained
+ * already stays so, unless its volumes are to move.
  */
 export async function drainNode(
   context: ControlContext,
-  { nodeId, moveVolumes }: DrainNodeRequest,
+  request: DrainNodeRequest,
 ): Promise<NodeResponse> {
   const node = await writeObject(context, 'node', (tx) => {
-    const stored = requireObject(tx, 'node', nodeId);
+    const stored = requireObject(tx, 'node', request.nodeId);
+    const moveVolumes = request.moveVolumes || (stored.drain?.moveVolumes ?? false);
     const spec = stored.spec ?? NodeSpec.fromPartial({});
     const isDrained = spec.availability === Availability.DRAIN;
     if (isDrained && !moveVolumes) return stored;
     // Forgetting the moves that failed makes the drain try them again.
     const volumeMoveIds = activeVolumeMoves(tx, stored).map(({ id }) => id);
-    const drain = { moveVolumes, startedAt: now(context), volumeMoveIds };
+    const startedAt = stored.drain?.startedAt ?? now(context);
+    const drain = { moveVolumes, startedAt, volumeMoveIds };
     const draining = isDrained
       ? { ...stored, drain }
       : { ...stored, drain, spec: { ...spec, availability: Availability.PAUSE } };

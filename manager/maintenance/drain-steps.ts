@@ -16,6 +16,7 @@ import {
 } from '../orchestrator/facts.ts';
 import { canStartFirst, hasLocalData, staysForVolumes } from '../orchestrator/mobility.ts';
 import { filterContext } from '../scheduler/context.ts';
+import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
 import { nodeName } from '../store/node-name.ts';
@@ -43,11 +44,15 @@ export function drainStatus(tx: ReadTx, node: Node): DrainStatus {
 }
 
 export function drainSteps(tx: ReadTx, node: Node, preview?: DrainPreview): DrainStep[] {
-  const moveVolumes = preview?.moveVolumes ?? node.drain?.moveVolumes ?? false;
+  const moveVolumes = preview?.moveVolumes || (node.drain?.moveVolumes ?? false);
   const { tasks, globalTasks, volumes } = remainingOn(tx, node, moveVolumes);
-  const steps = volumes.map((volume) =>
-    volumeStep(tx, node, volume, { moveVolumes, nodes: preview?.nodes }),
-  );
+  let loaded = preview?.nodes;
+  const nodes = () => {
+    loaded ??= Array.from(tx.all('node'), (other) => nodeInfoOf(tx, other));
+    return loaded;
+  };
+  const options = { moveVolumes, isPreview: preview !== undefined, nodes };
+  const steps = volumes.map((volume) => volumeStep(tx, node, volume, options));
   const moving = tasks.filter((task) => !staysForVolumes(tx, task, moveVolumes));
   moving.sort((a, b) => nameOf(a).localeCompare(nameOf(b), 'en', { numeric: true }));
   for (const [serviceId, ofService] of groupBy(moving, (task) => task.serviceId)) {

@@ -1,7 +1,6 @@
 import type { DrainStep } from '../../common/docker/api-maintenance.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { type Node, Task, type VolumeMove } from '../../proto/gen/swarm/objects.ts';
-import { loadNode } from '../orchestrator/placement.ts';
 import { filterContext } from '../scheduler/context.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
@@ -15,11 +14,18 @@ import type { RemainingVolume } from './remaining.ts';
 
 export type VolumeTarget = { readonly nodeId: string } | { readonly problem: string };
 
+interface StepOptions {
+  readonly moveVolumes: boolean;
+  readonly isPreview: boolean;
+  /** Lazy, because it reads every task of the swarm. */
+  readonly nodes: () => readonly NodeInfo[];
+}
+
 export function volumeStep(
   tx: ReadTx,
   node: Node,
   volume: RemainingVolume,
-  options: { readonly moveVolumes: boolean; readonly nodes: readonly NodeInfo[] | undefined },
+  options: StepOptions,
 ): DrainStep {
   const { claim, service, task } = volume;
   const again = `swarmctl node drain --move-volumes ${nodeName(tx, node.id)}`;
@@ -38,14 +44,11 @@ export function volumeStep(
       Hint: `To move the data too, run "${again}".`,
     };
   }
-  const isPreview = options.nodes !== undefined;
-  if (move && !isPreview) {
+  if (move && !options.isPreview) {
     const Message = move.error ? `the move failed: ${move.error}` : 'the move was cancelled';
     return { ...step, State: 'blocked', Message, Hint: `To try again, run "${again}".` };
   }
-  const nodes =
-    options.nodes ?? Array.from(tx.all('node'), (other) => loadNode((read) => read(tx), other));
-  const target = volumeTarget(tx, volume, nodes);
+  const target = volumeTarget(tx, volume, options.nodes());
   if ('nodeId' in target) {
     return { ...step, State: 'waiting', Message: `to ${nodeName(tx, target.nodeId)}` };
   }

@@ -1,6 +1,7 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { filterContext } from '../scheduler/context.ts';
-import { NodeInfo } from '../scheduler/node-info.ts';
+import { nodeInfoOf } from '../scheduler/explain.ts';
+import type { NodeInfo } from '../scheduler/node-info.ts';
 import { Pipeline } from '../scheduler/pipeline.ts';
 import type { Store } from '../store/types.ts';
 import type { Steps } from './plan.ts';
@@ -9,18 +10,11 @@ import type { Steps } from './plan.ts';
 
 export type View = Store['view'];
 
-/** The node with its tasks, as the scheduler sees it. */
-export function loadNode(view: View, node: Node): NodeInfo {
-  const info = new NodeInfo(node);
-  for (const task of view((tx) => tx.find('task', { nodeId: node.id }))) info.put(task);
-  return info;
-}
-
 /** Sorted by id, so that ties between nodes are always broken the same way. */
 export function* loadNodes(view: View): Steps<NodeInfo[]> {
   const infos: NodeInfo[] = [];
   for (const node of view((tx) => [...tx.all('node')]).sort((a, b) => (a.id < b.id ? -1 : 1))) {
-    infos.push(loadNode(view, node));
+    infos.push(view((tx) => nodeInfoOf(tx, node)));
     yield;
   }
   return infos;
@@ -34,7 +28,7 @@ export function* fitsWithout(
 ): Steps<boolean> {
   const pipeline = new Pipeline(task, filterContext(view));
   for (const node of nodes) {
-    const info = loadNode(view, node);
+    const info = view((tx) => nodeInfoOf(tx, node));
     info.remove(old.id);
     if (pipeline.passes(info)) return true;
     yield;
