@@ -24,6 +24,8 @@ export function featuresInUse(tx: ReadTx): Feature[] {
   return FEATURES.filter(({ kind, isUsedBy }) => [...tx.all(kind)].some(isUsedBy));
 }
 
+type Requirement = Pick<Feature, 'name' | 'level' | 'scope'>;
+
 /** An object before and after a request. */
 interface Change<K extends Kind> {
   readonly before: ObjectTypes[K] | undefined;
@@ -34,11 +36,15 @@ interface Change<K extends Kind> {
 export function checkFeatures<K extends Kind>(tx: ReadTx, kind: K, change: Change<K>): Feature[] {
   const stored = featuresOf(kind, change.before);
   const added = featuresOf(kind, change.after).filter((feature) => !stored.includes(feature));
-  for (const feature of added) {
-    const outdated = concerned(tx, feature.scope).filter(({ level }) => level < feature.level);
-    if (outdated.length > 0) throw upgradeNeeded(feature, outdated);
-  }
+  for (const feature of added) requireLevel(tx, feature);
   return added;
+}
+
+/** Throws SWM_FAILED_PRECONDITION with the nodes to upgrade. */
+export function requireLevel(tx: ReadTx, requirement: Requirement): void {
+  const { scope, level } = requirement;
+  const outdated = concerned(tx, scope).filter((node) => node.level < level);
+  if (outdated.length > 0) throw upgradeNeeded(requirement, outdated);
 }
 
 /** `checkFeatures`, and records their level. */
@@ -76,7 +82,10 @@ function concerned(tx: ReadTx, scope: Feature['scope']): NodeRelease[] {
   return [...tx.all('node')].filter(counts).flatMap((node) => releaseOf(node) ?? []);
 }
 
-function upgradeNeeded({ name, level, scope }: Feature, nodes: readonly NodeRelease[]): SwarmError {
+function upgradeNeeded(
+  { name, level, scope }: Requirement,
+  nodes: readonly NodeRelease[],
+): SwarmError {
   return new SwarmError(
     'SWM_FAILED_PRECONDITION',
     `${name} requires feature level ${level} on all ${scope}: upgrade ${describeNodes(nodes)}`,

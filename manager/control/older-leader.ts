@@ -3,7 +3,11 @@ import { FEATURE_LEVEL } from '../../common/version.ts';
 import { emptyObject } from '../store/kinds.ts';
 import type { Kind, ObjectTypes, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
-import { checkFeatures, checkPromotion } from './feature-gate.ts';
+import { checkFeatures, checkPromotion, requireLevel } from './feature-gate.ts';
+import { operationsVia } from './operations.ts';
+
+/** No earlier leader knows the operations of `OperationApi`. */
+const OPERATIONS = { name: 'this operation', level: 2, scope: 'managers' } as const;
 
 /**
  * The operations of `leader`, with the feature checks made here if its release is older: it would
@@ -39,6 +43,10 @@ export function guardOlderLeader(
     };
   return {
     ...leader,
+    ...operationsVia(async (name, request) => {
+      store.view((tx) => requireLevel(tx, OPERATIONS));
+      return leader[name](request);
+    }),
     createService: create('service', leader.createService),
     createNetwork: create('network', leader.createNetwork),
     createSecret: create('secret', leader.createSecret),

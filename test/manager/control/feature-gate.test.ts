@@ -170,6 +170,37 @@ test('a follower refuses what an older leader would accept and drop', async () =
   await assert.rejects(update, /upgrade manager-2/);
 });
 
+const labelled = (labels: Record<string, string>, spec = {}) =>
+  serviceSpec('web', { annotations: { name: 'web', labels }, ...spec });
+const GLOBAL_JOB = { mode: { $case: 'globalJob', globalJob: {} } };
+const REBALANCE = { serviceIds: [], excludedNodeIds: [], dryRun: false };
+const MANAGER_REQUESTS: typeof REQUESTS = {
+  'a cron job': (control) =>
+    control.createService(labelled({ 'swarm.cron.schedule': '@daily' }, GLOBAL_JOB)),
+  'automatic rebalancing': (control) =>
+    control.createService(labelled({ 'swarm.rebalance': 'auto' })),
+  'a graceful drain': (control) => control.drainNode({ nodeId: 'manager-1', moveVolumes: false }),
+  'a rebalance': (control) => control.rebalanceServices(REBALANCE),
+};
+
+for (const [name, request] of Object.entries(MANAGER_REQUESTS)) {
+  test(`${name} waits for a manager of 333c462d, whichever manager leads`, async () => {
+    const { control, store } = await benchWith(nodeOfRelease('manager-2', '333c462d'));
+    const refusal = {
+      code: 'SWM_FAILED_PRECONDITION',
+      message: /requires feature level 2 on all managers: upgrade manager-2 /,
+    };
+    await assert.rejects(request(control), refusal);
+    const { control: leader } = await benchWith();
+    await assert.rejects(
+      request(guardOlderLeader(leader, { store, leaderId: 'manager-2' })),
+      refusal,
+    );
+    await store.update((tx) => tx.remove('node', 'manager-2'));
+    await request(control);
+  });
+}
+
 test('a downgraded manager is evicted, but not on a description that may be stale', () => {
   const nodes = [
     nodeOfRelease('manager-1', 'current'),
