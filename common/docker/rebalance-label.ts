@@ -1,7 +1,10 @@
+import { abbreviate } from '../abbreviate.ts';
 import { SwarmError } from '../errors.ts';
 
 /** A service label: `auto` rebalances the service when a node joins or returns. */
 export const REBALANCE_LABEL = 'swarm.rebalance';
+
+const VALUE_SHOWN = 40;
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
@@ -14,5 +17,6 @@ export function checkRebalanceLabel(value: string | undefined, isReplicated: boo
   if (value === undefined || value === 'manual' || (value === 'auto' && isReplicated)) return;
   const problem =
     value === 'auto' ? 'auto requires a replicated service' : 'expected auto or manual';
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid label ${REBALANCE_LABEL}: ${problem}`);
+  const label = `${REBALANCE_LABEL}=${JSON.stringify(abbreviate(value, VALUE_SHOWN))}`;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid label ${label}: ${problem}`);
 }

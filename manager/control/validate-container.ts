@@ -1,3 +1,4 @@
+import { CRON_LABELS } from '../../common/cron/labels.ts';
 import {
   checkDns,
   checkExtraHost,
@@ -5,6 +6,7 @@ import {
   checkSysctls,
 } from '../../common/docker/container-names.ts';
 import { durationMs } from '../../common/docker/duration.ts';
+import { REBALANCE_LABEL } from '../../common/docker/rebalance-label.ts';
 import { parseSeccompProfile } from '../../common/docker/seccomp-parser.ts';
 import { isTmpfsOption } from '../../common/docker/tmpfs-options.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
@@ -72,6 +74,10 @@ export function* containerWarnings(spec: ContainerSpec): Iterable<string> {
   const { disable, ...label } = selinuxContext ?? {};
   if (!disable && Object.values(label).some(Boolean)) {
     yield 'SELinuxContext is ignored: nodes set no SELinux labels';
+  }
+  for (const key of [CRON_LABELS.schedule, REBALANCE_LABEL]) {
+    if (spec.labels[key] === undefined) continue;
+    yield `The container label ${key} is ignored: set it as a service label (deploy.labels in a stack file)`;
   }
   for (const line of spec.hosts) {
     if (hostFields(line).length >= 2) continue;
