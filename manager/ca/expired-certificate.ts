@@ -2,7 +2,7 @@ import { sign, verify, X509Certificate } from 'node:crypto';
 import { SwarmError } from '../../common/errors.ts';
 import type { RenewExpiredCertificateRequest } from '../../proto/gen/swarm/ca.ts';
 import type { Cluster, Node } from '../../proto/gen/swarm/objects.ts';
-import { NodeState } from '../../proto/gen/swarm/types.ts';
+import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
 import { isValidAt, validityOf } from './clock-skew.ts';
 import { trustBundleOf } from './cluster-root.ts';
 import { identityOfCertificate } from './identity.ts';
@@ -43,12 +43,12 @@ export function authenticateRenewal(
 }
 
 /**
- * Throws SWM_PERMISSION_DENIED after the grace period, and SWM_UNAVAILABLE while the node is connected
- * with a newer certificate. An older certificate is not refused as such: the response to a renewal may
- * have been lost, or the swarm restored from a backup.
+ * Throws SWM_PERMISSION_DENIED after the grace period, and for a superseded worker certificate of a node
+ * that is a manager now. Any other superseded certificate gets SWM_UNAVAILABLE until its node is down:
+ * the response to a renewal may have been lost, or the swarm restored from a backup.
  */
 export function requireRenewable(certificatePem: string, node: Node, now: number): void {
-  const { notAfter } = validityOf(certificatePem);
+  const { notBefore, notAfter } = validityOf(certificatePem);
   if (now > notAfter + RENEWAL_GRACE_MS) {
     throw new SwarmError(
       'SWM_PERMISSION_DENIED',
@@ -56,10 +56,22 @@ export function requireRenewable(certificatePem: string, node: Node, now: number
     );
   }
   const latest = node.certificate?.certificate.toString() ?? '';
-  const isSuperseded =
-    latest !== '' && latest !== certificatePem && isValidAt(validityOf(latest), now);
-  if (isSuperseded && node.status?.state === NodeState.READY) {
-    const message = `node ${node.id} is connected, and has a newer certificate`;
+  if (latest === '' || latest === certificatePem) return;
+  const latestValidity = validityOf(latest);
+  const isPromoted =
+    node.role === NodeRole.MANAGER &&
+    identityOfCertificate(certificatePem).role !== NodeRole.MANAGER;
+  if (isPromoted && latestValidity.notBefore > notBefore) {
+    throw new SwarmError(
+      'SWM_PERMISSION_DENIED',
+      `node ${node.id} is a manager, and this worker certificate is not its latest`,
+      { hint: 'Demote the node, and promote it again once it is ready.' },
+    );
+  }
+  // A node without a description has never registered.
+  const mayBeConnected = node.description !== undefined && node.status?.state !== NodeState.DOWN;
+  if (mayBeConnected && isValidAt(latestValidity, now)) {
+    const message = `node ${node.id} is not down, and has a newer certificate`;
     throw new SwarmError('SWM_UNAVAILABLE', message);
   }
 }

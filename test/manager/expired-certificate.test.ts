@@ -114,15 +114,33 @@ test('a request needs a certificate of this swarm, and its key', async () => {
   }
 });
 
-test('a superseded certificate renews only while its node is not connected', async () => {
+test('a superseded certificate renews only once its node is down', async () => {
   const root = await createRootCa(systemClock.now());
   const old = await expiredFiles(root, IDENTITY, 10 * DAY_MS);
   const { certificatePem: latest } = await expiredFiles(root);
   const check = (state: NodeState) => {
     const certificate = { certificate: Buffer.from(latest) };
-    const node = Node.fromPartial({ id: 'w1', certificate, status: { state } });
+    const node = Node.fromPartial({ id: 'w1', certificate, description: {}, status: { state } });
     requireRenewable(old.certificatePem, node, validityOf(latest).notAfter);
   };
   check(NodeState.DOWN);
   assert.throws(() => check(NodeState.READY), /has a newer certificate/);
+  // Each new leader marks the connected nodes as unknown.
+  assert.throws(() => check(NodeState.UNKNOWN), /has a newer certificate/);
+});
+
+test("a promoted node's earlier worker key does not get a manager certificate", async () => {
+  const root = await createRootCa(systemClock.now());
+  const old = await expiredFiles(root, IDENTITY, 10 * DAY_MS);
+  const recent = await expiredFiles(root);
+  const check = (presented: typeof old, stored: typeof old) => {
+    const certificate = { certificate: Buffer.from(stored.certificatePem) };
+    const status = { state: NodeState.DOWN };
+    const node = Node.fromPartial({ id: 'w1', role: NodeRole.MANAGER, certificate, status });
+    requireRenewable(presented.certificatePem, node, systemClock.now());
+  };
+  assert.throws(() => check(old, recent), { code: 'SWM_PERMISSION_DENIED' });
+  // Promoted while it was down, and the same in a swarm restored from an earlier backup.
+  check(recent, recent);
+  check(recent, old);
 });
