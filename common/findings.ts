@@ -27,6 +27,7 @@ export type FindingKind =
   | 'volume-move-failed'
   | 'data-left-behind'
   // Cron jobs.
+  | 'cron-clock-ahead'
   | 'cron-run-failed'
   | 'cron-run-skipped'
   | 'cron-suspended'

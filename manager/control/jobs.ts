@@ -1,8 +1,18 @@
+import { isDeepStrictEqual } from 'node:util';
 import { CRON_LABELS, hasSchedule } from '../../common/cron/labels.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { RunJobRequest, RunJobResponse } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { advance, cronSettingsOf, overlapConflict, startRun, withCursor } from '../cron/advance.ts';
+import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
+import {
+  advance,
+  cronSettingsOf,
+  isCursorAhead,
+  overlapConflict,
+  rewound,
+  startRun,
+  withCursor,
+} from '../cron/advance.ts';
 import { isJob } from '../orchestrator/facts.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -49,7 +59,28 @@ export function withCronStatus(
   validateCron(after.spec);
   const current = before && advancedIfValid(tx, before, now);
   const jobStatus = current?.jobStatus ?? { jobIteration: { index: 0 } };
-  return withCursor({ ...after, jobStatus, cronStatus: current?.cronStatus }, now);
+  const job = { ...after, jobStatus, cronStatus: current?.cronStatus, updateStatus: applied(now) };
+  const rewinds = before && isCursorAhead(job, now) && isRescheduled(before, after);
+  return rewinds ? rewound(job, now) : withCursor(job, now);
+}
+
+/** A cron job has no tasks to roll out. Without this status, the docker CLI waits for a run. */
+function applied(now: number): UpdateStatus {
+  return {
+    state: UpdateStatus_UpdateState.COMPLETED,
+    message: 'the spec applies from the next run',
+    startedAt: new Date(now),
+    completedAt: new Date(now),
+  };
+}
+
+/** Rewinding may repeat an instant if it is the current clock that is wrong, so it takes a deliberate update. */
+function isRescheduled(before: Service, after: Service): boolean {
+  const key = ({ spec }: Service) => {
+    const labels = spec?.annotations?.labels ?? {};
+    return [labels[CRON_LABELS.schedule], labels[CRON_LABELS.timezone], spec?.task?.forceUpdate];
+  };
+  return !isDeepStrictEqual(key(before), key(after));
 }
 
 /** Settings that this manager cannot read must not block the update that corrects them. */

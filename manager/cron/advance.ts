@@ -8,6 +8,9 @@ import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { ReadTx } from '../store/types.ts';
 import { ended, isActive, type Span, trimmed, withSkipped } from './history.ts';
 
+/** A cursor that is further ahead is not due to clock skew between managers. */
+const MAX_SKEW_MS = 60 * 60_000;
+
 /** Undefined unless the service is a cron job. */
 export function cronSettingsOf({ cronStatus, spec }: Service): CronSettings | undefined {
   return cronStatus && parseCronLabels(spec?.annotations?.labels);
@@ -80,6 +83,22 @@ export function withCursor(service: Service, time: number): Service {
   return { ...service, cronStatus: { runs: runsOf(service), cursor } };
 }
 
+/** Whether the clock has gone back so far that waiting for the cursor is an outage of the job. */
+export function isCursorAhead(service: Service, now: number): boolean {
+  return cursorOf(service) > now + MAX_SKEW_MS;
+}
+
+/** Moves the cursor back to `now`, and the runs' times too: timeouts and the history depend on them. */
+export function rewound(service: Service, now: number): Service {
+  const clamp = (time: Date | undefined) => time && new Date(Math.min(time.getTime(), now));
+  const runs = runsOf(service).map((run) => ({
+    ...run,
+    startedAt: clamp(run.startedAt),
+    endedAt: clamp(run.endedAt),
+  }));
+  return { ...service, cronStatus: { runs, cursor: new Date(now) } };
+}
+
 function settled(
   tx: ReadTx,
   service: Service,
@@ -136,11 +155,11 @@ function timeoutAt({ startedAt }: JobRun, { timeoutMs }: CronSettings): number {
   return Number(startedAt) + timeoutMs;
 }
 
-function cursorOf({ cronStatus }: Service): number {
+export function cursorOf({ cronStatus }: Service): number {
   return cronStatus?.cursor?.getTime() ?? 0;
 }
 
-function runsOf({ cronStatus }: Service): readonly JobRun[] {
+export function runsOf({ cronStatus }: Service): readonly JobRun[] {
   return cronStatus?.runs ?? [];
 }
 

@@ -1,6 +1,6 @@
 import type { Finding } from '../../common/findings.ts';
 import { type JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
-import { cronSettingsOf, nextRunOf } from '../cron/advance.ts';
+import { cronSettingsOf, cursorOf, isCursorAhead, nextRunOf, runsOf } from '../cron/advance.ts';
 import { isActive } from '../cron/history.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { Context } from './context.ts';
@@ -8,7 +8,7 @@ import { evidenceOf, plural, serviceRef, timestamp } from './describe.ts';
 
 /** A cron job is judged by its run records: between runs it has no tasks, and is healthy. */
 export function cronFindings(context: Context, service: Service): Finding[] {
-  return [failedRunFinding(context, service) ?? [], scheduleFinding(service) ?? []].flat();
+  return [failedRunFinding(context, service) ?? [], scheduleFinding(context, service) ?? []].flat();
 }
 
 export function cronStatusOf(service: Service): string {
@@ -47,8 +47,18 @@ function failedRunFinding({ tx }: Context, service: Service): Finding | undefine
   };
 }
 
-function scheduleFinding(service: Service): Finding | undefined {
+function scheduleFinding({ now }: Context, service: Service): Finding | undefined {
   const object = serviceRef(service);
+  if (isCursorAhead(service, now)) {
+    return {
+      kind: 'cron-clock-ahead',
+      severity: 'error',
+      object,
+      summary: `no run starts before ${timestamp(cursorOf(service))}, which a leader's clock has already shown`,
+      details: [`this manager's clock shows ${timestamp(now)}`],
+      advice: `Correct the managers' clocks. To schedule from now on: "swarmctl service update --force ${object.name}".`,
+    };
+  }
   if (cronSettingsOf(service)?.isSuspended) {
     return {
       kind: 'cron-suspended',
@@ -70,10 +80,6 @@ function scheduleFinding(service: Service): Finding | undefined {
     details: [],
     advice: `See "swarmctl job history ${object.name}". --overlap, --timeout and --catch-up decide what is skipped.`,
   };
-}
-
-function runsOf({ cronStatus }: Service): readonly JobRun[] {
-  return cronStatus?.runs ?? [];
 }
 
 function stateName({ state }: JobRun): string {

@@ -32,8 +32,6 @@ import { resolveNetworks } from '../service-networks.ts';
 
 const FILTERS = ['id', 'label', 'mode', 'name', 'runtime'];
 const WORDS = { mode: modes };
-const CRON_WAIT_WARNING =
-  'A cron job runs only on its schedule. Without --detach, the docker CLI waits for a run that this command does not start: press Ctrl-C.';
 
 interface ById {
   Params: { id: string };
@@ -77,7 +75,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const { service, inUse } = await create(components, manager, request, json);
     return reply.code(201).send({
       ID: service.id,
-      Warnings: answered('POST /services/create', request, manager, service, json, inUse),
+      Warnings: answered('POST /services/create', manager, service, json, inUse),
     });
   });
 
@@ -133,14 +131,7 @@ async function update(
   const complete = withPullOptions(spec, pullOptions);
   const inUse = await hostListeners(components, request, spec, current);
   const updated = manager.control.updateService(current.id, version, complete, rollback);
-  return answered(
-    'POST /services/{id}/update',
-    request,
-    manager,
-    await fromManager(updated),
-    json,
-    inUse,
-  );
+  return answered('POST /services/{id}/update', manager, await fromManager(updated), json, inUse);
 }
 
 /** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */
@@ -173,7 +164,6 @@ function specWarnings(manager: ManagerApi, { spec }: Service): string[] {
 /** `Warnings` of the answer to the request `json`: null for none, as in Docker. */
 function answered(
   route: string,
-  request: FastifyRequest,
   manager: ManagerApi,
   service: Service,
   json: JsonReader,
@@ -183,14 +173,9 @@ function answered(
   const warnings = [
     ...warningsOf(manager, service, inUse),
     ...mountWarnings(mounts),
-    ...(service.cronStatus && isDockerCli(request) ? [CRON_WAIT_WARNING] : []),
     ...ignoredFieldWarnings(route, json),
   ];
   return warnings.length > 0 ? warnings : null;
-}
-
-function isDockerCli({ headers }: FastifyRequest): boolean {
-  return headers['user-agent']?.startsWith('Docker-Client/') ?? false;
 }
 
 function rollbackOf(option: string): boolean {

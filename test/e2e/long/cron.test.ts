@@ -56,12 +56,17 @@ test('the docker CLI makes a global cron job, which can be suspended', { skip },
   const label = 'swarm.cron.schedule=*/2 * * * * *';
   await docker(
     ...create(
-      '-d --name tick --mode global-job -l swarm.cron.history=100',
+      '--name tick --mode global-job -l swarm.cron.history=100',
       'echo tick',
       '--label',
       label,
     ),
   );
+  // Neither command has --detach, and neither may wait for a run.
+  await docker(
+    ...create('--name rare --mode replicated-job -l swarm.cron.schedule=@yearly', 'true'),
+  );
+  await docker('service', 'update', '--env-add', 'N=1', 'rare');
   await converges(async () => assert.ok((await history('tick')).includes('2 succeeded'), 'run 2'));
   await swarmctl('job', 'suspend', 'tick');
   assert.equal(await swarmctl('job', 'logs', '--raw', 'tick', '2'), 'tick\ntick');

@@ -69,10 +69,18 @@ export class JobBench {
     await this.sim.run(0);
   }
 
-  async update(cron: Record<string, string>, keepsLabels = true): Promise<void> {
+  async update(
+    cron: Record<string, string>,
+    { keepsLabels = true, forceUpdate = 0 } = {},
+  ): Promise<void> {
     const { spec, meta } = this.sim.service(this.id);
     const labels = { ...(keepsLabels && spec?.annotations?.labels), ...prefixed(cron) };
-    const changed = ServiceSpec.fromPartial({ ...spec, annotations: { name: 'job', labels } });
+    const task = { ...spec?.task, forceUpdate };
+    const changed = ServiceSpec.fromPartial({
+      ...spec,
+      task,
+      annotations: { name: 'job', labels },
+    });
     await this.control.updateService(this.id, meta?.version?.index ?? 0, changed, false);
   }
 

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobOutcome } from '../../../manager/orchestrator/job-outcome.ts';
-import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import {
+  NodeState,
+  TaskState,
+  UpdateStatus_UpdateState as UpdateState,
+} from '../../../proto/gen/swarm/types.ts';
 import { JobBench, type PartialSpec } from './bench.ts';
 
 const MINUTE = 60_000;
@@ -133,6 +137,35 @@ test('a clock step forward is noticed, and a step back repeats nothing', async (
   assert.deepEqual(bench.history, ['1 SUCCEEDED']);
 });
 
+for (const [what, cron, forceUpdate] of [
+  ['a new schedule', { schedule: '*/1 * * * *' }, 0],
+  ['a forced update', {}, 1],
+] as const) {
+  test(`${what} resumes a job after the clock was far ahead`, async () => {
+    const bench = await JobBench.start({ schedule, history: '1' });
+    bench.clockStep = 365 * 24 * HOUR;
+    await bench.sim.run(40_000);
+    bench.clockStep = 0;
+    await bench.update({ timeout: '1h' });
+    await bench.sim.run(2 * MINUTE);
+    assert.equal(bench.history.at(-1), '1 SUCCEEDED');
+    await bench.update(cron, { forceUpdate });
+    await bench.sim.run(MINUTE);
+    assert.deepEqual(bench.history.slice(1), ['2 SUCCEEDED']);
+  });
+}
+
+test('a change of a cron job is complete at once, and so is its rollback', async () => {
+  const bench = await JobBench.start({ schedule });
+  const service = () => bench.sim.service(bench.id);
+  assert.equal(service().updateStatus?.state, UpdateState.COMPLETED);
+  await bench.update({ timeout: '1h' });
+  const { meta, spec } = service();
+  await bench.control.updateService(bench.id, meta?.version?.index ?? 0, spec!, true);
+  await bench.sim.run(1_000);
+  assert.equal(service().updateStatus?.state, UpdateState.COMPLETED);
+});
+
 test('a global run covers every node, and fails when it loses one or has none', async () => {
   const bench = await JobBench.start({ schedule }, GLOBAL);
   await bench.sim.run(2 * MINUTE + 500);
@@ -155,7 +188,10 @@ test('specs that cannot work are refused, and change nothing', async () => {
   await refused({ task: { restart: { window: { seconds: 5 } } } }, /restart window/);
   const bench = await JobBench.start({ schedule });
   const before = bench.sim.service(bench.id);
-  await assert.rejects(bench.update({}, false), /schedule of a cron job cannot be removed/);
+  await assert.rejects(
+    bench.update({}, { keepsLabels: false }),
+    /schedule of a cron job cannot be removed/,
+  );
   await assert.rejects(bench.update({ schedule: '0 0 30 2 *' }), /matches no date/);
   assert.equal(bench.sim.service(bench.id), before);
 });

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type JobRun, JobRun_State as State } from '../../../proto/gen/swarm/objects.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 import { webWorld } from './world.ts';
 
-function cronWorld(runs: Partial<JobRun>[], labels: Record<string, string> = {}) {
+function cronWorld(runs: Partial<JobRun>[], labels: Record<string, string> = {}, aheadMs = 0) {
   const annotations = { name: 'web', labels: { 'swarm.cron.schedule': '0 2 * * *', ...labels } };
   const replicatedJob = { totalCompletions: 1, maxConcurrent: 1 };
   return webWorld({
     spec: { annotations, mode: { $case: 'replicatedJob', replicatedJob } },
-    cronStatus: { cursor: new Date('2026-01-01T00:00:00Z'), runs },
+    cronStatus: { cursor: new Date(new VirtualClock().now() + aheadMs), runs },
   });
 }
 
@@ -18,7 +19,7 @@ test('a cron job is healthy between runs, once a run has succeeded', async () =>
   const world = await cronWorld([FAILED, { number: 2, state: State.SUCCEEDED }]);
   await world.failed('web', 'exit (3)', { jobIteration: { index: 1 }, spec: { restart: {} } });
   const { status, findings } = await world.why('web');
-  assert.deepEqual([status, findings], ['run 2 succeeded, next at 2026-01-01T02:00:00Z', []]);
+  assert.deepEqual([status, findings], ['run 2 succeeded, next at 1970-01-01T02:00:00Z', []]);
 });
 
 test('a failed run stays an error while the next one runs, and skipped runs are a warning', async () => {
@@ -35,4 +36,13 @@ test('a suspended job says so', async () => {
   assert.deepEqual(await world.summaries('web'), [
     'info cron-suspended: the schedule is suspended',
   ]);
+});
+
+test('a job that waits for the time of a clock that was ahead is an error', async () => {
+  const { findings } = await (await cronWorld([], {}, 24 * 3_600_000)).why('web');
+  assert.deepEqual(
+    findings.map(({ severity, kind }) => `${severity} ${kind}`),
+    ['error cron-clock-ahead'],
+  );
+  assert.match(findings[0]?.advice ?? '', /service update --force web/);
 });
