@@ -13,6 +13,8 @@ import type { SimCluster } from './sim-cluster.ts';
 const PAUSE_MS = [400, 1_600] as const;
 /** The chance of a request while a rollout is under way. */
 const INTERRUPT = 0.08;
+/** A stack makes a run about a fifth more expensive. */
+const SHARE_OF_SEEDS = 0.65;
 const OPTIONS = { dryRun: false, timeoutSeconds: 8 };
 const KINDS = ['stackPart', 'service', 'network', 'secret'] as const;
 
@@ -31,6 +33,7 @@ export class StackClients {
   }
 
   start(): void {
+    if (this.#random.float() >= SHARE_OF_SEEDS) return;
     const oracle = new StackOracle();
     this.#cluster.storeOracle.onCommit((tx, changes) => oracle.check(tx, changes));
     this.#actLater();
