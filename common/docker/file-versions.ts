@@ -42,3 +42,15 @@ export function nextVersion(
     return { name, labels: { [VERSION_OF_LABEL]: base, [VERSION_LABEL]: `${version}` } };
   }
 }
+
+/** The versions of `base` among `files`, newest first. */
+export function versionsOf<T>(
+  base: string,
+  files: readonly T[],
+  named: (file: T) => NamedFile,
+): T[] {
+  const version = (file: T) => versionOf(named(file)).version;
+  return files
+    .filter((file) => versionOf(named(file)).base === base)
+    .sort((a, b) => version(b) - version(a));
+}

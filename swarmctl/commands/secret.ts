@@ -9,6 +9,7 @@ import { collect, toMap } from '../options/parse.ts';
 import { ago, naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
 import { type Column, printList } from '../output/list.ts';
+import { type RotateFlags, rotate } from '../service/rotate.ts';
 
 interface SecretObject extends Versioned {
   readonly Spec: {
@@ -49,6 +50,18 @@ export function register(program: Command, context: Context): void {
       .option('-f, --format <template>', 'output format: a Go template or "json"')
       .option('--pretty', 'print a human-readable summary')
       .action((names: string[], flags: InspectFlags) => inspect(context, kind, names, flags));
+    group
+      .command('rotate')
+      .description(
+        `Store new data as a new version of a ${kind}, and update the services that use it`,
+      )
+      .argument(`<${kind}>`)
+      .argument('<file|->')
+      .option('-d, --detach', 'return without waiting for the services to converge')
+      .option('-q, --quiet', 'do not print progress')
+      .action(async (name: string, file: string, flags: RotateFlags) =>
+        rotate(context, kind, name, await readData(context, file), flags),
+      );
     group
       .command('rm')
       .alias('remove')

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from 'commander';
 import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import { parseFields, parseFileMode, splitPair } from '../options/parse.ts';
+import { type FileKind, fetchVersions, REFERENCE_KEYS } from './file-versions.ts';
 
 export interface NetworkFlag {
   readonly Target: string;
@@ -54,23 +54,25 @@ export function parseFile(text: string): FileFlag {
   return { source: name, target, uid, gid, mode: bits };
 }
 
-/** References to secrets or configs by id, as the spec wants them. */
+/** References to secrets or configs by id, as the spec wants them. A base name means its latest version. */
 export async function resolveFiles(
   context: Context,
-  kind: 'secret' | 'config',
+  kind: FileKind,
   files: readonly FileFlag[],
 ): Promise<Record<string, unknown>[]> {
-  if (files.length === 0) return [];
-  const title = kind === 'secret' ? 'Secret' : 'Config';
-  const query = filtersQuery(files.map((file) => `name=${file.source}`));
-  const found = await context.api.get<{ ID: string; Spec: { Name: string } }[]>(`/${kind}s`, query);
-  return files.map((file) => {
-    const object = found.find(({ Spec }) => Spec.Name === file.source);
+  const { id, name } = REFERENCE_KEYS[kind];
+  const versions = await fetchVersions(
+    context,
+    kind,
+    files.map(({ source }) => source),
+  );
+  return files.map((file, index) => {
+    const object = versions[index]?.[0];
     if (!object) throw new CliError(`${kind} not found: ${file.source}`);
     return {
       File: { Name: file.target, UID: file.uid, GID: file.gid, Mode: file.mode },
-      [`${title}ID`]: object.ID,
-      [`${title}Name`]: file.source,
+      [id]: object.ID,
+      [name]: object.Spec.Name,
     };
   });
 }

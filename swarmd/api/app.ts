@@ -21,6 +21,7 @@ import { diskUsageRoutes } from './routes/disk-usage.ts';
 import { distributionRoutes } from './routes/distribution.ts';
 import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
+import { fileRotationRoutes } from './routes/file-rotation.ts';
 import { findingRoutes } from './routes/findings.ts';
 import { imageRoutes } from './routes/images.ts';
 import { jobRoutes } from './routes/jobs.ts';
@@ -57,6 +58,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   findingRoutes,
   secretRoutes,
   configRoutes,
+  fileRotationRoutes,
   networkRoutes,
   containerRoutes,
   containerStreamRoutes,

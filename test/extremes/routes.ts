@@ -38,6 +38,7 @@ export const OTHER_ROUTES = {
     ...['/volume-moves/create', '/volume-moves/:id/cancel', '/volume-claims/release'],
   ],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
+  'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],
   'take an archive': ['/containers/:name/archive', '/images/load', '/swarm/recover'],
 };
 

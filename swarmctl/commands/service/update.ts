@@ -24,6 +24,7 @@ import {
   type GenericResource,
   parseGenericResource,
 } from '../../service/devices.ts';
+import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
 import {
   addCommonFlags,
   addUpdateFlags,
@@ -151,9 +152,15 @@ export function register(service: Command, context: Context): void {
     .action((name: string, flags) => rollback(context, name, flags));
 }
 
-async function update(context: Context, name: string, flags: UpdateFlags): Promise<void> {
-  if (flags.rollback) return rollback(context, name, flags);
+async function update(context: Context, name: string, given: UpdateFlags): Promise<void> {
+  if (given.rollback) return rollback(context, name, given);
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
+  const container = service.Spec.TaskTemplate.ContainerSpec;
+  const flags = {
+    ...given,
+    secretRm: await usedVersionNames(context, 'secret', container, strings(given, 'secretRm')),
+    configRm: await usedVersionNames(context, 'config', container, strings(given, 'configRm')),
+  };
   printWarnings(context, { Warnings: missingRemovals(service.Spec, flags) });
   const listed = await applyLists(context, service.Spec, flags);
   const changed = applyOptionFlags(applyCommonFlags(listed, flags), flags);
@@ -269,6 +276,12 @@ async function changeContainer(
     resolveFiles(context, 'secret', flags.secretAdd),
     resolveFiles(context, 'config', flags.configAdd),
   ]);
+  // An added file replaces the version of it that the service has.
+  const replaced = async (kind: FileKind) => {
+    const sources = flags[`${kind}Add`].map(({ source }) => source);
+    const used = await usedVersionNames(context, kind, container, sources);
+    return [...strings(flags, `${kind}Rm`), ...used];
+  };
   const list = (before: readonly string[] | undefined, name: string) =>
     changeList(before, strings(flags, `${name}Add`), strings(flags, `${name}Rm`));
   const map = (before: Record<string, string> | undefined, name: string) =>
@@ -296,10 +309,10 @@ async function changeContainer(
     Mounts: changeKeyed(container.Mounts, flags.mountAdd, strings(flags, 'mountRm'), (mount) =>
       String(mount['Target']),
     ),
-    Secrets: changeKeyed(container.Secrets, secrets, strings(flags, 'secretRm'), (s) =>
+    Secrets: changeKeyed(container.Secrets, secrets, await replaced('secret'), (s) =>
       String(s['SecretName']),
     ),
-    Configs: changeKeyed(container.Configs, configs, strings(flags, 'configRm'), (c) =>
+    Configs: changeKeyed(container.Configs, configs, await replaced('config'), (c) =>
       String(c['ConfigName']),
     ),
     Ulimits: changeKeyed(

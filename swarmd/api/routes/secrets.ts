@@ -17,6 +17,7 @@ import { sendList } from '../http/json-list.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { lookUp } from '../lookup.ts';
+import { refuseRotatedName } from './file-rotation.ts';
 
 interface ById {
   Params: { id: string };
@@ -72,11 +73,12 @@ function routesOf<K extends 'secret' | 'config', Spec>(
     });
 
     app.post(`/${kind}s/create`, async (request, reply) => {
-      const { control } = requireManager(node);
+      const manager = requireManager(node);
       const json = await readJson(request);
       warnOfIgnoredFields(reply, `POST /${kind}s/create`, json);
       const spec = parts.specFromApi(json);
-      const { id } = await fromManager(parts.create(control, spec));
+      await manager.read((tx) => refuseRotatedName(tx, kind, json.string('Name')));
+      const { id } = await fromManager(parts.create(manager.control, spec));
       return reply.code(201).send({ ID: id });
     });
 

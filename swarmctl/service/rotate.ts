@@ -1,0 +1,171 @@
+// `secret rotate` and `config rotate`. Each step acts on the current state, so that repeating the
+// command completes an interrupted one.
+import { hasSchedule } from '../../common/cron/labels.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
+import { versionOf } from '../../common/docker/file-versions.ts';
+import { CliError } from '../cli-error.ts';
+import { ApiError } from '../client.ts';
+import { type Context, describeError, print } from '../context.ts';
+import {
+  type FileKind,
+  fetchVersions,
+  namedFile,
+  REFERENCE_KEYS,
+  referencesOf,
+  type StoredFile,
+} from './file-versions.ts';
+import { waitUntilConverged } from './progress.ts';
+import { printWarnings, type Warned } from './warnings.ts';
+
+const UPDATE_ATTEMPTS = 5;
+
+export interface RotateFlags {
+  readonly detach?: boolean;
+  readonly quiet?: boolean;
+}
+
+interface Rotation {
+  readonly kind: FileKind;
+  readonly latest: StoredFile;
+  readonly older: readonly StoredFile[];
+}
+
+/** `data` is base64. */
+export async function rotate(
+  context: Context,
+  kind: FileKind,
+  name: string,
+  data: string,
+  flags: RotateFlags,
+): Promise<void> {
+  const rotation = await storeVersion(context, kind, name, data);
+  print(context, rotation.latest.Spec.Name);
+  const services = await context.api.get<ServiceObject[]>('/services');
+  const outdated = services.filter(({ Spec }) => uses(Spec, kind, rotation.older));
+  for (const { Spec } of outdated.filter(({ Spec }) => runsOnUpdate(Spec))) {
+    const { base } = versionOf(namedFile(rotation.latest));
+    context.err.write(
+      `WARNING: job ${Spec.Name} keeps its version, since an update would run it again. To do so, use "service update --${kind}-add ${base}".\n`,
+    );
+  }
+  const updated: ServiceObject[] = [];
+  await forEachService(
+    context,
+    outdated.filter(({ Spec }) => !runsOnUpdate(Spec)),
+    async (service) => {
+      if (await updateService(context, service.ID, rotation)) updated.push(service);
+    },
+  );
+  if (!flags.detach) {
+    const resumed = services.filter(
+      ({ Spec, UpdateStatus }) =>
+        uses(Spec, kind, [rotation.latest]) &&
+        /^(updating|paused)$/.test(UpdateStatus?.State ?? ''),
+    );
+    await forEachService(context, [...updated, ...resumed], (service) =>
+      waitForRollout(context, service, rotation, flags),
+    );
+  }
+  if (context.exit.code === 0) await removeUnused(context, rotation);
+}
+
+async function storeVersion(
+  context: Context,
+  kind: FileKind,
+  name: string,
+  Data: string,
+): Promise<Rotation> {
+  const path = `/${kind}s/${encodeURIComponent(name)}/rotate`;
+  const { ID } = await context.api.post<{ ID: string }>(path, { body: { Data } });
+  const latest = await context.api.get<StoredFile>(`/${kind}s/${ID}`);
+  const { base, version } = versionOf(namedFile(latest));
+  const [versions = []] = await fetchVersions(context, kind, [base]);
+  // A concurrent rotation may have added a newer version, which this one must leave alone.
+  const older = versions.filter((file) => versionOf(namedFile(file)).version < version);
+  return { kind, latest, older };
+}
+
+/** One service's failure must not leave the others on the old version. */
+async function forEachService(
+  context: Context,
+  services: readonly ServiceObject[],
+  action: (service: ServiceObject) => Promise<void>,
+): Promise<void> {
+  for (const service of services) {
+    await action(service).catch((error: unknown) => {
+      context.err.write(`${service.Spec.Name}: ${describeError(error)}\n`);
+      context.exit.code = 1;
+    });
+  }
+}
+
+/** False if the service no longer uses an older version. */
+async function updateService(context: Context, id: string, rotation: Rotation): Promise<boolean> {
+  for (let attempt = 1; ; attempt++) {
+    const { Spec, Version } = await context.api.get<ServiceObject>(`/services/${id}`);
+    if (!uses(Spec, rotation.kind, rotation.older)) return false;
+    try {
+      const answer = await context.api.post<Warned>(`/services/${id}/update`, {
+        query: { version: Version.Index, registryAuthFrom: 'spec' },
+        body: withLatest(Spec, rotation),
+      });
+      printWarnings(context, answer);
+      return true;
+    } catch (error) {
+      const isStale = error instanceof ApiError && error.code === 'SWM_OUT_OF_SEQUENCE';
+      if (!isStale || attempt === UPDATE_ATTEMPTS) throw error;
+    }
+  }
+}
+
+async function waitForRollout(
+  context: Context,
+  { ID, Spec }: ServiceObject,
+  { kind, older }: Rotation,
+  flags: RotateFlags,
+): Promise<void> {
+  if (!flags.quiet) print(context, `updating service ${Spec.Name}`);
+  await waitUntilConverged(context, ID, flags);
+  const service = await context.api.get<ServiceObject>(`/services/${ID}`);
+  if (!uses(service.Spec, kind, older)) return;
+  throw new CliError(`rolled back to the old ${kind}; see "service ps ${Spec.Name}" for the cause`);
+}
+
+/** Keeps the versions of previous specs, so that `service rollback` works. */
+async function removeUnused(context: Context, { kind, older }: Rotation): Promise<void> {
+  const services = await context.api.get<ServiceObject[]>('/services');
+  const specs = services.flatMap(({ Spec, PreviousSpec }) => [Spec, PreviousSpec]);
+  for (const file of older) {
+    if (specs.some((spec) => uses(spec, kind, [file]))) continue;
+    await context.api.delete(`/${kind}s/${file.ID}`).catch((error: unknown) => {
+      if (!(error instanceof ApiError && error.status === 404)) throw error;
+    });
+  }
+}
+
+function withLatest(spec: ServiceSpec, { kind, latest, older }: Rotation): ServiceSpec {
+  const { list, id, name } = REFERENCE_KEYS[kind];
+  const container = spec.TaskTemplate.ContainerSpec;
+  if (!container) return spec;
+  const references = referencesOf(container, kind).map((reference) =>
+    older.some(({ ID }) => ID === reference[id])
+      ? { ...reference, [id]: latest.ID, [name]: latest.Spec.Name }
+      : reference,
+  );
+  const ContainerSpec = { ...container, [list]: references };
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
+}
+
+function uses(
+  spec: ServiceSpec | undefined,
+  kind: FileKind,
+  files: readonly StoredFile[],
+): boolean {
+  return referencesOf(spec?.TaskTemplate.ContainerSpec, kind).some((reference) =>
+    files.some(({ ID }) => ID === reference[REFERENCE_KEYS[kind].id]),
+  );
+}
+
+function runsOnUpdate({ Mode, Labels }: ServiceSpec): boolean {
+  return Boolean(Mode?.ReplicatedJob ?? Mode?.GlobalJob) && !hasSchedule(Labels);
+}

@@ -1,0 +1,80 @@
+// `POST /secrets/{id}/rotate` and its twin for configs. Only a manager can compare a secret's data.
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import {
+  type NamedFile,
+  nextVersion,
+  versionOf,
+  versionPrefix,
+  versionsOf,
+} from '../../../common/docker/file-versions.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import type { ReadTx } from '../../../manager/index.ts';
+import type { Config } from '../../../proto/gen/swarm/objects.ts';
+import { type ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { RouteGroup } from '../components.ts';
+import { requireManager } from '../guards.ts';
+import { badRequest, fromManager } from '../http/errors.ts';
+import { readJson } from '../http/json-body.ts';
+import { lookUp } from '../lookup.ts';
+
+type Kind = 'secret' | 'config';
+
+export const fileRotationRoutes: RouteGroup = (app, { node }) => {
+  for (const kind of ['secret', 'config'] as const) {
+    app.post<{ Params: { id: string } }>(`/${kind}s/:id/rotate`, async (request, reply) => {
+      const manager = requireManager(node);
+      const data = (await readJson(request)).bytes('Data');
+      if (data.length === 0) throw badRequest(`the new data of the ${kind} is empty`);
+      const { latest, next } = await manager.read((tx) => {
+        const latest = latestVersion(tx, kind, request.params.id);
+        return {
+          latest,
+          next: latest.spec?.data.equals(data) ? undefined : nextSpec(tx, kind, latest, data),
+        };
+      });
+      if (!next) return { ID: latest.id, Name: named(latest).name };
+      // Of two concurrent rotations, the second fails on the name.
+      const { control } = manager;
+      const { id } = await fromManager<Config>(
+        kind === 'secret' ? control.createSecret(next) : control.createConfig(next),
+      );
+      return reply.code(201).send({ ID: id, Name: next.annotations?.name });
+    });
+  }
+};
+
+/** Throws SWM_CONFLICT if `name` was rotated: a new object of that name would be its oldest version. */
+export function refuseRotatedName(tx: ReadTx, kind: Kind, name: string): void {
+  const [latest] = storedVersions(tx, kind, name).map(named);
+  if (!latest || latest.name === name || latest.labels[STACK_LABEL] !== undefined) return;
+  throw new SwarmError('SWM_CONFLICT', `${kind} ${name} already exists, as ${latest.name}`, {
+    hint: `Change its data with "swarmctl ${kind} rotate ${name} FILE".`,
+  });
+}
+
+/** `reference` is a base name, or the name or id of any version. */
+function latestVersion(tx: ReadTx, kind: Kind, reference: string): Config {
+  const found = storedVersions(tx, kind, reference)[0] ?? lookUp(tx, kind, reference);
+  const { base } = versionOf(named(found));
+  const latest = storedVersions(tx, kind, base)[0] ?? found;
+  const stack = named(latest).labels[STACK_LABEL];
+  if (stack === undefined) return latest;
+  throw new SwarmError('SWM_FAILED_PRECONDITION', `${kind} ${base} belongs to stack ${stack}`, {
+    hint: `Change its source, and run "swarmctl stack deploy ${stack}".`,
+  });
+}
+
+function nextSpec(tx: ReadTx, kind: Kind, latest: Config, data: Buffer): ConfigSpec {
+  const { base, version } = versionOf(named(latest));
+  const next = nextVersion(base, version, (name) => tx.find(kind, { name }).length > 0);
+  const annotations = { name: next.name, labels: { ...named(latest).labels, ...next.labels } };
+  return SecretSpec.fromPartial({ annotations, data, templating: latest.spec?.templating });
+}
+
+function storedVersions(tx: ReadTx, kind: Kind, base: string): Config[] {
+  return versionsOf<Config>(base, tx.find(kind, { namePrefix: versionPrefix(base) }), named);
+}
+
+function named({ spec }: Config): NamedFile {
+  return spec?.annotations ?? { name: '', labels: {} };
+}
