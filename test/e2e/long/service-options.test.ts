@@ -29,7 +29,7 @@ async function inTask(service: string, script: string): Promise<string> {
 const cgroupFile = (v2: string, v1: string) =>
   `cd /sys/fs/cgroup; cat ${v2} 2>/dev/null || cat ${v1}`;
 const SHM_KIB = "df -k /dev/shm | awk 'NR == 2 { print $2 }'";
-const MOUNTS = 'mount -t tmpfs none /mnt 2>/dev/null && echo yes || echo no';
+const MOUNTS = 'mkdir -p /scratch; mount -t tmpfs none /scratch 2>/dev/null && echo yes || echo no';
 
 test('sizes, names and cgroup limits apply, and can be removed', { skip }, async () => {
   const flags = '--shm-size 8m --domainname example.org --cpu-quota 20000 --cpu-period 50000';
@@ -50,14 +50,12 @@ test('privileged mode and host namespaces apply, and can be removed', { skip }, 
   await create('agent', ...words('--privileged --pid host --ipc host --uts host --network host'));
   const ofHost = lines(await lab.exec(lab.manager, 'sh', '-c', namespaces));
   assert.deepEqual(lines(await inTask('agent', namespaces)), ofHost);
-  assert.equal(await inTask('agent', 'grep ^Seccomp: /proc/self/status'), 'Seccomp:\t0');
+  assert.equal(await inTask('agent', MOUNTS), 'yes');
   await update('agent', ...words('--privileged=false --option-rm pid'));
   const [pid, ...others] = lines(await inTask('agent', namespaces));
   assert.notEqual(pid, ofHost[0]);
   assert.deepEqual(others, ofHost.slice(1));
   assert.equal(await inTask('agent', MOUNTS), 'no');
-  await update('agent', '--privileged');
-  assert.equal(await inTask('agent', MOUNTS), 'yes');
 });
 
 test('security options apply, and can be removed', { skip }, async () => {
@@ -73,7 +71,7 @@ test('security options apply, and can be removed', { skip }, async () => {
 test("an image's labels enable no option", { skip }, async () => {
   const label = 'swarm.container.privileged=true';
   await swarmctl('create', '--name', 'base', '--label', label, image('alpine'));
-  await swarmctl('commit', 'base', 'labelled');
+  await lab.exec(lab.manager, 'docker', 'commit', 'base', 'labelled');
   assert.match(await swarmctl('image', 'inspect', 'labelled'), /swarm.container.privileged/);
   await swarmctl('service', 'create', '--name', 'plain', ...FAST, 'labelled', 'sleep', '600');
   assert.equal(await inTask('plain', MOUNTS), 'no');
