@@ -16,16 +16,16 @@ import {
   resolveNetworks,
 } from '../../service/attachments.ts';
 import {
-  changeGenericResources,
-  type GenericResource,
-  parseGenericResource,
-} from '../../service/devices.ts';
-import {
   addCommonFlags,
   addUpdateFlags,
   type CommonFlags,
   collectPublish,
 } from '../../service/flags.ts';
+import {
+  changeGenericResources,
+  type GenericResource,
+  parseGenericResource,
+} from '../../service/generic-resources.ts';
 import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';

@@ -19,11 +19,6 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
-import {
-  changeGenericResources,
-  type GenericResource,
-  parseGenericResource,
-} from '../../service/devices.ts';
 import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
 import {
   addCommonFlags,
@@ -32,6 +27,11 @@ import {
   collectPublish,
   splitCommand,
 } from '../../service/flags.ts';
+import {
+  changeGenericResources,
+  type GenericResource,
+  parseGenericResource,
+} from '../../service/generic-resources.ts';
 import {
   changeKeyed,
   changeList,

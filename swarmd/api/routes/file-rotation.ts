@@ -48,7 +48,7 @@ export function refuseRotatedName(tx: ReadTx, kind: Kind, name: string): void {
   const [latest] = storedVersions(tx, kind, name).map(named);
   if (!latest || latest.name === name || latest.labels[STACK_LABEL] !== undefined) return;
   throw new SwarmError('SWM_CONFLICT', `${kind} ${name} already exists, as ${latest.name}`, {
-    hint: `Change its data with "swarmctl ${kind} rotate ${name} FILE".`,
+    hint: `Change its data with "${kind} rotate ${name} FILE" in swarmctl.`,
   });
 }
 
