@@ -43,6 +43,6 @@ export interface VolumeCopier {
   copy(transfer: Transfer, options: CopyOptions): Promise<void>;
   /** Atomically turns the staging directory of a final pass into the target's volume. */
   install(transfer: Transfer, signal: AbortSignal): Promise<void>;
-  /** Removes what a transfer that will not be committed left on the target, installed or not. */
+  /** Removes what an abandoned transfer left on the target. Rejects if that was installed and then modified. */
   discard(transfer: Transfer, signal: AbortSignal): Promise<void>;
 }

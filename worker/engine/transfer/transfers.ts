@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { rm, statfs } from 'node:fs/promises';
+import { rm, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { SwarmError } from '../../../common/errors.ts';
@@ -117,34 +117,24 @@ export class VolumeTransfers {
     });
   }
 
-  /** On the target: turns the staged copy of a final pass into the volume. */
+  /**
+   * On the target: turns the staged copy of a final pass into the volume, at most once. A swarm that
+   * was recovered from a backup may repeat a completed move, whose copy has newer data by then.
+   */
   async install(ref: TransferRef, signal: AbortSignal): Promise<void> {
-    const { id, volume } = ref;
     await this.#withStaging(ref, signal, async (staging, stop) => {
-      const { labels, transfers } = await readLineage(staging);
-      if (transfers.at(-1) === id && (await machineFiles.exists(indexPath(staging)))) {
-        const dir = this.#volumes.directoryOf(volume);
-        await this.#volumes.whileUnused(volume, async () => {
-          await this.#checkReplaceable(ref, transfers, stop);
-          // Without an index, the replaced directory cannot pass for a staged copy after a crash.
-          await rm(indexPath(dir), { force: true });
-          await this.#volumes.exchange(volume, staging, labels);
-          await rm(indexPath(dir), { force: true });
-        });
-      } else if (!(await this.#isInstalled(ref))) {
-        const message = `no complete copy of volume ${volume} is staged`;
-        throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
-      }
-      await this.#staging.discard(transferKey(id));
+      if (!(await this.#isInstalled(ref))) await this.#swapIn(ref, staging, stop);
+      await this.#staging.discard(transferKey(ref.id));
     });
   }
 
-  /** On the target: removes the staged or installed copy. */
+  /** On the target: removes the staged copy, or an installed one that is unmodified. */
   async discard(ref: TransferRef, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
-    await this.#withStaging(ref, signal, async (staging) => {
+    await this.#withStaging(ref, signal, async (staging, stop) => {
       await this.#staging.discard(transferKey(id));
       if (!(await this.#isInstalled(ref))) return;
+      await this.#checkUnmodified(volume, stop);
       if (this.#volumes.users(volume).length === 0) return this.#volumes.remove(volume, true);
       // Stopped containers keep the volume from being removed, so it is emptied.
       await this.#staging.create(transferKey(id));
@@ -154,6 +144,33 @@ export class VolumeTransfers {
       );
       await this.#staging.discard(transferKey(id));
     });
+  }
+
+  async #swapIn(ref: TransferRef, staging: string, signal: AbortSignal): Promise<void> {
+    const { id, volume } = ref;
+    const { labels, transfers } = await readLineage(staging);
+    if (transfers.at(-1) !== id || !(await machineFiles.exists(indexPath(staging)))) {
+      const message = `no complete copy of volume ${volume} is staged`;
+      throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
+    }
+    const dir = this.#volumes.directoryOf(volume);
+    await this.#volumes.whileUnused(volume, async () => {
+      await this.#checkReplaceable(ref, transfers, signal);
+      // Without an index, the replaced directory cannot pass for a staged copy after a crash.
+      await rm(indexPath(dir), { force: true });
+      await this.#volumes.exchange(volume, staging, labels);
+      await rm(indexPath(dir), { force: true });
+    });
+  }
+
+  /** The lineage is written after the last file of a transfer, and again only when the copy is sent on. */
+  async #checkUnmodified(volume: string, signal: AbortSignal): Promise<void> {
+    const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    const { changedAtMs } = await runOperation('summarize', { dir }, { signal });
+    const { mtimeMs } = await stat(lineagePath(dirname(dir)));
+    if (changedAtMs <= mtimeMs && !(await readLineage(dirname(dir))).sent) return;
+    const message = `volume ${volume} was modified after it was copied here, so it is kept`;
+    throw new SwarmError('SWM_CONFLICT', message);
   }
 
   #withStaging(

@@ -46,22 +46,27 @@ export interface TreeSize {
 export interface TreeSummary extends TreeSize {
   /** Differs after any change in the tree. */
   readonly fingerprint: string;
+  /** The latest ctime in the tree. */
+  readonly changedAtMs: number;
 }
 
 /** Accumulates the summary of the entries of a walk. */
 export class Tally {
   bytes = 0;
   files = 0;
+  #changedAtMs = 0;
   readonly #hash: Hash = createHash('sha256');
 
   add(entry: OpenEntry): void {
     if (entry.type !== 'link') this.bytes += Number(entry.stats.blocks) * 512;
     if (entry.path !== '') this.files++;
+    this.#changedAtMs = Math.max(this.#changedAtMs, Number(entry.stats.ctimeMs));
     this.#hash.update(`${entry.path}\0${stampOf(entry)}\0`);
   }
 
   summary(): TreeSummary {
-    return { bytes: this.bytes, files: this.files, fingerprint: this.#hash.digest('hex') };
+    const fingerprint = this.#hash.digest('hex');
+    return { bytes: this.bytes, files: this.files, fingerprint, changedAtMs: this.#changedAtMs };
   }
 }
 

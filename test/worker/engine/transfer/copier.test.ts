@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { CopyProgress, Transfer } from '../../../../manager/index.ts';
 import { copierOf, volumeNode } from './nodes.ts';
-import { AS_ROOT, snapshot } from './trees.ts';
+import { AS_ROOT, awaitNextCtime, snapshot } from './trees.ts';
 
 const { signal } = new AbortController();
 const there: Transfer = { id: 'there', volume: 'data', fromNodeId: 'a', toNodeId: 'b', epoch: 1 };
@@ -51,6 +51,21 @@ test('a discarded copy is gone, and a former leader cannot bring it back', AS_RO
   await copier.discard({ ...there, epoch: 2 }, signal);
   assert.equal(b.volumes.has('data'), false);
   await assert.rejects(copy(there, true), /newer leader/);
+});
+
+test('a move that a recovered swarm repeats spares the copy in use since', AS_ROOT, async (t) => {
+  const { b, copier, copy } = await setUp(t);
+  await copy(there, true);
+  await copier.install(there, signal);
+  const { mountpoint } = b.volumes.inspect('data');
+  const file = join(mountpoint, 'file');
+  awaitNextCtime(dirname(mountpoint));
+  writeFileSync(file, 'newer');
+  await copy(there, true);
+  await copier.install(there, signal);
+  assert.equal(readFileSync(file, 'utf8'), 'newer');
+  await assert.rejects(copier.discard(there, signal), /was modified after/);
+  assert.equal(readFileSync(file, 'utf8'), 'newer');
 });
 
 test('a target refuses a volume that does not fit or would replace data', AS_ROOT, async (t) => {

@@ -19,7 +19,17 @@ import {
 import { walk } from '../../../../worker/engine/transfer/walk.ts';
 import { punchHole, setMtime, setXattr } from '../../../../worker/runtime/file-syscalls.ts';
 import { mkfifo } from '../../../../worker/runtime/libc.ts';
-import { ACL, AS_ROOT, allocated, MIB, plantTree, scratch, snapshot, writeAt } from './trees.ts';
+import {
+  ACL,
+  AS_ROOT,
+  allocated,
+  awaitNextCtime,
+  MIB,
+  plantTree,
+  scratch,
+  snapshot,
+  writeAt,
+} from './trees.ts';
 
 /** A source and its staged copy. */
 class Pair {
@@ -40,7 +50,7 @@ class Pair {
   async changes(isSettled = true): Promise<Buffer[]> {
     if (!fs.existsSync(indexPath(this.staging))) await rebuildIndex(this.staging);
     const index = await readIndex(fs.createReadStream(indexPath(this.staging)));
-    if (isSettled) this.#awaitNextCtime();
+    if (isSettled) awaitNextCtime(this.dir);
     const now = isSettled ? Date.now() + 2 * RACY_MS : 0;
     const options = { dir: this.source, isFinal: true, origin: { labels: {}, transfers: [] } };
     return [...sendChanges(options, index, () => now)];
@@ -61,14 +71,6 @@ class Pair {
       sent.bytes += body.length;
     }
     return sent;
-  }
-
-  #awaitNextCtime(): void {
-    const touch = () => {
-      fs.chmodSync(this.dir, 0o700);
-      return fs.statSync(this.dir, { bigint: true }).ctimeNs;
-    };
-    for (const first = touch(); touch() === first; );
   }
 }
 

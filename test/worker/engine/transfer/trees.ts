@@ -91,3 +91,12 @@ export function snapshot(root: string): Record<string, unknown> {
 }
 
 export const allocated = (path: string): number => fs.statSync(path).blocks * 512;
+
+/** Returns once the kernel's coarse clock has ticked. Changes the ctime of `dir`. */
+export function awaitNextCtime(dir: string): void {
+  const touch = () => {
+    fs.chmodSync(dir, 0o700);
+    return fs.statSync(dir, { bigint: true }).ctimeNs;
+  };
+  for (const first = touch(); touch() === first; );
+}
