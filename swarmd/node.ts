@@ -98,12 +98,20 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#components.systemInfo();
   }
 
-  /** See `AgentApi`. A locked or damaged node is in a swarm without knowing what that needs. */
+  /** See `AgentApi`. */
   async neededImages(keys: readonly string[]): Promise<string[]> {
+    return this.#agentIfMember()?.neededImages(keys) ?? [];
+  }
+
+  async claimedVolumes(): Promise<string[]> {
+    return this.#agentIfMember()?.claimedVolumes() ?? [];
+  }
+
+  /** Throws on a locked or damaged node, which is in a swarm without knowing what that needs. */
+  #agentIfMember(): AgentApi | undefined {
     const { localNodeState } = this.state();
-    if (localNodeState === 'inactive') return [];
-    const agent = this.#status.membership?.agent;
-    if (agent) return agent.neededImages(keys);
+    if (localNodeState === 'inactive') return undefined;
+    if (this.agent) return this.agent;
     throw new SwarmError('SWM_UNAVAILABLE', `the node's swarm state is ${localNodeState}`);
   }
 

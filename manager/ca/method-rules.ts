@@ -44,6 +44,7 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/swarm.Dispatcher/UpdateTaskStatus': { who: 'node', about: 'its own tasks', bytes: 4 * MIB },
   '/swarm.Dispatcher/Assignments': { who: 'node', about: 'its own tasks', bytes: SMALL },
   '/swarm.Dispatcher/NeededImages': { who: 'node', about: 'itself', bytes: 256 * KIB },
+  '/swarm.Dispatcher/ClaimedVolumes': { who: 'node', about: 'itself', bytes: KIB },
   '/swarm.Dispatcher/RemovedVolumes': { who: 'node', about: 'itself', bytes: 256 * KIB },
   '/swarm.Dispatcher/Leave': { who: 'node', about: 'itself', bytes: SMALL },
   '/swarm.ResourceAllocator/AttachNetwork': {

@@ -25,6 +25,7 @@ import type { ConsensusApi } from '../consensus/types.ts';
 import { forgetVolume } from '../store/claim-lifecycle.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { AssignmentSet, belongsTo } from './assignment-set.ts';
+import { claimedVolumes } from './claimed-volumes.ts';
 import {
   ASSIGNMENT_BATCH_MAX,
   ASSIGNMENT_BATCH_MS,
@@ -241,6 +242,11 @@ export class Dispatcher implements Startable {
   neededImages(keys: readonly string[]): string[] {
     if (!this.#running) throw stoppedError();
     return this.#components.store.view((tx) => neededImages(tx, keys));
+  }
+
+  claimedVolumes({ nodeId }: Caller): string[] {
+    if (!this.#running) throw stoppedError();
+    return this.#components.store.view((tx) => claimedVolumes(tx, nodeId));
   }
 
   async removedVolumes(caller: Caller, { sessionId, names }: RemovedVolumesRequest): Promise<void> {

@@ -33,6 +33,9 @@ export function dispatcherService(components: {
     neededImages: unaryHandler(async (call) => ({
       keys: dispatcher().neededImages(call.request.keys),
     })),
+    claimedVolumes: unaryHandler(async (call) => ({
+      names: dispatcher().claimedVolumes(callerOf(call)),
+    })),
     removedVolumes: unaryHandler(async (call) => {
       await dispatcher().removedVolumes(callerOf(call), call.request);
       return {};

@@ -115,6 +115,8 @@ export interface SwarmNodeApi {
   /** Calls `listener` after `manager` or anything in `state()` changed. */
   onState(listener: () => void): () => void;
   systemInfo(): SystemInfo;
+  /** See `AgentApi`. Empty outside a swarm. */
+  claimedVolumes(): Promise<string[]>;
 
   /**
    * Makes a swarm of one manager and resolves with its node id once that manager serves. The API has

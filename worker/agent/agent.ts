@@ -13,6 +13,7 @@ import type { EngineApi } from '../engine/types.ts';
 import { Attacher } from './attacher.ts';
 import { AttachmentController } from './attachment-controller.ts';
 import { Backoff } from './backoff.ts';
+import { claimedVolumes } from './claimed-volumes.ts';
 import type { Dial, ManagerConnection } from './connection.ts';
 import { ContainerController } from './container/container-controller.ts';
 import { ReservedDevices } from './container/devices.ts';
@@ -180,6 +181,10 @@ export class Agent implements AgentApi {
     const { clock } = this.#components;
     const liveTasks = () => this.#worker.liveTasks();
     return neededImages({ clock, connection: this.#connection, liveTasks }, keys);
+  }
+
+  claimedVolumes(): Promise<string[]> {
+    return claimedVolumes(this.#components.clock, this.#connection);
   }
 
   describe(description: NodeDescription): void {

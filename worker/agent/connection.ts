@@ -3,6 +3,7 @@ import type {
   AssignmentsRequest,
   AttachNetworkRequest,
   AttachNetworkResponse,
+  ClaimedVolumesResponse,
   DetachNetworkRequest,
   HeartbeatRequest,
   HeartbeatResponse,
@@ -24,6 +25,7 @@ export interface ManagerConnection {
   assignments(request: AssignmentsRequest, signal: AbortSignal): AsyncIterable<AssignmentsMessage>;
   leave(request: LeaveRequest, signal: AbortSignal): Promise<void>;
   neededImages(request: NeededImagesRequest, signal: AbortSignal): Promise<NeededImagesResponse>;
+  claimedVolumes(signal: AbortSignal): Promise<ClaimedVolumesResponse>;
   removedVolumes(request: RemovedVolumesRequest, signal: AbortSignal): Promise<unknown>;
   attachNetwork(request: AttachNetworkRequest, signal: AbortSignal): Promise<AttachNetworkResponse>;
   detachNetwork(request: DetachNetworkRequest, signal: AbortSignal): Promise<void>;

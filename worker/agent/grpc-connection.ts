@@ -53,6 +53,7 @@ function connect(
     },
     neededImages: (request, signal) =>
       unary(signal, (done) => dispatcher.neededImages(request, done)),
+    claimedVolumes: (signal) => unary(signal, (done) => dispatcher.claimedVolumes({}, done)),
     removedVolumes: (request, signal) =>
       unary(signal, (done) => dispatcher.removedVolumes(request, done)),
     attachNetwork: (request, signal) =>

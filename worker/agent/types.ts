@@ -36,6 +36,8 @@ export interface AgentApi {
   readonly attacher: SwarmAttacher;
   /** Those of the image keys that a task or service needs. Rejects when no manager answers. */
   neededImages(keys: readonly string[]): Promise<string[]>;
+  /** This node's volumes that a service owns or a move uses. Rejects when no manager answers. */
+  claimedVolumes(): Promise<string[]>;
   /** Refreshes what the node tells of itself at the next occasion. */
   describe(description: NodeDescription): void;
 }

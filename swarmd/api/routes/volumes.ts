@@ -1,3 +1,4 @@
+import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { VolumeInfo } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { isOlderThan } from '../http/api-version.ts';
@@ -49,10 +50,13 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
 
   app.post('/volumes/prune', async (request) => {
     const filters = new Filters(request, ['all', 'label', 'label!']);
+    // Before 1.42 there was no such filter, and all of them went.
+    const all = filters.boolean('all') ?? isOlderThan('1.42', request);
+    // A service's volume has no container between two tasks, or while it is scaled to zero.
+    const claimed = new Set(all ? await node.claimedVolumes().catch(claimsUnknown) : []);
     const { deleted, reclaimed } = await volumes.prune({
-      // Before 1.42 there was no such filter, and all of them went.
-      all: filters.boolean('all') ?? isOlderThan('1.42', request),
-      selects: ({ labels }) => keepsLabels(filters, labels),
+      all,
+      selects: ({ labels, name }) => !claimed.has(name) && keepsLabels(filters, labels),
     });
     return { VolumesDeleted: deleted, SpaceReclaimed: reclaimed };
   });
@@ -62,6 +66,13 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
     return reply.code(204).send();
   });
 };
+
+function claimsUnknown(error: unknown): never {
+  const message = `cannot prune named volumes, since services may own them: ${errorMessage(error)}`;
+  throw new SwarmError('SWM_UNAVAILABLE', message, {
+    hint: 'Try again later, or remove volumes by name with "swarmctl volume rm".',
+  });
+}
 
 export function volumeToApi(volume: VolumeInfo) {
   return {

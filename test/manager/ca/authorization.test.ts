@@ -56,6 +56,7 @@ Dispatcher/Heartbeat                   no       yes    yes     yes     yes      
 Dispatcher/UpdateTaskStatus            no       yes    yes     yes     yes      no      no      no
 Dispatcher/Assignments                 no       yes    yes     yes     yes      no      no      no
 Dispatcher/NeededImages                no       yes    yes     yes     yes      no      no      no
+Dispatcher/ClaimedVolumes              no       yes    yes     yes     yes      no      no      no
 Dispatcher/RemovedVolumes              no       yes    yes     yes     yes      no      no      no
 Dispatcher/Leave                       no       yes    yes     yes     yes      no      no      no
 ResourceAllocator/AttachNetwork        no       yes    yes     yes     yes      no      no      no

@@ -103,6 +103,10 @@ export class FakeNode implements SwarmNodeApi {
     return SYSTEM;
   }
 
+  async claimedVolumes(): Promise<string[]> {
+    return [];
+  }
+
   async init(request: InitRequest): Promise<string> {
     this.calls.push(['init', request]);
     return NODE_ID;

@@ -213,6 +213,16 @@ test('volumes', async () => {
   assert.equal((await call('GET', '/volumes/v')).json.message, 'get v: no such volume');
 });
 
+test('pruning spares claimed volumes', async () => {
+  const { call, node } = await apiBench();
+  for (const Name of ['db', 'scratch']) await call('POST', '/volumes/create', { Name });
+  node.claimedVolumes = async () => ['db'];
+  assert.deepEqual((await call('POST', '/v1.41/volumes/prune')).json.VolumesDeleted, ['scratch']);
+  node.claimedVolumes = () => Promise.reject(new Error('no manager is reachable'));
+  assert.match((await call('POST', '/v1.41/volumes/prune')).json.message, /services may own them/);
+  assert.equal((await call('POST', '/volumes/prune')).status, 200);
+});
+
 test('pruning takes what the filters say, and with old clients all volumes', async () => {
   const { call } = await apiBench({ swarm: false });
   await call('POST', '/volumes/create');

@@ -40,6 +40,10 @@ export function directConnection(
       line(signal);
       return { keys: dispatcher().neededImages(keys) };
     },
+    async claimedVolumes(signal) {
+      line(signal);
+      return { names: dispatcher().claimedVolumes(caller) };
+    },
     async removedVolumes(request, signal) {
       line(signal);
       await dispatcher().removedVolumes(caller, request);
