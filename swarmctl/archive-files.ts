@@ -17,9 +17,13 @@ export async function checkFree(path: string, force: boolean): Promise<void> {
 }
 
 /** The file appears atomically, once it is complete. `open` is called only if it can be created. */
-export async function writeWhole(open: () => Promise<Readable>, path: string): Promise<void> {
+export async function writeWhole(
+  open: () => Promise<AsyncIterable<Buffer>>,
+  path: string,
+): Promise<void> {
   const partial = join(dirname(path), `.${basename(path)}.partial`);
   const cannotWrite = (error: unknown): never => {
+    if (error instanceof CliError) throw error;
     throw new CliError(`cannot write ${path}: ${describeError(error)}`);
   };
   await rm(partial, { force: true }).catch(cannotWrite);

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
+import type { Logger } from '../../common/logger.ts';
 import type { VolumeOffer, VolumeTransfers } from '../../worker/index.ts';
 import { badRequest, httpErrorOf } from '../api/http/errors.ts';
 import type { TransferStep } from './protocol.ts';
@@ -16,7 +17,7 @@ const HEARTBEATS: Readonly<Record<string, string>> = { index: '\n', receive: '{}
 
 /** Serves one step of a volume's move, backup or restore. See `TRANSFER_PATH`. */
 export async function serveTransfer(
-  transfers: VolumeTransfers,
+  { transfers, logger }: { readonly transfers: VolumeTransfers; readonly logger: Logger },
   query: URLSearchParams,
   request: IncomingMessage,
   response: ServerResponse,
@@ -82,7 +83,12 @@ export async function serveTransfer(
     const { status, ...body } = httpErrorOf(error);
     if (!response.headersSent) response.writeHead(status).end(JSON.stringify(body));
     else if (step === 'receive') response.end(`\n${JSON.stringify(body)}\n`);
-    else response.destroy();
+    else {
+      // A broken stream carries no cause, so the log is the only place for it.
+      if (!signal.aborted)
+        logger.warn({ volume: ref.volume, step, err: body.message }, 'volume transfer failed');
+      response.destroy();
+    }
   } finally {
     clearInterval(heartbeat);
   }

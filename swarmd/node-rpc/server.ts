@@ -110,7 +110,12 @@ export class NodeApiServer {
       'engine request from a manager',
     );
     if (path === TRANSFER_PATH && volumeTransfers) {
-      void serveTransfer(volumeTransfers, new URLSearchParams(query), request, response);
+      void serveTransfer(
+        { transfers: volumeTransfers, logger },
+        new URLSearchParams(query),
+        request,
+        response,
+      );
       return;
     }
     const handler = HANDLERS[path];

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
@@ -46,10 +47,9 @@ async function backup(
     throw new CliError('refusing to write an archive to a terminal: use -o FILE, or redirect it');
   }
   const api = await context.api.ofCluster();
-  const open = () => api.stream('GET', PATH, { query: { volume, stop } });
+  const open = async () => explained(await api.stream('GET', PATH, { query: { volume, stop } }));
   if (output) return writeWhole(open, output);
   const tar = await open();
-  const { raw } = context.out;
   async function* marked(): AsyncGenerator<Buffer | string> {
     try {
       yield* tar;
@@ -58,9 +58,20 @@ async function backup(
       throw error;
     }
   }
-  await pipeline(marked, raw, { end: false }).catch((error: unknown) => {
+  await pipeline(marked, context.out.raw, { end: false }).catch((error: unknown) => {
+    if (error instanceof CliError) throw error;
     throw new CliError(`the backup is incomplete: ${describeError(error)}`);
   });
+}
+
+/** Tells a broken stream from a failure to write it. */
+async function* explained(tar: Readable): AsyncGenerator<Buffer> {
+  try {
+    yield* tar;
+  } catch (error) {
+    const advice = "see the log of swarmd on the volume's node";
+    throw new CliError(`the backup is incomplete (${describeError(error)}): ${advice}`);
+  }
 }
 
 async function restore(

@@ -30,7 +30,7 @@ export async function volumeNode(t: TestContext, clock: Clock = systemClock) {
   const logger = pino({ level: 'silent' });
   const staging: Staging = new Staging({ clock, logger }, { dir: join(dir, '.staging') });
   await staging.start();
-  return { volumes, staging, transfers: new VolumeTransfers({ volumes, staging }) };
+  return { volumes, staging, logger, transfers: new VolumeTransfers({ volumes, staging }) };
 }
 
 /** A copier that reaches `nodes` by their keys, over in-process HTTP. */
@@ -41,7 +41,7 @@ export function copierOf(nodes: Readonly<Record<string, VolumeNode>>): NodeVolum
     theirs.once('close', () => ours.destroy());
     createServer((incoming, response) => {
       const query = new URLSearchParams(incoming.url?.split('?')[1]);
-      void serveTransfer((nodes[nodeId] as VolumeNode).transfers, query, incoming, response);
+      void serveTransfer(nodes[nodeId] as VolumeNode, query, incoming, response);
     }).emit('connection', theirs);
     return ours;
   };
