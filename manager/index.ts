@@ -54,4 +54,5 @@ export type * from './types.ts';
 export type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from './volumes/copier.ts';
 export { tasksMounting } from './volumes/holds.ts';
 export { holdVolume, type LeasedHold } from './volumes/leased-hold.ts';
+export { requireIdle } from './volumes/move-plan.ts';
 export { resolveMoveSource } from './volumes/move-source.ts';

@@ -6,6 +6,7 @@ import { claimId, disown, tasksUsing } from '../store/claims.ts';
 import { claimName } from '../store/resolve-claim.ts';
 import { taskName } from '../store/task-name.ts';
 import type { ReadTx } from '../store/types.ts';
+import { requireIdle } from '../volumes/move-plan.ts';
 import { type ControlContext, requireObject, writeOnce } from './control-context.ts';
 
 /** Gives up the data of a volume on a node: its slots may start elsewhere, with an empty volume. */
@@ -15,6 +16,7 @@ export async function releaseVolume(
 ): Promise<Empty> {
   await writeOnce(context, (tx) => {
     const claim = requireObject(tx, 'claim', claimId(nodeId, volume));
+    requireIdle(tx, claim);
     refuseInUse(tx, claim);
     disown(tx, claim, claim.owners);
     return claim.id;
@@ -24,11 +26,6 @@ export async function releaseVolume(
 
 /** A live task would go on writing data that no claim covers. */
 function refuseInUse(tx: ReadTx, claim: VolumeClaim): void {
-  const hold = tx.get('hold', claim.id);
-  if (hold) {
-    const message = `volume ${claimName(tx, claim)} is held for ${hold.reason}`;
-    throw new SwarmError('SWM_CONFLICT', message, { hint: 'Wait for that to end, or cancel it.' });
-  }
   const task = tasksUsing(tx, claim).find(isLive);
   if (!task) return;
   throw new SwarmError(

@@ -27,13 +27,18 @@ export async function cleanUp(
 }
 
 async function discard(
-  { clock, logger, volumeCopier }: MoveRunnerComponents & { readonly volumeCopier: VolumeCopier },
+  {
+    store,
+    clock,
+    logger,
+    volumeCopier,
+  }: MoveRunnerComponents & { readonly volumeCopier: VolumeCopier },
   move: VolumeMove,
   signal: AbortSignal,
 ): Promise<void> {
   // No runner raises the epoch of a move that has ended, so this one fences them all.
   for (const transfer of transfersOf({ ...move, epoch: move.epoch + 1 })) {
-    for (;;) {
+    while (store.view((tx) => tx.get('node', move.toNodeId))) {
       try {
         await callNodes(clock, { signal }, (limit) => volumeCopier.discard(transfer, limit));
         break;

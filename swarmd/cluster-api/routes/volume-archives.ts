@@ -7,7 +7,7 @@ import type { RestoredVolume } from '../../../common/docker/api-volume-restore.t
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { systemRandom } from '../../../common/random.ts';
-import { holdVolume, ownerName, resolveClaim } from '../../../manager/index.ts';
+import { holdVolume, ownerName, requireIdle, resolveClaim } from '../../../manager/index.ts';
 import { badRequest, conflict } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
@@ -37,9 +37,11 @@ export function volumeArchiveRoutes(
 
   app.put('/volume-archive', async (request, reply) => {
     const archive = await ArchiveCall.of(components, request, reply);
+    archive.requireIdle();
     try {
       // Before the hold, so that the service runs during the upload, and a bad archive never stops it.
       await archive.step(archive.stops ? 'unpack-running' : 'unpack', { body: request.raw });
+      archive.requireIdle();
       await archive.holding('a restore', (signal) => archive.step('replace', { signal }));
     } catch (error) {
       void archive.step('abandon', { signal: new AbortController().signal }).catch(() => undefined);
@@ -90,6 +92,12 @@ class ArchiveCall {
       });
     }
     return new ArchiveCall(components, { call, target, query, signal: clientSignal(reply) });
+  }
+
+  /** A move would discard what is restored to its source after the final pass. */
+  requireIdle(): void {
+    const { node, volume } = this.#target;
+    this.#call.manager.readLocal((tx) => requireIdle(tx, { volume, nodeId: node.id }));
   }
 
   /** With `stop`, this daemon holds the lease, so the service restarts even if the client is killed. */

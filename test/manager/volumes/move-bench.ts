@@ -61,10 +61,11 @@ export class MoveBench {
     return bench;
   }
 
-  async newLeader(): Promise<void> {
+  async newLeader({ hasClusterApi = true } = {}): Promise<void> {
     await this.#stop();
     const { store, clock, random } = this;
-    const components = { store, clock, random, logger: silentLogger, volumeCopier: this.#copier() };
+    const volumeCopier = hasClusterApi ? this.#copier() : undefined;
+    const components = { store, clock, random, logger: silentLogger, volumeCopier };
     this.#parts = [
       new Allocator(components),
       new Orchestrator(components),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { claimVolume } from '../../../manager/store/claims.ts';
 import { resolveMoveSource } from '../../../manager/volumes/move-source.ts';
 import { VolumeMove_Phase as Phase } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -138,6 +139,37 @@ test('a target that goes down stays held until it is cleaned up, which a repeate
   assert.deepEqual(stepsOf(bench), ['discard']);
   await bench.run(3_000);
   assertOn(bench, 'b');
+});
+
+test('a cleanup ends when its unreachable target is removed', async (t) => {
+  const bench = await MoveBench.start(t, ['db']);
+  bench.steps.install = () => Promise.reject(new SwarmError('SWM_INTERNAL', 'I/O error'));
+  bench.steps.discard = () => Promise.reject(new SwarmError('SWM_UNAVAILABLE', 'no route'));
+  const failed = await bench.move();
+  await bench.store.update((tx) => tx.remove('node', 'b'));
+  await bench.run(60_000);
+  assert.deepEqual([failed().needsCleanup, bench.holds()], [false, []]);
+});
+
+for (const step of ['copy', 'final'] as const) {
+  test(`a volume cannot be released during the ${step} step of its move`, async (t) => {
+    const mode = { $case: 'replicated', replicated: { replicas: 0 } } as const;
+    const bench = await MoveBench.start(t, ['db', { mode }]);
+    const copy = { volume: 'data', nodeId: 'a' };
+    await bench.store.update((tx) => claimVolume(tx, copy, [{ service: 'db', slot: 1 }]));
+    bench.steps[step] = hangs;
+    await bench.move();
+    await assert.rejects(bench.control.releaseVolume(copy), /is being moved from a to b/);
+    assert.deepEqual(bench.owners(), ['a/data: db.1']);
+  });
+}
+
+test('a leader without the cluster API fails a move, and stops no task', async (t) => {
+  const bench = await MoveBench.start(t, ['db']);
+  await bench.newLeader({ hasClusterApi: false });
+  assert.match((await bench.move())().error, /cluster-api is disabled/);
+  assert.equal(bench.tasks().length, 1);
+  assertOn(bench, 'a');
 });
 
 test('a target that is drained during the final pass does not become the owner', async (t) => {
