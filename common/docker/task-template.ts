@@ -60,6 +60,45 @@ export function checkTemplate(text: string): void {
   });
 }
 
+/** The parts of a task that templates see. */
+export interface TemplateTask {
+  readonly id: string;
+  readonly name: string;
+  /** 0 for a global service. */
+  readonly slot: number;
+  readonly serviceId: string;
+  readonly serviceAnnotations?:
+    | { readonly name: string; readonly labels: Readonly<Record<string, string>> }
+    | undefined;
+}
+
+/** The parts of a node that templates see. */
+export interface TemplateNode {
+  readonly id: string;
+  readonly description?:
+    | {
+        readonly hostname: string;
+        readonly platform?: { readonly architecture: string; readonly os: string } | undefined;
+      }
+    | undefined;
+}
+
+/** Shared by managers and agents, which must agree on the names of volumes. */
+export function taskScope(task: TemplateTask, node: TemplateNode): TemplateScope {
+  const { name = '', labels = {} } = task.serviceAnnotations ?? {};
+  const { hostname = '', platform } = node.description ?? {};
+  const data: TaskFacts = {
+    Service: { ID: task.serviceId, Name: name, Labels: labels },
+    Node: {
+      ID: node.id,
+      Hostname: hostname,
+      Platform: { Architecture: platform?.architecture ?? '', OS: platform?.os ?? '' },
+    },
+    Task: { ID: task.id, Name: task.name, Slot: `${task.slot || node.id}` },
+  };
+  return { data, budget: new Budget() };
+}
+
 /** A sample task with every field set, to validate templates before a real task exists. */
 export function sampleScope(service: {
   readonly name: string;

@@ -7,7 +7,7 @@ import { type Logger, silentLogger } from '../../common/logger.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
-import { claimTentatively } from '../store/claim-lifecycle.ts';
+import { adoptFromPredecessor, claimTentatively } from '../store/claim-lifecycle.ts';
 import { holdAgainst } from '../store/holds.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import { taskName } from '../store/task-name.ts';
@@ -178,6 +178,7 @@ export class Scheduler implements Startable {
     const affinity = () => volumeAffinity(tx, current);
     if (!node || !acceptsTask(node, current, affinity)) return { current, tryAtOnce: true };
     if (holdAgainst(tx, current, node.id)) return { current, tryAtOnce: true };
+    adoptFromPredecessor(tx, current);
     if (this.#hasNewClaims(tx, current, node.id)) return { current, tryAtOnce: true };
     try {
       if (!isAttachedFor(node, current)) attachNode(tx, node.id, [current]);

@@ -11,7 +11,8 @@ import {
   without,
 } from './claims.ts';
 import { raiseRequiredLevel, supportsLevel } from './cluster-level.ts';
-import { hasNamedVolumes } from './local-volumes.ts';
+import { hasNamedVolumes, volumesUnderAny } from './local-volumes.ts';
+import { taskTime } from './logical-time.ts';
 import type { WriteTx } from './types.ts';
 
 export const CLAIMS_FEATURE_LEVEL = 2;
@@ -81,6 +82,27 @@ export function adoptVolumes(tx: WriteTx, task: Task): void {
     if (volume.claim) continue;
     if (task.status?.state !== TaskState.RUNNING) addTentativeOwner(tx, task, volume);
     else claimVolume(tx, { volume: volume.name, nodeId: task.nodeId }, [volume.owner]);
+  }
+}
+
+/** Before a task is placed: claims the copies that its predecessor wrote under the policy `any`. */
+export function adoptFromPredecessor(tx: WriteTx, task: Task): void {
+  const unclaimed = taskVolumes(tx, task).filter(({ claim }) => !claim);
+  if (unclaimed.length === 0 || !task.slot) return;
+  const last = tx
+    .find('task', { slot: { serviceId: task.serviceId, slot: task.slot } })
+    .filter(({ status }) => (status?.state ?? TaskState.NEW) >= TaskState.RUNNING)
+    .filter(({ nodeId }) => nodeId)
+    .sort((a, b) => taskTime(a) - taskTime(b))
+    .at(-1);
+  if (!last || last.status?.state === TaskState.REJECTED || !tx.get('node', last.nodeId)) return;
+  const written = volumesUnderAny(last);
+  for (const { name: volume, owner } of unclaimed) {
+    const released = tx.get('claim', claimId(last.nodeId, volume))?.formerOwners ?? [];
+    if (!written.includes(volume) || includesOwner(released, owner)) continue;
+    if (!supportsLevel(tx, CLAIMS_FEATURE_LEVEL)) return;
+    raiseRequiredLevel(tx, CLAIMS_FEATURE_LEVEL);
+    claimVolume(tx, { volume, nodeId: last.nodeId }, [owner]);
   }
 }
 

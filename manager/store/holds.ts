@@ -1,8 +1,6 @@
-import { Budget, expandTemplate, type TaskFacts } from '../../common/docker/task-template.ts';
-import { isSwarmError } from '../../common/errors.ts';
-import type { Node, Task, VolumeHold, VolumeOwner } from '../../proto/gen/swarm/objects.ts';
+import type { Task, VolumeHold, VolumeOwner } from '../../proto/gen/swarm/objects.ts';
 import { claimId, includesOwner } from './claims.ts';
-import { stableName, volumeMounts } from './local-volumes.ts';
+import { expandSource, stableName, volumeMounts } from './local-volumes.ts';
 import { taskName } from './task-name.ts';
 import type { ReadTx } from './types.ts';
 
@@ -25,30 +23,11 @@ export function slotOf({ serviceAnnotations, slot }: Task): VolumeOwner {
 
 /** The named volumes that a task mounts on a node, whatever their policy and the service's mode. */
 export function volumeNames(tx: ReadTx, task: Task, nodeId = task.nodeId): string[] {
+  const node = tx.get('node', nodeId);
   return volumeMounts(task.spec).flatMap((mount) => {
-    const name = stableName(mount, task) ?? expandOn(tx.get('node', nodeId), task, mount.source);
+    const name =
+      stableName(mount, task) ??
+      (node && expandSource(mount.source, { ...task, name: taskName(task) }, node));
     return name ? [name] : [];
   });
-}
-
-function expandOn(node: Node | undefined, task: Task, source: string): string | undefined {
-  if (!node) return undefined;
-  const { name = '', labels = {} } = task.serviceAnnotations ?? {};
-  const { hostname = '', platform } = node.description ?? {};
-  const data: TaskFacts = {
-    Service: { ID: task.serviceId, Name: name, Labels: labels },
-    Node: {
-      ID: node.id,
-      Hostname: hostname,
-      Platform: { Architecture: platform?.architecture ?? '', OS: platform?.os ?? '' },
-    },
-    Task: { ID: task.id, Name: taskName(task), Slot: `${task.slot || node.id}` },
-  };
-  try {
-    return expandTemplate(source, { data, budget: new Budget() });
-  } catch (error) {
-    // The node rejects such a task, with the reason.
-    if (isSwarmError(error)) return undefined;
-    throw error;
-  }
 }

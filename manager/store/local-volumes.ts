@@ -1,4 +1,9 @@
-import { Budget, expandTemplate, type TaskFacts } from '../../common/docker/task-template.ts';
+import {
+  expandTemplate,
+  type TemplateNode,
+  type TemplateTask,
+  taskScope,
+} from '../../common/docker/task-template.ts';
 import {
   VOLUME_POLICIES,
   VOLUME_POLICY_LABEL,
@@ -37,6 +42,13 @@ export function localVolumesOf(service: Service, task: SlotTask): LocalVolume[] 
     });
   }
   return [...volumes.values()];
+}
+
+/** The volumes on the node's disk that a task mounts without a claim, because of their label. */
+export function volumesUnderAny(task: SlotTask): string[] {
+  return volumeMounts(task.spec)
+    .filter((mount) => labelledPolicy(mount) === 'any' && isOnNodeDisk(mount))
+    .flatMap((mount) => stableName(mount, task) ?? []);
 }
 
 /** The volumes of the first slot under the current spec. All slots have the same policies. */
@@ -109,21 +121,20 @@ function isOnNodeDisk({ volumeOptions }: Mount): boolean {
 
 /** `placeholder` stands for all that varies within a slot: the task's id and its node. */
 function expand(source: string, task: SlotTask, placeholder: string): string | undefined {
-  const { name = '', labels = {} } = task.serviceAnnotations ?? {};
-  const data: TaskFacts = {
-    Service: { ID: task.serviceId, Name: name, Labels: labels },
-    Node: {
-      ID: placeholder,
-      Hostname: placeholder,
-      Platform: { Architecture: placeholder, OS: 'linux' },
-    },
-    // Nodes expand slot 0 to their id.
-    Task: { ID: placeholder, Name: placeholder, Slot: `${task.slot || placeholder}` },
-  };
+  const platform = { architecture: placeholder, os: 'linux' };
+  const node = { id: placeholder, description: { hostname: placeholder, platform } };
+  return expandSource(source, { ...task, id: placeholder, name: placeholder }, node);
+}
+
+/** The name that a node gives to a mount's volume. Undefined if the node would reject the template. */
+export function expandSource(
+  source: string,
+  task: TemplateTask,
+  node: TemplateNode,
+): string | undefined {
   try {
-    return expandTemplate(source, { data, budget: new Budget() });
+    return expandTemplate(source, taskScope(task, node));
   } catch (error) {
-    // The node rejects such a task, with the reason.
     if (isSwarmError(error)) return undefined;
     throw error;
   }

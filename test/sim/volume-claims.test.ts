@@ -174,6 +174,17 @@ test('prefer stays while it can, also across an election, and then warns', async
   assert.deepEqual(claims(), ['n1/data', 'n2/data db.1']);
 });
 
+test('a change from any to pin keeps the slot with its data', async () => {
+  plane = await ControlPlane.start(2);
+  await create({ policy: 'any' });
+  await crowd('n1');
+  await update({ policy: 'pin' });
+  assert.deepEqual([place(), claims()], ['n1', ['n1/data db.1']]);
+  await drain('n1');
+  await release('data');
+  assert.equal(place(), 'n2');
+});
+
 test('scaling 1 to 3 to 1 keeps the first slot, even while it waits', async () => {
   plane = await ControlPlane.start(3);
   const volumes = ['data-{{.Task.Slot}}'];

@@ -1,8 +1,4 @@
-import {
-  Budget,
-  type TaskFacts,
-  type TemplateScope,
-} from '../../../common/docker/task-template.ts';
+import { type TemplateScope, taskScope } from '../../../common/docker/task-template.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../../proto/gen/swarm/types.ts';
 
@@ -24,21 +20,7 @@ function slotOf(task: Task): string {
 
 /** What the placeholders of a task's spec may refer to, with one budget for all of them. */
 export function templateScope(task: Task, node: TaskNode): TemplateScope {
-  const { hostname = '', platform } = node.description ?? {};
-  const data: TaskFacts = {
-    Service: {
-      ID: task.serviceId,
-      Name: task.serviceAnnotations?.name ?? '',
-      Labels: task.serviceAnnotations?.labels ?? {},
-    },
-    Node: {
-      ID: node.id,
-      Hostname: hostname,
-      Platform: { Architecture: platform?.architecture ?? '', OS: platform?.os ?? '' },
-    },
-    Task: { ID: task.id, Name: taskName(task), Slot: slotOf(task) },
-  };
-  return { data, budget: new Budget() };
+  return taskScope({ ...task, name: taskName(task) }, node);
 }
 
 /** The labels that say whose container it is; they win over those of users. */
