@@ -133,6 +133,12 @@ export const CLUSTER_LIMITS = {
   stackObjects: { subject: 'networks, secrets or configs of a stack', max: 1_000 },
   stackDependencies: { subject: 'dependencies of all services of a stack', max: 10_000 },
   preStartSteps: { subject: 'pre-start steps of a service', max: 16 },
+  stackServiceBytes: {
+    subject: 'size of a service of a stack, with its dependencies and pre-start steps',
+    max: MIB,
+    unit: 'bytes',
+    hint: USE_CONFIG,
+  },
   stackSpecBytes: {
     subject: 'size of the service specs of a stack',
     max: 4 * MIB,

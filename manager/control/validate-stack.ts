@@ -77,7 +77,9 @@ export function* checkedModel({ name, model, only }: DeployStackRequest): Steps<
   let bytes = 0;
   for (const service of services) {
     about(`service ${nameOf(service.spec) || service.key}`, () => validateEntry(service, byKey));
-    bytes += sizeOf(StackService, service);
+    const size = sizeOf(StackService, service);
+    checkLimit(LIMITS.stackServiceBytes, `service ${nameOf(service.spec)}`, size);
+    bytes += size;
     yield;
   }
   checkLimit(LIMITS.stackSpecBytes, 'Services', bytes);
