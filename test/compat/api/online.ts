@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
 import { converges, image, Lab, lines } from '../../e2e/lab.ts';
 import { RecordingClient } from './client.ts';
 import { blockHeartbeats, diagnoseFaults, diagnoseHealthy } from './diagnostics.ts';
@@ -24,6 +25,8 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     await node.readRoutes();
     await createSwarmObjects(node);
     await createEngineObjects(node);
+    if (node.hasRoute('POST /volume-moves/create')) await moveVolume(node, cluster);
+    if (node.hasRoute('GET /jobs')) await runCronJob(node);
     await readSwarmObjects(node);
     await readEngineObjects(node);
     if (hasClusterApi) {
@@ -81,6 +84,31 @@ async function createEngineObjects(node: RecordingClient): Promise<void> {
   await node.send('POST /containers/{box}/update', { CpuShares: 512 });
   await node.send('POST /commit?container=box&repo=committed&pause=false');
   await node.send(`POST /images/${NGINX}/tag?repo=spare`);
+}
+
+/** The stopped backup takes a hold. */
+async function moveVolume(node: RecordingClient, cluster: RecordingClient): Promise<void> {
+  await node.must('POST /volumes/create', { Name: 'moved' });
+  const move = { Volume: 'manager/moved', To: 'worker-1' };
+  const { ID } = await node.must('POST /volume-moves/create', move);
+  await waitFor(node.api, `/volume-moves/${ID}`, /"Phase":"completed"/);
+  await node.must(`GET /volume-moves/{${ID}}`);
+  await node.must('GET /volume-moves');
+  await cluster.must('GET /volume-archive?volume=worker-1/moved&stop=true');
+  await node.must('POST /services/create', workload.PINNED_SERVICE);
+  await waitFor(cluster.api, CLUSTER_VOLUMES_PATH, /"State":"owned"/);
+  await cluster.must(`GET ${CLUSTER_VOLUMES_PATH}`);
+}
+
+async function runCronJob(node: RecordingClient): Promise<void> {
+  const job = workload.pendingService('nightly', { ReplicatedJob: {} });
+  await node.must('POST /services/create', {
+    ...job,
+    Labels: { 'swarm.cron.schedule': '0 0 29 2 *' },
+  });
+  await node.must('POST /jobs/{nightly}/run');
+  await node.must('GET /jobs/{nightly}');
+  await node.must('GET /jobs');
 }
 
 async function readSwarmObjects(node: RecordingClient): Promise<void> {

@@ -106,6 +106,16 @@ export const pendingService = (Name: string, Mode: object) => ({
   },
 });
 
+export const PINNED_SERVICE = {
+  Name: 'pinned',
+  TaskTemplate: {
+    ContainerSpec: {
+      Image: image('nginx'),
+      Mounts: [{ Type: 'volume', Source: 'kept', Target: '/kept' }],
+    },
+  },
+};
+
 export const CONTAINER = {
   Image: image('nginx'),
   Labels,

@@ -5,12 +5,20 @@ import { installOn } from '../../e2e/upgrade-steps.ts';
 import { checkoutOf } from '../checkout.ts';
 import { RELEASES } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
-import { deployLaterFeatures, deployWorkload, unlock, WORKLOAD_PATHS } from './workload.ts';
+import {
+  deployLaterFeatures,
+  deployLevel2Features,
+  deployWorkload,
+  unlock,
+  WORKLOAD_PATHS,
+} from './workload.ts';
 
 /** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
 async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<Report> {
   await deployWorkload(lab);
   const laterPaths = commit === RELEASES[0].commit ? [] : await deployLaterFeatures(lab);
+  const isLevel2 = !RELEASES.slice(0, 2).some((release) => release.commit === commit);
+  if (isLevel2) laterPaths.push(...(await deployLevel2Features(lab)));
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
   const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
