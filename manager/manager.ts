@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { deadline, endsWithin } from '../common/async/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
 import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
@@ -74,6 +75,8 @@ export class Manager implements ManagerApi {
   constructor(components: ManagerComponents, init: ManagerInit) {
     this.#components = components;
     this.#init = init;
+    // Each request that waits for a leader adds a listener.
+    setMaxListeners(0, this.#closing.signal);
     this.#keys = components.keys;
     const { clock, logger, securityConfig: security, clientOptions } = components;
     this.#store = new MemoryStore({
