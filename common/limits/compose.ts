@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
  */
 export const COMPOSE_LIMITS = {
   file: { subject: 'Compose file, or its env or label file', max: 2 * MIB, unit: 'bytes' },
-  files: { subject: 'Compose files that a project loads', max: 1_000 },
+  documents: { subject: 'YAML documents that a project loads', max: 1_000 },
   depth: { subject: 'nesting of YAML values or of interpolation', max: 64, unit: 'levels' },
   references: { subject: 'chain of `extends` or `include`', max: 64, unit: 'levels' },
   values: { subject: 'values of a Compose project', max: 500_000 },

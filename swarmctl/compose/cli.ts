@@ -32,7 +32,7 @@ export function addComposeOptions(command: Command): Command {
     });
 }
 
-/** Loads the project that the options name. The caller prints its warnings. */
+/** Loads the project that the options name. `overrides.name` is a stack's name. The caller prints the warnings. */
 export async function loadComposeProject(
   context: Pick<Context, 'env' | 'input'>,
   flags: ComposeOptions,
@@ -46,7 +46,8 @@ export async function loadComposeProject(
     profiles: flags.profile,
     directory: flags.projectDirectory,
     ...overrides,
-    name: overrides.name ?? flags.projectName,
+    name: flags.projectName,
+    stackName: overrides.name,
   };
   const usesStdin = options.files?.includes('-') || context.env.COMPOSE_FILE === '-';
   const stdin = usesStdin ? await readInput(context.input) : undefined;

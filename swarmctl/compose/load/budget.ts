@@ -5,9 +5,9 @@ import { errorAt, isList, isMapping, type Position, type Tree } from './tree.ts'
 
 /** Bounds what a project expands to, so that a small file cannot exhaust time or memory. */
 export class Budget {
-  readonly #used = { files: 0, values: 0, characters: 0 };
+  readonly #used = { documents: 0, values: 0, characters: 0 };
 
-  spend(what: 'files' | 'values' | 'characters', amount: number, at: Position): void {
+  spend(what: 'documents' | 'values' | 'characters', amount: number, at: Position): void {
     this.#used[what] += amount;
     const limit = COMPOSE_LIMITS[what];
     if (this.#used[what] > limit.max) throw overLimit(limit, this.#used[what], at);

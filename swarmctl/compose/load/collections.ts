@@ -29,7 +29,15 @@ export const mapping = map(
 );
 
 /** A name without a value stays null. */
-export const variables = map({ ...text, isNullable: true, replaces: always }, assignments);
+export const variables = map(
+  { ...text, isNullable: true, replaces: always },
+  {
+    ...assignments,
+    expand: fromList((entry, fail) =>
+      /^[^=]*\s=/.test(entry) ? fail('remove the space before "="') : splitAssignment(entry),
+    ),
+  },
+);
 
 /** A name without a value takes the caller's. */
 export const inheritedVariables: Schema = {

@@ -19,6 +19,8 @@ import { child, itemsOf, locationOf, nearest, plain, type Tree, textAt } from '.
 export interface LoadOptions extends DiscoveryOptions {
   /** Overrides `COMPOSE_PROJECT_NAME`, the files' `name` and the directory's name. */
   readonly name?: string;
+  /** Overrides `name`. The managers validate it: Docker's stack names may have capitals. */
+  readonly stackName?: string;
   /** Overrides `COMPOSE_PROFILES`. */
   readonly profiles?: readonly string[];
   /** Keeps only these services and their dependencies. */
@@ -33,7 +35,7 @@ export function loadProject(options: LoadOptions, host: Host): LoadedProject {
   const discovery = discover(options, session);
   const { files, directory, environment } = discovery;
   const parsed = files.map((path) => ({ path, documents: session.readYaml(path) }));
-  const name = projectName(options, parsed, discovery, session);
+  const name = options.stackName || projectName(options, parsed, discovery, session);
   environment.set('COMPOSE_PROJECT_NAME', name);
 
   const assembler = new Assembler(session);
@@ -87,6 +89,7 @@ function projectName(
   const substitution = session.substitution((variable) => environment.get(variable));
   const text = written ? interpolate(`${written.value}`, written.at, substitution) : '';
   const name = sanitized(text) || sanitized(basename(directory));
+  if (text && name !== text) session.warn(written?.at, `the project is named "${name}": ${rule}`);
   if (name) return name;
   throw new ComposeError(undefined, `${directory} gives no project name; set "name" in the file`);
 }

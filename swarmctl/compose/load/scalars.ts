@@ -110,7 +110,7 @@ export function cleanPath(path: string): string {
 function numberText(value: number, spelling: string | undefined): string {
   const isInteger = Number.isSafeInteger(value) && !/^[^x]*[.e]/i.test(spelling ?? '');
   const exponent = Number(value.toExponential().split('e')[1]);
-  if (isInteger || (exponent >= -4 && exponent < 21)) return `${value}`;
+  if (isInteger || (exponent >= -4 && exponent < 6)) return `${value}`;
   return value.toExponential().replace(/e([-+])(\d)$/, 'e$10$2');
 }
 

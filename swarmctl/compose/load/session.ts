@@ -64,7 +64,6 @@ export class Session {
 
   /** `from` is the reference to the file, if another file has one. */
   readYaml(path: string, from?: Position): Tree[] {
-    if (from) this.budget.spend('files', 1, from);
     return parseYaml(this.nameOf(path), this.#read(path, from), this.budget);
   }
 

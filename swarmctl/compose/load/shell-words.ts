@@ -4,6 +4,8 @@ export interface ShellWords {
   readonly operator?: string;
 }
 
+const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t' };
+
 /**
  * Splits a `command` string as Compose does, which is not quite as a shell does: a backslash also
  * escapes inside double quotes, and an operator ends the command. Undefined for unbalanced quotes or
@@ -21,7 +23,7 @@ export function shellWords(text: string): ShellWords | undefined {
     let literal = char;
     if (char === '\\' && closer !== "'") {
       if (++i === text.length) return undefined;
-      literal = text[i] as string;
+      literal = ESCAPES[text[i] as string] ?? (text[i] as string);
     } else if (char === closer) {
       if (isQuoted) literal = '';
       closer = '';

@@ -68,10 +68,18 @@ const ulimit = object(
   { required: ['soft', 'hard'] },
 );
 
+/** Compose's JSON prints a limit of 0 as `{}`. */
+function withoutZerosInJson(limit: number | object, format: Format): unknown {
+  if (format === 'yaml') return limit;
+  if (typeof limit === 'number') return limit || {};
+  return Object.fromEntries(Object.entries(limit).filter(([, value]) => value !== 0));
+}
+
 export const ulimits = map({
   ...integer,
   expected: 'an integer, or "soft" and "hard"',
   orMapping: ulimit,
+  print: withoutZerosInJson,
 });
 
 /** `ID` or `ID=PATH`, also written as a mapping. */
@@ -282,6 +290,11 @@ export const ports = list(
   },
 );
 
+const tmpfsSize: Schema = {
+  ...bytes,
+  parse: (value, ...rest) => (typeof value === 'number' ? count : bytes).parse(value, ...rest),
+};
+
 const mount = object(
   {
     type: oneOf('bind', 'volume', 'tmpfs', 'cluster', 'npipe', 'image'),
@@ -303,7 +316,7 @@ const mount = object(
       { defaults: { create_host_path: true } },
     ),
     volume: object({ labels: mapping, nocopy: boolean, subpath: string }),
-    tmpfs: object({ size: bytes, mode: fileMode }),
+    tmpfs: object({ size: tmpfsSize, mode: fileMode }),
     image: object({ subpath: string }),
   },
   { expand: expandMount, expected: 'a string or a mapping', required: ['type', 'target'] },

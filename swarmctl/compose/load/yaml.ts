@@ -6,10 +6,10 @@ import {
   isAlias,
   isScalar,
   isSeq,
-  Lexer,
   LineCounter,
   type ParsedNode,
   Parser,
+  type YAMLError,
   type YAMLMap,
 } from 'yaml';
 import { COMPOSE_LIMITS } from '../../../common/limits/compose.ts';
@@ -24,6 +24,7 @@ import {
   suggestion,
   type Tree,
 } from './tree.ts';
+import { lenientLexer } from './yaml-lexer.ts';
 import { resolveScalar } from './yaml-scalar.ts';
 
 /** The library's check for duplicate keys and its alias lookup are quadratic, so both are done here. */
@@ -35,20 +36,28 @@ export function parseYaml(name: string, text: string, budget: Budget): Tree[] {
   budget.spend('characters', text.length, { file, offset: 0 });
   const expander = new Expander(file, budget);
   const trees: Tree[] = [];
-  for (const { contents, errors } of new Composer(OPTIONS).compose(tokens(file, text))) {
-    const [error] = errors;
-    if (error) throw errorAt({ file, offset: error.pos[0] }, `invalid YAML: ${error.message}`);
+  for (const { contents, errors, range } of new Composer(OPTIONS).compose(tokens(file, text))) {
+    budget.spend('documents', 1, { file, offset: range[0] });
+    // Compose accepts a comment right after a quote or a bracket.
+    const error = errors.find(({ message }) => !message.startsWith('Comments must be separated'));
+    if (error) throw syntaxError(file, text, error);
     const tree = contents && expander.expand(contents, 0);
     if (tree && tree.value !== null) trees.push(tree);
   }
   return trees;
 }
 
+function syntaxError(file: SourceFile, text: string, { pos: [offset], message }: YAMLError): Error {
+  const [line = ''] = text.slice(text.lastIndexOf('\n', offset) + 1).split('\n', 1);
+  const cause = line.includes('\u00A0') ? '; this line has a no-break space: retype it' : '';
+  return errorAt({ file, offset }, `invalid YAML: ${message}${cause}`);
+}
+
 /** Checks the depth before the composer recurses. */
 function* tokens(file: SourceFile, text: string): Generator<CST.Token> {
   const parser = new Parser(file.lines.addNewLine);
   file.lines.addNewLine(0);
-  for (const lexeme of new Lexer().lex(text)) {
+  for (const lexeme of lenientLexer().lex(text)) {
     yield* parser.next(lexeme);
     if (parser.stack.length > COMPOSE_LIMITS.depth.max) {
       throw overLimit(COMPOSE_LIMITS.depth, parser.stack.length, { file, offset: parser.offset });
@@ -114,7 +123,8 @@ class Expander {
     if (isList(value) || isMapping(value)) {
       throw errorAt(at, 'a key must be a string; quote a value that starts with "{" or "["');
     }
-    return isScalar(key) ? String(key.value) : String(value);
+    if (typeof value !== 'string') throw errorAt(at, 'a key must be a string; quote it');
+    return value;
   }
 
   #target(alias: Alias.Parsed, depth: number): Tree {
