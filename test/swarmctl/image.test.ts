@@ -92,7 +92,7 @@ testCases('images', [
   {
     args: ['load', '--constraint', 'node==a'],
     routes: { 'POST /images/load': lines() },
-    asked: ['POST /images/load?constraint=node==a&quiet=0'],
+    asked: ['POST /images/load?constraint=node==a'],
   },
   {
     args: ['pull', 'nope'],

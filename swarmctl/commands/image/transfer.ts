@@ -72,7 +72,7 @@ async function load(context: Context, flags: LoadFlags): Promise<void> {
   const answer = await api.upload('POST', '/images/load', tar, {
     constraint: flags.constraint,
     platform: platformQuery(flags.platform),
-    quiet: flags.quiet ? 1 : 0,
+    quiet: flags.quiet ? 1 : undefined,
   });
   await showProgress(answer, progressTarget(context));
 }

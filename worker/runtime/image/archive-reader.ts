@@ -11,6 +11,8 @@ import type { Descriptor } from './types.ts';
 /** What an entry takes beside its name and content, about. */
 const ENTRY_BYTES = 256;
 const BLOB = /^blobs\/sha256\/([0-9a-f]{64})$/;
+/** Docker writes `.tar`; tools such as crane and kaniko write `.tar.gz`. */
+const LAYER = /\.tar(\.gz|\.zst)?$/;
 const LINKS_MAX = 16;
 
 /** What an archive of images held: documents in memory, layers in the content store. */
@@ -52,7 +54,7 @@ export async function readArchive(
       continue;
     }
     const hex = BLOB.exec(path)?.[1];
-    const isLayer = hex !== undefined || size > IMAGE_LIMITS.document.max || path.endsWith('.tar');
+    const isLayer = hex !== undefined || size > IMAGE_LIMITS.document.max || LAYER.test(path);
     const bytes = entry as unknown as AsyncIterable<Buffer>;
     if (isLayer) {
       blobs.set(path, await storeBlob(content, { entry: bytes, path, size, hex, lease }));
