@@ -149,7 +149,7 @@ export class Daemon implements Startable {
     node.onState(() => onState(node.state()));
     await this.#watch.start();
     await node.start();
-    engine.setNeededImages((keys) => node.neededImages(keys));
+    engine.setNeededImages((keys, isLocalOnly) => node.neededImages(keys, isLocalOnly));
     engine.onEvent((event) => this.#metrics.engineEvent(event));
     engine.images.collector.configure(imageGcPolicy(this.#options));
     onState(node.state());

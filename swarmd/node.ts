@@ -99,8 +99,8 @@ export class SwarmNode implements SwarmNodeApi {
   }
 
   /** See `AgentApi`. */
-  async neededImages(keys: readonly string[]): Promise<string[]> {
-    return this.#agentIfMember()?.neededImages(keys) ?? [];
+  async neededImages(keys: readonly string[], isLocalOnly: boolean): Promise<string[]> {
+    return this.#agentIfMember()?.neededImages(keys, isLocalOnly) ?? [];
   }
 
   async claimedVolumes(): Promise<string[]> {

@@ -239,9 +239,9 @@ export class Dispatcher implements Startable {
     }
   }
 
-  neededImages(keys: readonly string[]): string[] {
+  neededImages(keys: readonly string[], isLocalOnly: boolean): string[] {
     if (!this.#running) throw stoppedError();
-    return this.#components.store.view((tx) => neededImages(tx, keys));
+    return this.#components.store.view((tx) => neededImages(tx, keys, isLocalOnly));
   }
 
   claimedVolumes({ nodeId }: Caller): string[] {

@@ -5,12 +5,24 @@ import type { ReadTx } from '../store/types.ts';
  * Those of a node's image keys that a service needs, now or after a rollback. The node asks with its own
  * keys because a digest is a capability: it must not learn those of other nodes' images.
  */
-export function neededImages(tx: ReadTx, keys: readonly string[]): string[] {
+export function neededImages(tx: ReadTx, keys: readonly string[], isLocalOnly: boolean): string[] {
   const needed = new Set<string>();
   for (const { spec, previousSpec } of tx.all('service')) {
     for (const runtime of [spec?.task?.runtime, previousSpec?.task?.runtime]) {
       if (runtime?.$case === 'container') needed.add(imageKey(runtime.container.image));
     }
   }
+  // Ten revisions of registry images could fill a disk, and a rollback can pull those again.
+  if (isLocalOnly) for (const image of revisionImages(tx)) needed.add(imageKey(image));
   return keys.filter((key) => needed.has(key));
+}
+
+function* revisionImages(tx: ReadTx): Generator<string> {
+  for (const { content } of tx.all('stackPart')) {
+    for (const { service } of content?.entries ?? []) {
+      const runtime = service?.spec?.task?.runtime;
+      if (runtime?.$case === 'container') yield runtime.container.image;
+      for (const { image } of service?.preStart ?? []) if (image) yield image;
+    }
+  }
 }

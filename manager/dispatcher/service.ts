@@ -31,7 +31,7 @@ export function dispatcherService(components: {
       dispatcher().assignments(callerOf(call), call.request, signal),
     ),
     neededImages: unaryHandler(async (call) => ({
-      keys: dispatcher().neededImages(call.request.keys),
+      keys: dispatcher().neededImages(call.request.keys, call.request.isLocalOnly),
     })),
     claimedVolumes: unaryHandler(async (call) => ({
       names: dispatcher().claimedVolumes(callerOf(call)),

@@ -177,10 +177,10 @@ export class Agent implements AgentApi {
     return () => this.#listeners.delete(listener);
   }
 
-  neededImages(keys: readonly string[]): Promise<string[]> {
+  neededImages(keys: readonly string[], isLocalOnly: boolean): Promise<string[]> {
     const { clock } = this.#components;
     const liveTasks = () => this.#worker.liveTasks();
-    return neededImages({ clock, connection: this.#connection, liveTasks }, keys);
+    return neededImages({ clock, connection: this.#connection, liveTasks }, keys, isLocalOnly);
   }
 
   claimedVolumes(): Promise<string[]> {

@@ -17,11 +17,12 @@ export interface NeededImagesComponents {
 export async function neededImages(
   { clock, connection, liveTasks }: NeededImagesComponents,
   keys: readonly string[],
+  isLocalOnly: boolean,
 ): Promise<string[]> {
   const late = () => new SwarmError('SWM_UNAVAILABLE', 'no manager is reachable');
   if (!connection) throw late();
   const response = await within(clock, { ms: TIMEOUT_MS, late }, (signal) =>
-    connection.neededImages({ keys: [...keys] }, signal),
+    connection.neededImages({ keys: [...keys], isLocalOnly }, signal),
   );
   // A task can be older than both specs of its service.
   const assigned = liveTasks().flatMap(({ spec }) =>

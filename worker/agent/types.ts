@@ -34,8 +34,11 @@ export interface AgentApi {
   onSession(listener: (state: SessionState) => void): () => void;
   /** Standalone containers get their addresses on swarm networks through this. */
   readonly attacher: SwarmAttacher;
-  /** Those of the image keys that a task or service needs. Rejects when no manager answers. */
-  neededImages(keys: readonly string[]): Promise<string[]>;
+  /**
+   * Those of the image keys that a task or service needs, or with `isLocalOnly` a stack's revision.
+   * Rejects when no manager answers.
+   */
+  neededImages(keys: readonly string[], isLocalOnly: boolean): Promise<string[]>;
   /** This node's volumes that a service owns or a move uses. Rejects when no manager answers. */
   claimedVolumes(): Promise<string[]>;
   /** Refreshes what the node tells of itself at the next occasion. */

@@ -36,9 +36,9 @@ export function directConnection(
       line(signal);
       await dispatcher().leave(caller, sessionId);
     },
-    async neededImages({ keys }, signal) {
+    async neededImages({ keys, isLocalOnly }, signal) {
       line(signal);
-      return { keys: dispatcher().neededImages(keys) };
+      return { keys: dispatcher().neededImages(keys, isLocalOnly) };
     },
     async claimedVolumes(signal) {
       line(signal);

@@ -248,8 +248,9 @@ export class Images implements ImagesApi {
     const deleted: Removed[] = [];
     const gone = new Set<string>();
     for (const image of await images.list()) {
-      if (options.dangling && !(await this.#isDangling(image))) continue;
+      if (options.dangling && image.names.some(isTag)) continue;
       if (!options.selects(imageSummary(image, await this.#size(image)))) continue;
+      if (await this.#isIrreplaceable(image)) continue;
       if (this.#users(image).length > 0) continue;
       deleted.push(...(await this.#untag(image, image.names)), await this.#delete(image));
       for (const chainId of layersOf(image)) gone.add(chainId);
@@ -260,11 +261,9 @@ export class Images implements ImagesApi {
     return { deleted, reclaimed: await this.sizes.sum(gone) };
   }
 
-  /** Without a tag, and no local-only copy that a service needs: no registry could replace that. */
-  async #isDangling(image: NamedImage): Promise<boolean> {
-    if (image.names.some(isTag)) return false;
-    if (!(await this.#isLocalOnly(image))) return true;
-    return !(await this.#parts.imageUsage.isNeeded(image).catch(() => true));
+  /** A service or a stack's revision needs it, and no registry could supply it again. */
+  async #isIrreplaceable(image: NamedImage): Promise<boolean> {
+    return !image.pulled && this.#parts.imageUsage.isNeeded(image).catch(() => true);
   }
 
   async #isLocalOnly({ manifestDescriptor }: StoredImage): Promise<boolean> {

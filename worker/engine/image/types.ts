@@ -40,7 +40,10 @@ export interface ImageDetail extends ImageSummary {
 }
 
 /** Selects the image keys (`imageKey`) that the swarm needs. Rejects when that is not known. */
-export type NeededImages = (keys: readonly string[]) => Promise<readonly string[]>;
+export type NeededImages = (
+  keys: readonly string[],
+  isLocalOnly: boolean,
+) => Promise<readonly string[]>;
 
 /** `docker commit`. */
 export interface CommitOptions {

@@ -45,6 +45,6 @@ export class ImageUsage {
     const references = [id, ...names.map(({ name }) => name), ...(pulled ? [pulled.from] : [])];
     const digests = [manifestDescriptor.digest, ...names.map(({ repoDigest }) => repoDigest)];
     const keys = new Set([...references.map(imageKey), ...digests.filter(Boolean)]);
-    return (await this.needed([...keys])).length > 0;
+    return (await this.needed([...keys], !pulled)).length > 0;
   }
 }

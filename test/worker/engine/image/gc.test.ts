@@ -110,6 +110,19 @@ describe('on a small disk', { skip }, () => {
     assert.equal(await survives(async () => []), false);
   });
 
+  it('prune --all keeps a built image while it is needed', async () => {
+    const { engine } = lab;
+    const built = await build('revision');
+    const prune = () =>
+      engine.images.prune({ dangling: false, selects: ({ id }) => id === built.id });
+    engine.setNeededImages(async (keys, isLocalOnly) => (isLocalOnly ? keys : []));
+    await prune();
+    assert.equal(await has(built), true);
+    engine.setNeededImages(async () => []);
+    await prune();
+    assert.equal(await has(built), false);
+  });
+
   it('a collection removes only what is unneeded and can be pulled again', async () => {
     const { engine } = lab;
     const { collector } = engine.images;
