@@ -68,6 +68,16 @@ const PROGRAM: Table = {
       stats: () => import('./commands/service/stats.ts'),
     },
   },
+  stack: {
+    description: 'Deploy and manage applications from Compose files',
+    commands: {
+      'deploy up': () => import('./commands/stack/deploy.ts'),
+      'ls list services ps logs': () => import('./commands/stack/list.ts'),
+      config: () => import('./commands/stack/config.ts'),
+      'history rollback': () => import('./commands/stack/history.ts'),
+      'rm remove down': () => import('./commands/stack/remove.ts'),
+    },
+  },
   job: () => import('./commands/job.ts'),
   container: {
     description: 'Manage containers on this node',

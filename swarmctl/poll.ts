@@ -4,7 +4,7 @@ import { ApiError } from './client.ts';
 const POLL_MS = 300;
 const PAUSE_FACTOR = 2;
 /** Longer than an election, during which managers answer with server errors. */
-const FAILOVER_TIMEOUT_MS = 60_000;
+export const FAILOVER_TIMEOUT_MS = 60_000;
 
 /** Yields the result of `read` again and again, through a change of leader. */
 export async function* poll<T>(read: () => Promise<T>): AsyncGenerator<T, never> {

@@ -16,6 +16,10 @@ export interface PackOptions {
   readonly keepOwner: boolean;
   /** What to leave out of `path`, by the path below it: `itself` is a directory with content that may stay. */
   readonly omits?: (path: string) => 'whole' | 'itself' | undefined;
+  /** Replaces every modification time, so that equal content gives an equal archive. */
+  readonly mtime?: Date | undefined;
+  /** Files to append: their text by name. */
+  readonly extra?: Readonly<Record<string, string>>;
 }
 
 /** A tar of `path` and all below it. */
@@ -30,6 +34,9 @@ export function packTree(path: string, options: PackOptions): Readable {
 async function packAll(tar: Pack, path: string, options: PackOptions): Promise<void> {
   const first = options.followLink ? await stat(path) : await lstat(path);
   await packEntry(tar, { path, name: options.name, stats: first }, options);
+  for (const [name, text] of Object.entries(options.extra ?? {})) {
+    tar.entry({ name: `${options.name}/${name}`, mtime: options.mtime ?? first.mtime }, text);
+  }
 }
 
 interface Item {
@@ -46,7 +53,7 @@ async function packEntry(tar: Pack, item: Item, options: PackOptions): Promise<v
   const header = {
     name,
     mode: stats.mode & 0o7777,
-    mtime: stats.mtime,
+    mtime: options.mtime ?? stats.mtime,
     uid: options.keepOwner ? stats.uid : 0,
     gid: options.keepOwner ? stats.gid : 0,
   };

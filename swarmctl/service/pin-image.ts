@@ -1,10 +1,16 @@
-import type { ServiceSpec } from '../../common/docker/api-types.ts';
+import type { Placement, ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import { type Context, describeError } from '../context.ts';
 import { registryAuth } from '../images/registry-auth.ts';
 
 interface Distribution {
   readonly Descriptor: { readonly digest: string };
-  readonly Platforms?: readonly { readonly architecture: string; readonly os: string }[];
+  readonly Platforms?: readonly { readonly architecture: string; readonly os: string }[] | null;
+}
+
+/** An image reference with its digest, and the platforms that it runs on. */
+export interface PinnedImage {
+  readonly image: string;
+  readonly platforms: Placement['Platforms'];
 }
 
 /**
@@ -16,39 +22,55 @@ export async function pinImage(
   spec: ServiceSpec,
   resolve: boolean,
 ): Promise<ServiceSpec> {
-  const container = spec.TaskTemplate.ContainerSpec;
-  if (!container || !resolve || container.Image.includes('@')) return spec;
+  const image = spec.TaskTemplate.ContainerSpec?.Image;
+  if (image === undefined || !resolve || image.includes('@')) return spec;
   try {
-    const path = `/distribution/${container.Image}/json`;
-    const headers = { 'X-Registry-Auth': await registryAuth(container.Image, context) };
-    const answer = await context.api.get<Distribution>(path, {}, headers);
-    const { Descriptor, Platforms = [] } = answer;
-    const image = `${withTag(container.Image)}@${Descriptor.digest}`;
-    const platforms = Platforms.filter((platform) => platform.architecture !== 'unknown');
-    return {
-      ...spec,
-      TaskTemplate: {
-        ...spec.TaskTemplate,
-        ContainerSpec: { ...container, Image: image },
-        Placement: {
-          ...spec.TaskTemplate.Placement,
-          Platforms: platforms.map(({ architecture, os }) => ({
-            Architecture: architecture,
-            OS: os,
-          })),
-        },
-      },
-    };
+    return withImage(spec, await resolveImage(context, image));
   } catch (error) {
-    context.err.write(
-      `image ${container.Image} could not be accessed on a registry to record its digest: ` +
-        `each node will use the image it has or can pull (${describeError(error)})\n`,
-    );
+    warnOfUnresolved(context, image, error);
     return spec;
   }
 }
 
-function withTag(image: string): string {
+/** With `id`, the node's own image is pinned under the name `image`, and no registry is asked. */
+export async function resolveImage(
+  context: Context,
+  image: string,
+  id?: string,
+): Promise<PinnedImage> {
+  const headers: Record<string, string> = id
+    ? {}
+    : { 'X-Registry-Auth': await registryAuth(image, context) };
+  const path = `/distribution/${id ?? image}/json`;
+  const { Descriptor, Platforms } = await context.api.get<Distribution>(path, {}, headers);
+  return {
+    image: `${withTag(image)}@${Descriptor.digest}`,
+    platforms: (Platforms ?? [])
+      .filter(({ architecture }) => architecture !== 'unknown')
+      .map(({ architecture, os }) => ({ Architecture: architecture, OS: os })),
+  };
+}
+
+export function warnOfUnresolved(context: Context, image: string, error: unknown): void {
+  context.err.write(
+    `image ${image} could not be accessed on a registry to record its digest: ` +
+      `each node will use the image it has or can pull (${describeError(error)})\n`,
+  );
+}
+
+export function withImage(spec: ServiceSpec, { image, platforms }: PinnedImage): ServiceSpec {
+  const { ContainerSpec, Placement } = spec.TaskTemplate;
+  return {
+    ...spec,
+    TaskTemplate: {
+      ...spec.TaskTemplate,
+      ContainerSpec: { ...ContainerSpec, Image: image },
+      ...(platforms ? { Placement: { ...Placement, Platforms: platforms } } : {}),
+    },
+  };
+}
+
+export function withTag(image: string): string {
   return /:[\w.-]+$/.test(image) ? image : `${image}:latest`;
 }
 

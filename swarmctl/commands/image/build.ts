@@ -1,18 +1,11 @@
-import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { join, relative, resolve, sep } from 'node:path';
-import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
-import { Dockerignore } from '../../../common/dockerfile/dockerignore.ts';
-import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { LINE_COMMENTS, readTextFile } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
-import { type PackOptions, packTree } from '../../copy/pack-tree.ts';
-import { registryConfig } from '../../images/registry-auth.ts';
+import { type BuildContext, packContext, pathInContext, sendBuild } from '../../images/build.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, toMap } from '../../options/parse.ts';
-import { progressTarget, showProgress } from '../../output/json-progress.ts';
+import { progressTarget } from '../../output/json-progress.ts';
 
 interface BuildFlags {
   readonly addHost: string[];
@@ -59,10 +52,8 @@ export function register(parent: Command, context: Context): void {
 }
 
 async function build(context: Context, directory: string, flags: BuildFlags): Promise<void> {
-  const { dockerfile, tar } = await buildContext(context, directory, flags.file);
   const query = {
     t: flags.tag,
-    dockerfile,
     buildargs: JSON.stringify(toMap(environment([], flags.buildArg, context))),
     labels: JSON.stringify(toMap(flags.label)),
     target: flags.target,
@@ -74,16 +65,15 @@ async function build(context: Context, directory: string, flags: BuildFlags): Pr
     extrahosts: flags.addHost,
     q: flags.quiet ? 1 : undefined,
   };
-  const headers = { 'X-Registry-Config': await registryConfig(context) };
-  const answer = await context.api.upload('POST', '/build', tar, query, headers);
-  await showProgress(answer, progressTarget(context));
+  const source = await buildContext(context, directory, flags.file);
+  await sendBuild(context, source, query, progressTarget(context));
 }
 
 async function buildContext(
   context: Context,
   directory: string,
   file: string | undefined,
-): Promise<{ dockerfile: string | undefined; tar: Readable }> {
+): Promise<BuildContext> {
   if (directory === '-') {
     if (context.input.isTTY)
       throw new CliError('expected a tar archive on stdin, but stdin is a terminal');
@@ -95,34 +85,9 @@ async function buildContext(
   );
   if (!isDirectory) throw new CliError(`cannot build from ${directory}: no such directory`);
   // As in docker, --file is relative to the working directory, not to the build context.
-  const dockerfile = file && relative(resolve(directory), resolve(file)).split(sep).join('/');
-  if (dockerfile?.startsWith('../')) {
+  const dockerfile = file && pathInContext(directory, file);
+  if (file && dockerfile === undefined) {
     throw new CliError(`the Dockerfile ${file} must be inside the build context ${directory}`);
   }
-  const names = dockerfile ? [dockerfile] : ['Dockerfile', 'dockerfile'];
-  const omits = ignoredIn(directory, ['.dockerignore', ...names]);
-  const options = { name: '.', followLink: true, keepOwner: false, omits };
-  return { dockerfile, tar: packTree(directory, options) };
-}
-
-/** The context's `.dockerignore` rules, except for the files that the build itself needs. */
-function ignoredIn(
-  directory: string,
-  needed: readonly string[],
-): NonNullable<PackOptions['omits']> {
-  const rules = readIgnoreFile(join(directory, '.dockerignore'));
-  return (path) => {
-    if (needed.includes(path) || !rules.ignores(path)) return undefined;
-    const hasNeeded = needed.some((one) => one.startsWith(`${path}/`));
-    return hasNeeded || rules.mayKeepBelow(path) ? 'itself' : 'whole';
-  };
-}
-
-function readIgnoreFile(path: string): Dockerignore {
-  try {
-    const text = existsSync(path) ? readTextFile(path, BUILD_LIMITS.dockerfile, LINE_COMMENTS) : '';
-    return new Dockerignore(text);
-  } catch (error) {
-    throw new CliError(`cannot read ${path}: ${(error as Error).message}`);
-  }
+  return packContext(directory, { dockerfile });
 }

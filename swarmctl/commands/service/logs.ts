@@ -16,10 +16,14 @@ export interface LogsFlags extends LineFlags {
 
 /** `service logs`: of all tasks of a service, or of one task. */
 export function register(service: Command, context: Context): void {
-  service
-    .command('logs')
+  addLogsOptions(service.command('logs'))
     .description('Print the logs of a service or task, from all nodes')
     .argument('<service|task>')
+    .action((name: string, flags: LogsFlags) => logs(context, name, flags));
+}
+
+export function addLogsOptions(command: Command): Command {
+  return command
     .option('--details', 'include log driver attributes')
     .option('-f, --follow', 'keep streaming new log output')
     .option('--no-resolve', 'print IDs instead of names')
@@ -31,8 +35,7 @@ export function register(service: Command, context: Context): void {
       'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
     )
     .option('-n, --tail <lines>', 'number of most recent lines to print per task', 'all')
-    .option('-t, --timestamps', 'prefix each line with its timestamp')
-    .action((name: string, flags: LogsFlags) => logs(context, name, flags));
+    .option('-t, --timestamps', 'prefix each line with its timestamp');
 }
 
 /** The log source: its API path, whether it has a TTY, and the width of slot numbers. */

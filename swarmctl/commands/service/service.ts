@@ -8,7 +8,7 @@ import { type Context, forEachName, print } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { inspectAll } from '../../output/inspect.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { type Column, type ListOptions, printList } from '../../output/list.ts';
 import { bindTargetsText } from '../../output/ports.ts';
 import { printService } from '../../output/service-pretty.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
@@ -27,23 +27,13 @@ const COLUMNS: readonly Column<ServiceObject>[] = [
 ];
 
 export function register(service: Command, context: Context): void {
-  service
-    .command('ls')
+  addServiceListOptions(service.command('ls'))
     .alias('list')
     .description('List services')
-    .option('-f, --filter <key=value>', 'filter by id, label, mode or name', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
-    .option('-q, --quiet', 'print IDs only')
-    .action((flags) => list(context, flags));
-  service
-    .command('ps')
+    .action((flags) => listServices(context, flags));
+  addTaskListOptions(service.command('ps'))
     .description('List the tasks of services')
     .argument('<service...>')
-    .option('-f, --filter <key=value>', 'filter by id, name, node or desired-state', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
-    .option('--no-resolve', 'print IDs instead of names')
-    .option('--no-trunc', 'do not truncate IDs and errors')
-    .option('-q, --quiet', 'print IDs only')
     .action((names: string[], flags) => ps(context, names, flags));
   service
     .command('inspect')
@@ -71,10 +61,26 @@ export function register(service: Command, context: Context): void {
     .action((pairs: string[], flags) => scale(context, pairs, flags));
 }
 
-async function list(
+export function addServiceListOptions(command: Command): Command {
+  return command
+    .option('-f, --filter <key=value>', 'filter by id, label, mode or name', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print IDs only');
+}
+
+export function addTaskListOptions(command: Command): Command {
+  return command
+    .option('-f, --filter <key=value>', 'filter by id, name, node or desired-state', collect, [])
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('--no-resolve', 'print IDs instead of names')
+    .option('--no-trunc', 'do not truncate IDs and errors')
+    .option('-q, --quiet', 'print IDs only');
+}
+
+export async function listServices(
   context: Context,
-  flags: { filter: string[]; format?: string; quiet?: boolean },
-) {
+  flags: ListOptions & { readonly filter: readonly string[] },
+): Promise<void> {
   const query = { ...filtersQuery(flags.filter), ...(flags.quiet ? {} : { status: true }) };
   const services = await context.api.get<ServiceObject[]>('/services', query);
   services.sort((a, b) => naturalCompare(a.Spec.Name, b.Spec.Name));

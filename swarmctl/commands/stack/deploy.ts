@@ -1,0 +1,74 @@
+import { type Command, Option } from 'commander';
+import type { StackDeployRequest, StackPlan } from '../../../common/docker/api-stack.ts';
+import { CliError } from '../../cli-error.ts';
+import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
+import type { Context } from '../../context.ts';
+import { collect } from '../../options/parse.ts';
+import { findStack, stackPath, stackServices } from '../../stack/api.ts';
+import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
+import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
+
+interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
+  readonly force?: boolean;
+  readonly prune?: boolean;
+  readonly rollbackOnFailure?: boolean;
+}
+
+export function register(stack: Command, context: Context): void {
+  const command = stack
+    .command('deploy')
+    .alias('up')
+    .description('Build and deploy a Compose project, and wait until it is healthy')
+    .argument('[name]', 'name of the stack (default: the name of the project)');
+  addComposeOptions(command);
+  addApplyOptions(command)
+    .option(
+      '-s, --service <name>',
+      'deploy only this service and its missing dependencies',
+      collect,
+      [],
+    )
+    .option('--prune', 'remove the services and networks that the project no longer has')
+    .option('--rollback-on-failure', 'restore the previous revision if the deploy fails')
+    .option('--force', 'supersede a deploy that is under way')
+    .option('--build', 'rebuild images even if their build contexts are unchanged')
+    .addOption(
+      new Option('--resolve-image <when>', 'when to ask registries for the digests of images')
+        .choices(['always', 'changed', 'never'])
+        .default('always'),
+    )
+    .option('--with-registry-auth', 'send registry credentials to the nodes')
+    .action((name: string | undefined, flags: DeployFlags) => deploy(context, name, flags));
+}
+
+async function deploy(
+  context: Context,
+  given: string | undefined,
+  flags: DeployFlags,
+): Promise<void> {
+  if (flags.prune && flags.service.length > 0) {
+    throw new CliError('--prune needs the whole project: omit it, or --service');
+  }
+  const loaded = await loadComposeProject(context, flags, { name: given, services: flags.service });
+  const { name } = loaded.project;
+  const [stack, services] = await Promise.all([
+    findStack(context, name),
+    stackServices(context, name),
+  ]);
+  const send = (prepared: PreparedStack, options = applyOptions(flags)) => {
+    const body: StackDeployRequest = {
+      ...prepared,
+      ...options,
+      // A deploy that began during our builds must not be overwritten unnoticed.
+      ...(flags.force ? { Force: true } : { BaseRevision: stack?.Revision ?? 0 }),
+      ...(flags.prune && { Prune: true }),
+      ...(flags.rollbackOnFailure && { RollbackOnFailure: true }),
+    };
+    return context.api.post<StackPlan>(stackPath(name, 'deploy'), { body });
+  };
+  const deployed = new Map(services.map(({ Spec }) => [Spec.Name, Spec]));
+  const prepared = await prepareStack(context, loaded, deployed, flags, (draft) =>
+    send(draft, applyOptions({ ...flags, dryRun: true })),
+  );
+  await followPlan(context, name, await send(prepared), flags);
+}

@@ -1,0 +1,85 @@
+import type { Command } from 'commander';
+import type {
+  StackPlan,
+  StackRevision,
+  StackRollbackRequest,
+} from '../../../common/docker/api-stack.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import { parseCount } from '../../options/parse.ts';
+import { ago, ellipsis } from '../../output/human.ts';
+import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { stackPath } from '../../stack/api.ts';
+import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
+import { planLines } from '../../stack/plan-lines.ts';
+
+const CELL_LENGTH = 60;
+
+const COLUMNS: readonly Column<StackRevision>[] = [
+  { key: 'Revision', header: 'REVISION', value: ({ Revision }) => `${Revision}` },
+  {
+    key: 'CreatedAt',
+    header: 'CREATED',
+    value: ({ CreatedAt }) => CreatedAt,
+    cell: ({ CreatedAt }) => ago(CreatedAt, Date.now()),
+  },
+  { key: 'State', header: 'STATE', value: ({ State }) => State },
+  {
+    key: 'Changes',
+    header: 'CHANGES',
+    value: summaryOf,
+    cell: (revision) => ellipsis(summaryOf(revision), CELL_LENGTH),
+  },
+  { key: 'Message', header: 'MESSAGE', value: ({ Message = '' }) => Message },
+];
+
+export function register(stack: Command, context: Context): void {
+  stack
+    .command('history')
+    .description('List the revisions of a stack, or show the changes of one')
+    .argument('<stack>')
+    .argument('[revision]', 'the revision to show', parseCount)
+    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option('-q, --quiet', 'print revision numbers only')
+    .action((name: string, revision: number | undefined, flags: ListOptions) =>
+      history(context, name, revision, flags),
+    );
+  addApplyOptions(stack.command('rollback'))
+    .description('Restore an earlier revision of a stack, and wait until it is healthy')
+    .argument('<stack>')
+    .argument('[revision]', 'default: the last successful one before the current', parseCount)
+    .action(async (name: string, Revision: number | undefined, flags: ApplyFlags) => {
+      const body: StackRollbackRequest = {
+        ...applyOptions(flags),
+        ...(Revision !== undefined && { Revision }),
+      };
+      const plan = await context.api.post<StackPlan>(stackPath(name, 'rollback'), { body });
+      await followPlan(context, name, plan, flags);
+    });
+}
+
+async function history(
+  context: Context,
+  name: string,
+  wanted: number | undefined,
+  flags: ListOptions,
+): Promise<void> {
+  const all = await context.api.get<StackRevision[]>(stackPath(name, 'revisions'));
+  const shown = all.filter(({ Revision }) => wanted === undefined || Revision === wanted);
+  if (wanted !== undefined && shown.length === 0) {
+    const kept = all.map(({ Revision }) => Revision).join(', ') || 'none';
+    throw new CliError(`stack ${name} has no revision ${wanted}; it has ${kept}`);
+  }
+  printList(context, shown, COLUMNS, flags, ({ Revision }) => `${Revision}`);
+  if (wanted === undefined || flags.format || flags.quiet) return;
+  const changes = shown.flatMap(({ Changes }) => Changes);
+  print(context, ['', ...planLines(changes, { verbose: true })].join('\n'));
+}
+
+function summaryOf({ Changes, RollbackOf }: StackRevision): string {
+  if (RollbackOf) return `rollback to revision ${RollbackOf}`;
+  // Services tell the most, and the table cuts the text.
+  const services = Changes.filter(({ Kind }) => Kind === 'service');
+  const listed = services.length > 0 ? services : Changes;
+  return listed.map(({ Action, Name }) => `${Action} ${Name}`).join(', ');
+}

@@ -1,0 +1,44 @@
+import type { Command } from 'commander';
+import type { StackRemoval } from '../../../common/docker/api-stack.ts';
+import { type Context, forEachName, print } from '../../context.ts';
+import { escapeLine } from '../../output/text-output.ts';
+import { findStack, isNotFound, stackPath } from '../../stack/api.ts';
+import { Reconnect } from '../../stack/reconnect.ts';
+
+interface RemoveFlags {
+  readonly detach?: boolean;
+}
+
+export function register(stack: Command, context: Context): void {
+  stack
+    .command('rm')
+    .aliases(['remove', 'down'])
+    .description('Remove stacks, except their volumes, and wait until they are gone')
+    .argument('<stack...>')
+    .option('-d, --detach', 'return without waiting')
+    .action((names: string[], flags: RemoveFlags) =>
+      forEachName(context, names, (name) => remove(context, name, flags)),
+    );
+}
+
+async function remove(context: Context, name: string, { detach }: RemoveFlags): Promise<void> {
+  // As with Docker, a missing stack is no error, so that cleanup scripts can run twice.
+  if (!(await findStack(context, name))) {
+    context.err.write(`Nothing found in stack: ${name}\n`);
+    return;
+  }
+  const query = { detach: detach ? 1 : undefined };
+  for (const reconnect = new Reconnect(); ; ) {
+    try {
+      const removal = await context.api.delete<StackRemoval | undefined>(stackPath(name), query);
+      for (const text of removal?.Warnings ?? [])
+        context.err.write(`WARNING: ${escapeLine(text)}\n`);
+      break;
+    } catch (error) {
+      // The managers finished the removal while this client was disconnected.
+      if (isNotFound(error)) break;
+      await reconnect.after(error);
+    }
+  }
+  print(context, name);
+}

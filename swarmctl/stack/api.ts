@@ -1,0 +1,29 @@
+import { STACK_LABEL, type StackObject } from '../../common/docker/api-stack.ts';
+import type { ServiceObject } from '../../common/docker/api-types.ts';
+import { CliError } from '../cli-error.ts';
+import { ApiError, filtersQuery } from '../client.ts';
+import type { Context } from '../context.ts';
+
+export function stackPath(name: string, action = ''): string {
+  if (name === '') throw new CliError('the stack name is empty');
+  return `/stacks/${encodeURIComponent(name)}${action && `/${action}`}`;
+}
+
+/** Selects a stack's objects in any list. */
+export const stackFilter = (name: string): string => `label=${STACK_LABEL}=${name}`;
+
+export const isNotFound = (error: unknown): boolean =>
+  error instanceof ApiError && error.status === 404;
+
+export async function findStack(context: Context, name: string): Promise<StackObject | undefined> {
+  try {
+    return await context.api.get<StackObject>(stackPath(name));
+  } catch (error) {
+    if (isNotFound(error)) return undefined;
+    throw error;
+  }
+}
+
+export function stackServices(context: Context, name: string): Promise<ServiceObject[]> {
+  return context.api.get<ServiceObject[]>('/services', filtersQuery([stackFilter(name)]));
+}

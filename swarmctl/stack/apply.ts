@@ -1,0 +1,137 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import type {
+  StackApplyOptions,
+  StackObject,
+  StackPlan,
+  StackRevision,
+} from '../../common/docker/api-stack.ts';
+import { CliError } from '../cli-error.ts';
+import { type Context, print } from '../context.ts';
+import { parseDuration } from '../options/parse.ts';
+import { Lines } from '../output/lines.ts';
+import { escapeLine } from '../output/text-output.ts';
+import { stackPath } from './api.ts';
+import { examine, type Failure, failureLines } from './failure-report.ts';
+import { planLines } from './plan-lines.ts';
+import { progressLines } from './progress-lines.ts';
+import { isUnderWay, watchStack } from './watch.ts';
+
+/** The flags that `stack deploy` and `stack rollback` share. */
+export interface ApplyFlags {
+  readonly detach?: boolean;
+  readonly dryRun?: boolean;
+  readonly quiet?: boolean;
+  /** Seconds. */
+  readonly timeout?: number;
+}
+
+/** More would scroll the first causes off the screen. */
+const EXPLAINED_FAILURES_MAX = 5;
+const DEFAULT_ROWS = 24;
+
+export function addApplyOptions(command: Command): Command {
+  return command
+    .option('--dry-run', 'print the plan, field by field, and change nothing')
+    .option('-d, --detach', 'return without waiting for the services to become healthy')
+    .option(
+      '--timeout <duration>',
+      'how long a service may make no progress before it fails (default: 5m)',
+      parseTimeout,
+    )
+    .option('-q, --quiet', 'print only warnings and errors');
+}
+
+export function applyOptions({ dryRun, timeout }: ApplyFlags): StackApplyOptions {
+  return { ...(dryRun && { DryRun: true }), ...(timeout !== undefined && { Timeout: timeout }) };
+}
+
+/** Prints the plan that the managers accepted, and follows it to its end. Throws unless all is healthy. */
+export async function followPlan(
+  context: Context,
+  name: string,
+  plan: StackPlan,
+  flags: ApplyFlags,
+): Promise<void> {
+  const { Changes, Revision, Warnings } = plan;
+  const say = (text: string) => (flags.quiet && !flags.dryRun ? undefined : print(context, text));
+  for (const warning of Warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
+  if (Changes.length === 0) say(`Stack ${name} has no changes.`);
+  else
+    say([`Plan for stack ${name}:`, ...planLines(Changes, { verbose: flags.dryRun })].join('\n'));
+  if (flags.dryRun) return;
+  if (flags.detach) {
+    if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);
+    return;
+  }
+  await waitUntilHealthy(context, name, Revision, flags);
+  say(`Stack ${name} is healthy at revision ${Revision}.`);
+}
+
+async function waitUntilHealthy(
+  context: Context,
+  name: string,
+  revision: number,
+  flags: ApplyFlags,
+): Promise<void> {
+  const screen = new Lines(context, flags);
+  const rows = context.isTerminal ? (context.out.raw.rows || DEFAULT_ROWS) - 2 : undefined;
+  const failures = new Map<string, Promise<Failure>>();
+  let hasProgress = false;
+  let followed = revision;
+  for await (const stack of watchStack(context, name, revision)) {
+    if (stack.Revision > followed) {
+      if (await endedWell(context, stack, revision, followed)) return;
+      followed = stack.Revision;
+    }
+    for (const service of stack.Services) {
+      if (service.State !== 'failed' || failures.has(service.Key)) continue;
+      if (failures.size < EXPLAINED_FAILURES_MAX)
+        failures.set(service.Key, examine(context, service));
+    }
+    hasProgress ||= isUnderWay(stack);
+    const heading = followed > revision ? ['Rolling back:'] : ['Services:'];
+    if (hasProgress) screen.show([...heading, ...progressLines(stack, rows)]);
+    if (isUnderWay(stack)) continue;
+    if (stack.State !== 'failed' && followed === revision) return;
+    for (const failure of failures.values()) {
+      context.err.write(`\n${(await failureLines(context, await failure)).join('\n')}\n`);
+    }
+    if (failures.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
+    throw new CliError(`\n${escapeLine(verdict(stack, revision))}`);
+  }
+}
+
+/** The stack has moved on. False if that is the automatic rollback of `revision`; throws if another deploy took over. */
+async function endedWell(
+  context: Context,
+  stack: StackObject,
+  revision: number,
+  followed: number,
+): Promise<boolean> {
+  const revisions = await context.api.get<StackRevision[]>(stackPath(stack.Name, 'revisions'));
+  const find = (number: number) => revisions.find(({ Revision }) => Revision === number);
+  const ours = find(revision);
+  if (ours?.State === 'deployed') return true;
+  const isRollback = find(stack.Revision)?.RollbackOf !== undefined;
+  if (ours?.State === 'failed' && isRollback && followed === revision) return false;
+  const outcome = ours?.State === 'failed' ? `failed (${ours.Message}) and was` : 'was';
+  throw new CliError(
+    escapeLine(
+      `revision ${revision} of stack ${stack.Name} ${outcome} superseded by revision ${stack.Revision}`,
+    ),
+  );
+}
+
+function verdict({ Message, Name, Revision, State }: StackObject, revision: number): string {
+  const failed = `Revision ${revision} of stack ${Name} failed`;
+  if (State === 'rolled-back') return `${failed}, and was rolled back.`;
+  if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
+  const remedy = revision > 1 ? `, or run "swarmctl stack rollback ${Name}"` : '';
+  return `${failed}. Fix the cause and deploy again${remedy}.`;
+}
+
+function parseTimeout(value: string): number {
+  const seconds = Math.ceil(/^\d+$/.test(value) ? Number(value) : parseDuration(value) / 1e9);
+  if (seconds > 0) return seconds;
+  throw new InvalidArgumentError(`"${value}" must be positive.`);
+}

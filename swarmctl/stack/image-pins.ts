@@ -1,0 +1,117 @@
+import { Semaphore } from '../../common/async/semaphore.ts';
+import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
+import type { StackService } from '../../common/docker/api-stack.ts';
+import { canonicalName, splitReference } from '../../common/docker/image-reference.ts';
+import { type Context, describeError } from '../context.ts';
+import { parseImage } from '../images/reference.ts';
+import { registryAuth } from '../images/registry-auth.ts';
+import {
+  type PinnedImage,
+  resolveImage,
+  warnOfUnresolved,
+  withImage,
+  withTag,
+} from '../service/pin-image.ts';
+
+export interface PinOptions {
+  readonly resolveImage: 'always' | 'changed' | 'never';
+  readonly withRegistryAuth?: boolean;
+}
+
+const PARALLEL_LOOKUPS = 8;
+
+/** Pins the images of a stack's services to digests, with one registry lookup per image. */
+export class ImagePins {
+  readonly #context: Context;
+  readonly #options: PinOptions;
+  readonly #deployed: ReadonlyMap<string, ServiceSpec>;
+  /** The deployed images by `imageName`, for pre-start steps. */
+  readonly #deployedImages = new Map<string, PinnedImage>();
+  readonly #lookups = new Map<string, Promise<PinnedImage | undefined>>();
+  readonly #logins = new Map<string, Promise<string>>();
+  readonly #slots = new Semaphore(PARALLEL_LOOKUPS);
+
+  /** `deployed` has the stack's current services by name. */
+  constructor(context: Context, deployed: ReadonlyMap<string, ServiceSpec>, options: PinOptions) {
+    this.#context = context;
+    this.#deployed = deployed;
+    this.#options = options;
+    for (const image of [...deployed.values()].map(imageOf)) {
+      if (image) this.#deployedImages.set(imageName(image.image), image);
+    }
+  }
+
+  /** `built` has the images of this deploy's builds, by `imageName`. */
+  async pin(service: StackService, built: ReadonlyMap<string, PinnedImage>): Promise<StackService> {
+    const { Spec, PreStart } = service;
+    const written = imageOf(Spec)?.image ?? '';
+    const choose = async (image: string, deployed: PinnedImage | undefined) =>
+      built.get(imageName(image)) ?? this.#registryImage(image, deployed);
+    const own = await choose(written, imageOf(this.#deployed.get(Spec.Name ?? '')));
+    const steps = PreStart?.map(async (step) => {
+      if (!step.Image) return step;
+      if (step.Image === written) return { ...step, Image: own.image };
+      const { image } = await choose(step.Image, this.#deployedImages.get(imageName(step.Image)));
+      return { ...step, Image: image };
+    });
+    return {
+      ...service,
+      // The file's `platform` is narrower than the image's list.
+      Spec: withImage(Spec, { ...own, platforms: imageOf(Spec)?.platforms ?? own.platforms }),
+      ...(steps ? { PreStart: await Promise.all(steps) } : {}),
+      ...(this.#options.withRegistryAuth ? { RegistryAuth: await this.#login(written) } : {}),
+    };
+  }
+
+  async #registryImage(image: string, deployed: PinnedImage | undefined): Promise<PinnedImage> {
+    const mode = this.#options.resolveImage;
+    if (image.includes('@')) {
+      return deployed?.image === image ? deployed : { image, platforms: undefined };
+    }
+    const current =
+      deployed && imageName(deployed.image) === imageName(image) ? deployed : undefined;
+    const asks = mode === 'always' || (mode === 'changed' && !current);
+    const latest = asks ? await this.#lookUp(withTag(image), current) : undefined;
+    // A registry outage, or another spelling of the same image, must not restart tasks.
+    if (current && (!latest || digestOf(latest) === digestOf(current))) return current;
+    return latest ?? { image: withTag(image), platforms: undefined };
+  }
+
+  #lookUp(image: string, current: PinnedImage | undefined): Promise<PinnedImage | undefined> {
+    const lookup =
+      this.#lookups.get(image) ??
+      this.#slots
+        .run(() => resolveImage(this.#context, image))
+        .catch((error: unknown) => {
+          if (current && digestOf(current)) {
+            const problem = `cannot check the registry for a newer ${image}, so its digest stays`;
+            this.#context.err.write(`WARNING: ${problem} (${describeError(error)})\n`);
+          } else warnOfUnresolved(this.#context, image, error);
+          return undefined;
+        });
+    this.#lookups.set(image, lookup);
+    return lookup;
+  }
+
+  /** Once per registry, since each call may run a credential helper. */
+  #login(image: string): Promise<string> {
+    const { domain } = parseImage(image);
+    const login = this.#logins.get(domain) ?? registryAuth(image, this.#context);
+    this.#logins.set(domain, login);
+    return login;
+  }
+}
+
+export function imageOf(spec: ServiceSpec | undefined): PinnedImage | undefined {
+  const { ContainerSpec, Placement } = spec?.TaskTemplate ?? {};
+  const platforms = Placement?.Platforms?.length ? Placement.Platforms : undefined;
+  return ContainerSpec && { image: ContainerSpec.Image, platforms };
+}
+
+/** One spelling for `nginx`, `docker.io/library/nginx:latest` and `nginx:latest@sha256:…`. */
+export function imageName(image: string): string {
+  const { tag = 'latest', ...repository } = parseImage(image);
+  return canonicalName({ ...repository, tag, digest: undefined });
+}
+
+const digestOf = ({ image }: PinnedImage): string | undefined => splitReference(image).digest;

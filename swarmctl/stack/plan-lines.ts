@@ -1,0 +1,27 @@
+import type { FieldChange, StackChange } from '../../common/docker/api-stack.ts';
+import { escapeLine } from '../output/text-output.ts';
+
+const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
+  create: '+',
+  update: '~',
+  replace: '!',
+  run: '>',
+  remove: '-',
+};
+const RESTARTS = ' (restarts tasks)';
+const DIGEST_TAIL = /(@sha256:[0-9a-f]{12})[0-9a-f]{52}/g;
+
+/** One line per object and per changed field. The fields of new objects appear only with `verbose`. */
+export function planLines(changes: readonly StackChange[], { verbose = false } = {}): string[] {
+  return changes
+    .flatMap(({ Action, Fields = [], Kind, Name, Restarts }) => [
+      `  ${SIGNS[Action]} ${Action} ${Kind} ${Name}${Restarts ? RESTARTS : ''}`,
+      ...(verbose || Action !== 'create' ? Fields.map(fieldLine) : []),
+    ])
+    .map(escapeLine);
+}
+
+function fieldLine({ From, Path, Restarts, To }: FieldChange): string {
+  const values = From === undefined ? (To ?? 'changed') : `${From} -> ${To ?? '(none)'}`;
+  return `      ${Path}: ${values.replace(DIGEST_TAIL, '$1')}${Restarts ? ' (restarts)' : ''}`;
+}
