@@ -14,6 +14,8 @@
 #   ./cluster.sh status                         print one line per host
 #   ./cluster.sh exec HOST COMMAND...           run a command on a host, with swarmctl on its PATH
 #   ./cluster.sh env HOST                       print the exports that point docker and swarmctl at a host
+#   ./cluster.sh load IMAGE[:TAG]...            give the managers stand-ins for public images, made of
+#                                               Debian's packages: busybox, postgres, redis
 #   ./cluster.sh logs HOST [-f]                 print the log of its swarmd
 #   ./cluster.sh add manager|worker [--bare]    add a host
 #   ./cluster.sh kill HOST                      send SIGKILL to its swarmd; containers keep running
@@ -429,6 +431,16 @@ add() {
   echo "$name"
 }
 
+load() {
+  local name
+  is_up
+  [ $# -gt 0 ] || die "missing image; usage: ./cluster.sh load IMAGE[:TAG]..."
+  prepare load
+  (cd "$REPO" && node --import tsx test/lab/write-image.ts "$@") >"$DIR/images.tar"
+  for name in $(hosts | grep '^manager'); do swarmctl_on "$name" load <"$DIR/images.tar"; done
+  rm "$DIR/images.tar"
+}
+
 restart() {
   if alive "$(host_pid "$1")"; then
     in_host "$1" kill -0 "$(daemon_pid "$1")" 2>/dev/null && stop_daemon "$1"
@@ -468,6 +480,7 @@ case $verb in
   status) status ;;
   prepare) prepare prepare ;;
   add) add "$@" ;;
+  load) load "$@" ;;
   client) client "$@" ;;
   exec) is_host "${1:-}"; [ $# -gt 1 ] || die "missing command; usage: ./cluster.sh exec $1 COMMAND..."; in_host "$@" ;;
   env)

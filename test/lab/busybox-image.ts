@@ -8,6 +8,7 @@ import { BUSYBOX } from '../support/tools.ts';
 
 /** The two blocks of zeros that end a tar archive. */
 const TAR_END_BYTES = 1024;
+const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** An OCI image with one layer, ready to be pushed or packed. */
 export interface BuiltImage {
@@ -19,7 +20,11 @@ export interface BuiltImage {
 export interface ImageRecipe {
   /** Path in the image to its text; names ending in `.cgi` and `.sh` are executable. */
   readonly files?: Readonly<Record<string, string>>;
+  readonly entrypoint?: readonly string[];
   readonly cmd: readonly string[];
+  readonly stopSignal?: string;
+  /** A directory to append to `PATH`. */
+  readonly path?: string;
   readonly env?: readonly string[];
   readonly exposedPorts?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
@@ -97,11 +102,10 @@ function imageConfig(recipe: ImageRecipe, diffId: string): Buffer {
       os: 'linux',
       created: '2026-01-01T00:00:00Z',
       config: {
+        Entrypoint: recipe.entrypoint,
         Cmd: recipe.cmd,
-        Env: [
-          'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
-          ...(recipe.env ?? []),
-        ],
+        StopSignal: recipe.stopSignal,
+        Env: [`PATH=${recipe.path ? `${PATH}:${recipe.path}` : PATH}`, ...(recipe.env ?? [])],
         Labels: recipe.labels ?? {},
         ...(recipe.exposedPorts
           ? { ExposedPorts: Object.fromEntries(recipe.exposedPorts.map((port) => [port, {}])) }

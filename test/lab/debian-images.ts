@@ -1,5 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
@@ -8,9 +16,12 @@ import {
   type ImageRecipe,
   withArchive,
 } from './busybox-image.ts';
+import { POSTGRES_ENTRYPOINT } from './postgres-entrypoint.ts';
 
 const CACHE = '/var/tmp/swarm-debian-images';
 const SUITE_SCRIPT = fileURLToPath(new URL('../support/debian-suite.sh', import.meta.url));
+const UNUSED = ['./usr/share/doc', './usr/share/locale', './usr/share/man', '*/lib/bitcode'];
+const POSTGRES_BIN = 'usr/lib/postgresql/15/bin';
 
 interface DebianRecipe extends ImageRecipe {
   /** Libraries that are not listed here come from this machine. */
@@ -26,9 +37,39 @@ const RECIPES = {
     programs: ['usr/bin/redis-check-rdb', 'usr/bin/redis-cli'],
     cmd: ['redis-server'],
   },
+  postgres: {
+    packages: [
+      'postgresql-15',
+      'postgresql-client-15',
+      'libpq5',
+      'libicu72',
+      'libxml2',
+      'libldap-2.5-0',
+      'libsasl2-2',
+      'tzdata',
+    ],
+    programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${POSTGRES_BIN}/${name}`),
+    files: {
+      'bin/docker-entrypoint.sh': POSTGRES_ENTRYPOINT,
+      'etc/passwd': [
+        'root:x:0:0::/root:/bin/sh',
+        'postgres:x:999:999::/var/lib/postgresql:/bin/sh',
+        'nobody:x:65534:65534::/:/bin/false\n',
+      ].join('\n'),
+      'etc/group': 'root:x:0:\npostgres:x:999:\nnogroup:x:65534:\n',
+    },
+    entrypoint: ['docker-entrypoint.sh'],
+    cmd: ['postgres'],
+    stopSignal: 'SIGINT',
+    path: `/${POSTGRES_BIN}`,
+    env: ['PGDATA=/var/lib/postgresql/data'],
+    exposedPorts: ['5432/tcp'],
+  },
 } satisfies Record<string, DebianRecipe>;
 
 export type DebianImage = keyof typeof RECIPES;
+export const DEBIAN_IMAGES = Object.keys(RECIPES);
+export const isDebianImage = (name: string): name is DebianImage => DEBIAN_IMAGES.includes(name);
 
 /** Downloads the image's packages unless they are cached. A lab's namespaces cannot, so call this first. */
 export function fetchDebianImage(name: DebianImage): string {
@@ -39,7 +80,12 @@ export function fetchDebianImage(name: DebianImage): string {
   try {
     execFileSync(SUITE_SCRIPT, ['bookworm', 'unpack', root, ...packages]);
     addLibraries(root, programs);
-    execFileSync('tar', ['-cf', `${root}.tar`, '-C', root, '--exclude=./usr/share/doc', '.']);
+    const excludes = UNUSED.map((pattern) => `--exclude=${pattern}`);
+    // Without the top-level directories: the busybox layer has them, and buildah refuses duplicates.
+    const paths = readdirSync(root).flatMap((top) =>
+      readdirSync(join(root, top)).map((name) => `./${top}/${name}`),
+    );
+    execFileSync('tar', ['-cf', `${root}.tar`, '-C', root, ...excludes, ...paths]);
     renameSync(`${root}.tar`, archive);
   } finally {
     rmSync(root, { recursive: true, force: true });
