@@ -1,7 +1,13 @@
 /** From `service create` to the last task running: 10 tasks on 3 hosts, then 30 more. */
 import { compare } from './support/compare.ts';
 import type { Figure } from './support/report.ts';
-import { runningTasks, type SwarmUnderTest, serviceBody, timeUntil } from './support/swarm.ts';
+import {
+  noContainers,
+  runningTasks,
+  type SwarmUnderTest,
+  serviceBody,
+  timeUntil,
+} from './support/swarm.ts';
 
 const ROUNDS = Number(process.argv[2] ?? 5);
 const FIRST = 10;
@@ -64,11 +70,4 @@ async function round(
   await api.call('DELETE', `/services/${ID}`);
   await timeUntil('all containers are gone', () => noContainers(swarm));
   return { first, more };
-}
-
-async function noContainers(swarm: SwarmUnderTest): Promise<boolean> {
-  const lists = await Promise.all(
-    swarm.hosts.map((host) => swarm.api(host).call<unknown[]>('GET', '/containers/json')),
-  );
-  return lists.every((list) => list.length === 0);
 }

@@ -17,10 +17,10 @@ export interface ApiRequestOptions {
 /** A client of the Docker Engine API at a unix socket. Connections are kept and used again. */
 export class Api {
   readonly #agent: Agent;
-  readonly #socketPath: string;
+  readonly socketPath: string;
 
   constructor(socketPath: string) {
-    this.#socketPath = socketPath;
+    this.socketPath = socketPath;
     this.#agent = new Agent({ keepAlive: true });
   }
 
@@ -30,7 +30,7 @@ export class Api {
     return new Promise((resolve, reject) => {
       const call = request(
         {
-          socketPath: this.#socketPath,
+          socketPath: this.socketPath,
           agent: this.#agent,
           method,
           path,
@@ -64,7 +64,7 @@ export class Api {
   /** Reads an answer of any size without keeping it; rejects unless it is a success. */
   drain(path: string): Promise<{ bytes: number }> {
     return new Promise((resolve, reject) => {
-      const options = { socketPath: this.#socketPath, agent: this.#agent, path };
+      const options = { socketPath: this.socketPath, agent: this.#agent, path };
       const call = request(options, (response) => {
         let bytes = 0;
         response.on('data', (chunk: Buffer) => {

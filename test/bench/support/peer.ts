@@ -16,6 +16,8 @@ const SCRIPT = process.env['DOCKER_SWARM_LAB'];
 const DIR = process.env['DOCKER_LAB_DIR'] ?? '/var/tmp/docker-swarm-lab';
 const HOSTS = ['1', '2', '3'];
 const IMAGE = 'bench:latest';
+/** The CLI of the same release as the daemons. */
+export const PEER_CLI = `${DIR}/pkg/usr/bin/docker`;
 
 /** Why there is nothing to compare with, or undefined. */
 export const noPeer = SCRIPT

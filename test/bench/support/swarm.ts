@@ -102,3 +102,10 @@ export async function timeUntil(
   }
   return performance.now() - start;
 }
+
+export async function noContainers(swarm: SwarmUnderTest): Promise<boolean> {
+  const lists = await Promise.all(
+    swarm.hosts.map((host) => swarm.api(host).call<unknown[]>('GET', '/containers/json')),
+  );
+  return lists.every((list) => list.length === 0);
+}
