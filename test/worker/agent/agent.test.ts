@@ -73,6 +73,16 @@ test('a task that ends is complete or failed, by its exit code', async () => {
   await world.agent.stop({ leave: false });
 });
 
+test('a container whose sandbox is gone while it starts ends by its exit code', async () => {
+  const world = await AgentWorld.start();
+  world.enableError = new SwarmError('SWM_NOT_FOUND', 'container t1 has no network sandbox');
+  await world.manager.put({ tasks: [task('t1', 'n1')] });
+  await world.reaches('t1', TaskState.RUNNING);
+  world.engine.exit('t1', 0);
+  await world.reaches('t1', TaskState.COMPLETE);
+  await world.agent.stop({ leave: false });
+});
+
 test('assignments are applied when the disk is too full to store them', async () => {
   const world = await AgentWorld.start();
   await world.manager.put({ tasks: [task('t1', 'n1')] });

@@ -27,6 +27,7 @@ export class AgentWorld {
   agent: Agent;
   dispatcher: Dispatcher;
   readonly broker: LogBroker;
+  enableError: Error | undefined;
   #cut = new AbortController();
 
   private constructor(manager: Harness) {
@@ -96,6 +97,7 @@ export class AgentWorld {
         netdriver: {
           enableService: async (id) => {
             this.netCalls.push(`enable ${this.engine.containers.get(id)?.taskId}`);
+            if (this.enableError) throw this.enableError;
           },
           setDataPathPort: async () => undefined,
           readGrantsFrom: (source) => {

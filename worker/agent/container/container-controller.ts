@@ -94,7 +94,11 @@ export class ContainerController implements Controller {
     this.#localOnlyImageBytes = await localOnlyImageBytes;
     if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
     else await unlessAborted(engine.serves(container.id), signal);
-    if (this.#find()?.state.status === 'running') await netdriver.enableService(container.id);
+    if (this.#find()?.state.status !== 'running') return;
+    await netdriver.enableService(container.id).catch((error: unknown) => {
+      // An exited container loses its sandbox before its status changes. `wait` reports the exit.
+      if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
+    });
   }
 
   async wait(signal: AbortSignal, report: (message: string) => void): Promise<void> {
