@@ -1,3 +1,4 @@
+import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
 import { isOomKill } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
@@ -178,7 +179,9 @@ function stoppedProblem(
     ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
     : 'the restart condition allows no restart';
   const command = service.cronStatus ? 'job run' : 'service update --force';
-  const retry = `To run it again: "swarmctl ${command} ${serviceRef(service).name}".`;
+  const retry = service.spec?.annotations?.labels[PRE_START_LABEL]
+    ? 'The next deploy of the stack runs this step again.'
+    : `To run it again: "swarmctl ${command} ${serviceRef(service).name}".`;
   const isIntended = state === TaskState.COMPLETE && !isCounted;
   return {
     ...problem,

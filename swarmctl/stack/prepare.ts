@@ -52,7 +52,10 @@ export async function prepareStack(
 
   const pins = new ImagePins(context, deployed, options);
   const images = new Map<PlannedBuild, PinnedImage>(
-    planned.map((one) => [one, upToDateImage(one) ?? { image: one.tag, platforms: undefined }]),
+    planned.map((one) => [
+      one,
+      upToDateImage(one) ?? { image: one.tag, platforms: one.deployed?.platforms },
+    ]),
   );
   const assemble = async (): Promise<PreparedStack> => {
     // A service without `build` may name the image of one that has it.

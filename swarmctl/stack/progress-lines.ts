@@ -1,13 +1,16 @@
 import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
 
+/** Task states that last milliseconds, and would each add a line to a log. */
+const BRIEF_STATES = new Set(['new', 'pending', 'assigned', 'accepted']);
+
 /** A line per service. Beyond `maxLines`, the ready and the waiting ones are only counted. */
 export function progressLines(
   { Services }: StackObject,
   maxLines = Number.POSITIVE_INFINITY,
 ): string[] {
   const width = Math.max(0, ...Services.map(({ Key }) => Key.length));
-  const line = ({ Desired, Key, Message, State, UpToDate }: StackServiceStatus) =>
-    `  ${Key.padEnd(width)}  ${State.padEnd(9)}  ${UpToDate}/${Desired}  ${Message ?? ''}`.trimEnd();
+  const line = ({ Desired, Key, Message = '', State, UpToDate }: StackServiceStatus) =>
+    `  ${Key.padEnd(width)}  ${State.padEnd(9)}  ${UpToDate}/${Desired}  ${BRIEF_STATES.has(Message) ? '' : Message}`.trimEnd();
   if (Services.length <= maxLines) return Services.map(line);
   const ready = Services.filter(({ State }) => State === 'ready');
   const active = Services.filter(({ State }) => State !== 'ready' && State !== 'waiting');
