@@ -22,6 +22,7 @@ import {
   Listener,
   type SwarmNodeState,
 } from './api/index.ts';
+import { AuditLog } from './audit/audit-log.ts';
 import { type ClusterApi, createClusterApi, type WantedImage } from './cluster-api/index.ts';
 import { ImageCopies } from './image-copies/image-copies.ts';
 import { hasDiskSpaceFor } from './machine/disk-space.ts';
@@ -83,11 +84,13 @@ export class Daemon implements Startable {
   #metricsListener: Listener | undefined;
   readonly #watch: EventLoopWatch;
   readonly #metrics: Metrics;
+  readonly audit: AuditLog;
 
   constructor(components: DaemonComponents, options: DaemonOptions) {
     this.#components = components;
     this.#logger = components.logger;
     this.#options = options;
+    this.audit = new AuditLog(this.#logger.child({ module: 'audit' }));
     this.#metrics = new Metrics({
       clock: systemClock,
       manager: () => this.#node?.manager,
