@@ -1,10 +1,21 @@
 // Dependencies point one way (docs/architecture.md has the picture). `npm run lint` runs these rules, and
 // test/architecture shows for each of them that a module which breaks it is found.
-const OWN = ['common', 'manager', 'netdriver', 'proto', 'swarmctl', 'swarmd', 'test', 'worker'];
+const OWN = [
+  'common',
+  'dashboard',
+  'manager',
+  'netdriver',
+  'proto',
+  'swarmctl',
+  'swarmd',
+  'test',
+  'worker',
+];
 
 // What each module may use of the others. What is not listed is forbidden.
 const MAY_USE = {
   common: ['proto'],
+  dashboard: ['common'],
   manager: ['common', 'proto'],
   netdriver: ['common', 'proto'],
   worker: ['common', 'netdriver', 'proto'],
@@ -134,6 +145,13 @@ module.exports = {
       },
     },
     ...noIo,
+    {
+      name: 'dashboard-runs-in-a-browser',
+      comment: 'A browser has none of the modules of Node.js.',
+      severity: 'error',
+      from: { path: '^dashboard/' },
+      to: { dependencyTypes: ['core'] },
+    },
     {
       name: 'store-knows-only-types-of-consensus',
       severity: 'error',

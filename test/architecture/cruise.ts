@@ -3,7 +3,15 @@ import extractDepcruiseOptions from 'dependency-cruiser/config-utl/extract-depcr
 import extractTSConfig from 'dependency-cruiser/config-utl/extract-ts-config';
 
 /** The folders whose modules the rules are about. */
-export const MODULES = ['common', 'manager', 'netdriver', 'swarmctl', 'swarmd', 'worker'] as const;
+export const MODULES = [
+  'common',
+  'dashboard',
+  'manager',
+  'netdriver',
+  'swarmctl',
+  'swarmd',
+  'worker',
+] as const;
 
 /**
  * Reads all modules of the working directory and judges them by `.dependency-cruiser.cjs`.

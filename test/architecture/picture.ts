@@ -6,7 +6,7 @@ type BoxOf = (source: string) => string | undefined;
 /** Which part of the tree a picture shows. Modules in the same box are one, and boxes are folders. */
 const PICTURES: Readonly<Record<string, BoxOf>> = {
   modules: (source) =>
-    /^(common|manager|netdriver|proto|swarmctl|swarmd|worker)\//.exec(source)?.[1],
+    /^(common|dashboard|manager|netdriver|proto|swarmctl|swarmd|worker)\//.exec(source)?.[1],
   manager: foldersOf('manager'),
   netdriver: foldersOf('netdriver'),
   swarmd: foldersOf('swarmd'),

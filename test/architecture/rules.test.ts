@@ -30,6 +30,8 @@ const BROKEN: readonly [file: string, text: string, rule: string][] = [
   ['worker/runtime/a.ts', `import '../engine/a.ts';`, 'runtime-knows-no-engine'],
   ['worker/engine/b.ts', `import '../agent/a.ts';`, 'engine-knows-no-agent'],
   ['netdriver/kernel/b.ts', `import '../index.ts';`, 'kernel-knows-no-netdriver'],
+  ['dashboard/a.ts', `import '../manager/index.ts';`, 'dashboard-uses-only-its-layer'],
+  ['dashboard/b.ts', `import 'node:fs';`, 'dashboard-runs-in-a-browser'],
   ['common/b.ts', `import type { C } from './c.ts';`, 'no-circular'],
   ['common/d.ts', `import './nowhere.ts';`, 'no-unresolved'],
   ['common/e.ts', `import 'undeclared';`, 'no-undeclared-package'],

@@ -1,0 +1,10 @@
+export {
+  ApiError,
+  apiFetch,
+  logIn,
+  logOut,
+  onSessionEnd,
+  openSocket,
+  startSession,
+} from './session.ts';
+export { type StateListener, StateStream } from './state-stream.ts';
