@@ -77,9 +77,25 @@ test('a container whose sandbox is gone while it starts ends by its exit code', 
   const world = await AgentWorld.start();
   world.enableError = new SwarmError('SWM_NOT_FOUND', 'container t1 has no network sandbox');
   await world.manager.put({ tasks: [task('t1', 'n1')] });
-  await world.reaches('t1', TaskState.RUNNING);
+  await world.reaches('t1', TaskState.STARTING);
+  await world.run(1_000);
+  assert.equal(world.manager.task('t1').status?.state, TaskState.STARTING);
   world.engine.exit('t1', 0);
   await world.reaches('t1', TaskState.COMPLETE);
+  await world.agent.stop({ leave: false });
+});
+
+test('a task that fails before it is ready is never reported as running', async () => {
+  const world = await AgentWorld.start();
+  const healthcheck = { test: ['CMD', 'true'] };
+  await world.manager.put({ tasks: [task('t1', 'n1', withContainer({ healthcheck }))] });
+  await world.reaches('t1', TaskState.STARTING);
+  await world.run(1_000);
+  world.engine.exit('t1', 3);
+  await world.reaches('t1', TaskState.FAILED);
+  // The message is that of the last state before the failure.
+  const { message, err, container } = world.manager.task('t1').status ?? {};
+  assert.deepEqual([message, err, container?.exitCode], ['starting', 'task: non-zero exit (3)', 3]);
   await world.agent.stop({ leave: false });
 });
 

@@ -78,10 +78,9 @@ export class ContainerController implements Controller {
   }
 
   async start(signal: AbortSignal): Promise<void> {
-    const { devices, engine, netdriver } = this.#components;
+    const { devices, engine } = this.#components;
     const container = this.#require();
     const localOnlyImageBytes = this.#localOnlyBytes();
-    // One that ran and ended is left to `wait`, which tells how.
     if (container.state.status === 'created') {
       await this.#untilPredecessorsStop(container, signal);
       this.#startAttempted = true;
@@ -94,11 +93,8 @@ export class ContainerController implements Controller {
     this.#localOnlyImageBytes = await localOnlyImageBytes;
     if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
     else await unlessAborted(engine.serves(container.id), signal);
-    if (this.#find()?.state.status !== 'running') return;
-    await netdriver.enableService(container.id).catch((error: unknown) => {
-      // An exited container loses its sandbox before its status changes. `wait` reports the exit.
-      if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
-    });
+    // A failed task must not pass through RUNNING: a start-first update would stop its predecessor.
+    if (!(await this.#enableService(container.id))) await this.wait(signal, () => {});
   }
 
   async wait(signal: AbortSignal, report: (message: string) => void): Promise<void> {
@@ -172,6 +168,20 @@ export class ContainerController implements Controller {
       if ((assignedTask(taskId)?.desiredState ?? TaskState.REMOVE) <= TaskState.COMPLETE) continue;
       // The wait also fails when the container is removed.
       await engine.wait(id, 'not-running', signal).catch(() => signal.throwIfAborted());
+    }
+  }
+
+  /** False if the container has exited. */
+  async #enableService(id: string): Promise<boolean> {
+    const container = this.#find();
+    if (container?.state.status !== 'running') return container !== undefined && isAlive(container);
+    try {
+      await this.#components.netdriver.enableService(id);
+      return true;
+    } catch (error) {
+      // An exited container loses its sandbox before its status changes.
+      if (isSwarmError(error, 'SWM_NOT_FOUND')) return false;
+      throw error;
     }
   }
 
