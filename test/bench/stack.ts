@@ -94,7 +94,13 @@ function writeProject({ image }: SwarmUnderTest, count: number): void {
     `    environment: {INDEX: "${i}"}`,
   ];
   const services = Array.from({ length: count }, (_, i) => service(i)).flat();
-  project.write('compose.yaml', ['version: "3.8"', 'services:', ...services, ''].join('\n'));
+  // The default /24 has too few addresses for 500 services.
+  const subnet =
+    count > SERVICES ? ['networks: {default: {ipam: {config: [{subnet: 10.99.0.0/16}]}}}'] : [];
+  project.write(
+    'compose.yaml',
+    ['version: "3.8"', ...subnet, 'services:', ...services, ''].join('\n'),
+  );
 }
 
 function stack(swarm: SwarmUnderTest, ...args: string[]): Promise<string> {
