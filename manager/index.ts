@@ -8,6 +8,9 @@ export {
 } from './allocator/usage.ts';
 export { type RestoredManager, restoreBackup } from './backup/restore-backup.ts';
 export {
+  AnonymousRateLimit,
+  createCertificateRequest,
+  isAccessUnit,
   type KeyFile,
   parseJoinToken,
   parseUnlockKey,

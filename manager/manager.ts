@@ -7,6 +7,7 @@ import { RaftMembershipServiceService as MembershipService } from '../proto/gen/
 import { writeBackup } from './backup/write-backup.ts';
 import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import {
+  accessProfile,
   type ExternalCaComponents,
   formatUnlockKey,
   httpsPost,
@@ -38,7 +39,7 @@ import { kinds } from './store/kinds.ts';
 import { guardedByLevel } from './store/level-guard.ts';
 import { MemoryStore } from './store/memory-store.ts';
 import type { Commit, Kind, ReadTx, RequestId } from './store/types.ts';
-import type { ControlApi, ManagerApi, ManagerStats } from './types.ts';
+import type { AccessSubject, ControlApi, ManagerApi, ManagerStats } from './types.ts';
 
 /** How long a manager that comes back waits for the others before it serves without them. */
 const RESTART_WAIT_MS = 5_000;
@@ -229,12 +230,22 @@ export class Manager implements ManagerApi {
 
   /** Signs with the CA in the local store: managers with expired certificates cannot elect a leader. */
   async signOwnCertificate(csrPem: string, covering: Validity): Promise<string> {
+    const { signer, cluster, identity } = this.#localCa();
+    return signer.sign(cluster, csrPem, identity, covering);
+  }
+
+  async signAccessCertificate(csrPem: string, subject: AccessSubject): Promise<string> {
+    const { signer, cluster, identity } = this.#localCa();
+    const validityMs = subject.kind === 'user' ? subject.validityMs : undefined;
+    return signer.signProfile(cluster, csrPem, accessProfile(subject, identity), validityMs);
+  }
+
+  #localCa() {
     const { clock, securityConfig } = this.#components;
     const { identity } = securityConfig;
     const cluster = this.readLocal((tx) => tx.get('cluster', identity.clusterId));
     if (!cluster) throw new SwarmError('SWM_UNAVAILABLE', 'This manager is starting.');
-    const signer = new NodeSigner({ clock, external: this.#external() });
-    return signer.sign(cluster, csrPem, identity, covering);
+    return { signer: new NodeSigner({ clock, external: this.#external() }), cluster, identity };
   }
 
   async backup(options: { readonly local: boolean }): Promise<AsyncIterable<Buffer>> {

@@ -29,6 +29,11 @@ export interface CertificateIdentity {
   readonly clusterId: string;
 }
 
+/** The holder of a certificate that gives no access to the ports between nodes. */
+export type AccessSubject =
+  | { readonly kind: 'user'; readonly userId: string; readonly validityMs: number }
+  | { readonly kind: 'server'; readonly hosts: readonly string[] };
+
 /**
  * The certificate, key and trusted roots of this node, kept in its state directory, renewed by
  * itself. gRPC credentials made from it follow the current certificate.
@@ -114,6 +119,8 @@ export interface ManagerApi {
   subscribe(listener: (commit: Commit) => void): () => void;
   /** Logs of services and tasks, relayed from the nodes. Ends by itself unless `options.follow`. */
   subscribeLogs(request: SubscribeLogsRequest, signal: AbortSignal): AsyncIterable<LogMessage>;
+  /** Signs with the CA in this manager's own store. Returns a PEM chain. */
+  signAccessCertificate(csrPem: string, subject: AccessSubject): Promise<string>;
   /** `SWMKEY-1-…`, or '' while managers are not locked. */
   unlockKey(): Promise<string>;
   /**

@@ -5,6 +5,7 @@ import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { CertificateIdentity } from '../types.ts';
 import { identityOfCertificate, roleToOu } from './identity.ts';
 import { hasSigned } from './issuer.ts';
+import { type CertificateProfile, nodeProfile } from './profile.ts';
 import type { NodeFiles } from './state-files.ts';
 import { csrPublicKey, normalizePem, splitPemBundle } from './x509.ts';
 
@@ -60,14 +61,28 @@ export class ExternalCa {
 
   /** The certificate of a node, PEM. How long it is valid, the external CA decides. */
   async issue(csrPem: string, identity: CertificateIdentity): Promise<string> {
-    const { nodeId, role, clusterId } = identity;
-    const unit = roleToOu(role);
+    return this.#issue(csrPem, nodeProfile(identity), (pem) => checkIdentity(pem, identity));
+  }
+
+  /** Like `issue`, for any kind of leaf certificate. The external CA decides the key usages too. */
+  issueProfile(csrPem: string, profile: CertificateProfile): Promise<string> {
+    return this.#issue(csrPem, profile, (pem) => checkSubject(pem, profile));
+  }
+
+  #issue(
+    csrPem: string,
+    { commonName, unit, clusterId, hosts }: CertificateProfile,
+    check: (pem: string) => void,
+  ): Promise<string> {
     const request = {
       certificate_request: csrPem,
-      hosts: [unit, nodeId],
-      subject: { CN: nodeId, names: [{ OU: unit, O: clusterId }] },
+      hosts,
+      subject: { CN: commonName, names: [{ OU: unit, O: clusterId }] },
     };
-    return this.#sign(request, (pem) => this.#checkIssued(pem, csrPem, identity));
+    return this.#sign(request, (pem) => {
+      this.#checkIssued(pem, csrPem);
+      check(pem);
+    });
   }
 
   /** The root whose key made `csrPem`, signed by the root of this CA, PEM. */
@@ -117,16 +132,11 @@ export class ExternalCa {
     return { ...tls, rootCaPem: tls.rootCaPem + this.#init.rootPem };
   }
 
-  #checkIssued(pem: string, csrPem: string, wanted: CertificateIdentity): void {
+  #checkIssued(pem: string, csrPem: string): void {
     const certificate = new X509Certificate(pem);
     this.#checkIssuer(certificate);
     if (!certificate.publicKey.equals(createPublicKey(csrPublicKey(csrPem)))) {
       throw new Error('it signed a different key than the requested one');
-    }
-    const found = identityOfCertificate(pem);
-    for (const key of ['nodeId', 'role', 'clusterId'] as const) {
-      if (found[key] === wanted[key]) continue;
-      throw new Error(`it signed for ${describe(found)} instead of ${describe(wanted)}`);
     }
   }
 
@@ -176,4 +186,19 @@ function certificateIn(status: number, text: string): string {
 
 function describe({ nodeId, role, clusterId }: CertificateIdentity): string {
   return `CN=${nodeId}, OU=${roleToOu(role)}, O=${clusterId}`;
+}
+
+function checkIdentity(pem: string, wanted: CertificateIdentity): void {
+  const found = identityOfCertificate(pem);
+  for (const key of ['nodeId', 'role', 'clusterId'] as const) {
+    if (found[key] === wanted[key]) continue;
+    throw new Error(`it signed for ${describe(found)} instead of ${describe(wanted)}`);
+  }
+}
+
+/** A CA that rewrites subjects could turn a user's certificate into a node's. */
+function checkSubject(pem: string, { commonName, unit }: CertificateProfile): void {
+  const { CN, OU } = new X509Certificate(pem).toLegacyObject().subject;
+  if (CN === commonName && OU === unit) return;
+  throw new Error(`it signed for CN=${CN}, OU=${OU} instead of CN=${commonName}, OU=${unit}`);
 }

@@ -17,6 +17,7 @@ export { type NodeAccessSource, nodeAccessIn, onAccessRevoked } from './node-acc
 export { NodeSigner } from './node-signer.ts';
 export { OpenCalls } from './open-calls.ts';
 export { decryptKey, encryptKey } from './private-key.ts';
+export { accessProfile, isAccessUnit } from './profile.ts';
 export {
   certificateDigest,
   DEFAULT_CERTIFICATE_VALIDITY_MS,

@@ -6,6 +6,7 @@ import type { CertificateIdentity } from '../types.ts';
 import type { Validity } from './clock-skew.ts';
 import { externalCasFor, type SigningRoot, signingRootOf } from './cluster-root.ts';
 import { ExternalCa, type ExternalCaComponents } from './external-ca.ts';
+import type { CertificateProfile } from './profile.ts';
 import { DEFAULT_CERTIFICATE_VALIDITY_MS, parseRequest, RootCa } from './root-ca.ts';
 
 export interface NodeSignerComponents {
@@ -13,7 +14,7 @@ export interface NodeSignerComponents {
   readonly external: ExternalCaComponents;
 }
 
-/** Signs the certificates of nodes with what a cluster object says: a key in it, or an external CA. */
+/** Signs certificates with what a cluster object says: a key in it, or an external CA. */
 export class NodeSigner {
   readonly #components: NodeSignerComponents;
   /** Kept, since a key is slow to import. */
@@ -47,6 +48,24 @@ export class NodeSigner {
             validityMs: validityMsOf(cluster),
             now: this.#components.clock.now(),
           });
+    return certificatePem + root.intermediatePem;
+  }
+
+  /** Like `sign`, for a certificate that is not a node's. An external CA ignores `validityMs`. */
+  async signProfile(
+    cluster: Cluster,
+    csrPem: string,
+    profile: CertificateProfile,
+    validityMs: number = validityMsOf(cluster),
+  ): Promise<string> {
+    const root = signingRootOf(cluster.rootCa);
+    const external = externalCasFor(cluster, root.certificatePem);
+    await parseRequest(csrPem);
+    const now = this.#components.clock.now();
+    const certificatePem =
+      external.length > 0
+        ? await this.#externalCa(external, root).issueProfile(csrPem, profile)
+        : await this.#load(root).issueProfile(profile, { csrPem, validityMs, now });
     return certificatePem + root.intermediatePem;
   }
 

@@ -1,9 +1,10 @@
 import { createHash, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
 import type { CertificateIdentity } from '../types.ts';
 import type { Validity } from './clock-skew.ts';
-import { roleToOu } from './identity.ts';
 import { hasSigned } from './issuer.ts';
+import { type CertificateProfile, nodeProfile } from './profile.ts';
 import {
   generateKeyPair,
   importSigningKey,
@@ -79,14 +80,22 @@ export class RootCa {
    * Throws SWM_INVALID_ARGUMENT when the request is malformed or not signed by its own key, and
    * SWM_FAILED_PRECONDITION without a signing key.
    */
-  async issue(request: IssueRequest): Promise<string> {
+  issue(request: IssueRequest): Promise<string> {
+    return this.issueProfile(nodeProfile(request.identity), request);
+  }
+
+  /** Like `issue`, for any kind of leaf certificate. */
+  async issueProfile(
+    profile: CertificateProfile,
+    request: Omit<IssueRequest, 'identity'>,
+  ): Promise<string> {
     const { certificate: issuer, key, algorithm } = await this.#loadSigner();
     const csr = await parseRequest(request.csrPem);
-    const { nodeId, role, clusterId } = request.identity;
+    const { commonName, unit, clusterId, hosts, usages } = profile;
     const { now, validityMs, covering } = request;
-    const unit = roleToOu(role);
+    const names = hosts.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const);
     const certificate = await x509.X509CertificateGenerator.create({
-      subject: [{ CN: [nodeId] }, { OU: [unit] }, { O: [clusterId] }],
+      subject: [{ CN: [commonName] }, { OU: [unit] }, { O: [clusterId] }],
       issuer: issuer.subjectName,
       publicKey: csr.publicKey,
       signingKey: key,
@@ -99,14 +108,8 @@ export class RootCa {
           x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment,
           true,
         ),
-        new x509.ExtendedKeyUsageExtension([
-          x509.ExtendedKeyUsage.serverAuth,
-          x509.ExtendedKeyUsage.clientAuth,
-        ]),
-        new x509.SubjectAlternativeNameExtension([
-          { type: 'dns', value: unit },
-          { type: 'dns', value: nodeId },
-        ]),
+        new x509.ExtendedKeyUsageExtension(usages.map((usage) => x509.ExtendedKeyUsage[usage])),
+        ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
         await x509.SubjectKeyIdentifierExtension.create(csr.publicKey),
         new x509.AuthorityKeyIdentifierExtension(await keyIdentifierOf(issuer)),
       ],

@@ -5,6 +5,7 @@ import { runJob } from './jobs.ts';
 import { claimRestoredVolume } from './restored-volumes.ts';
 import { deployStack, removeStack, rollbackStack } from './stacks.ts';
 import { drainNode, rebalanceServices } from './task-moves.ts';
+import { addCredential, createUser, removeUser, revokeCredential, updateUser } from './users.ts';
 import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
 import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
 
@@ -20,6 +21,11 @@ const HANDLERS: Handlers = {
   runJob,
   drainNode,
   rebalanceServices,
+  createUser,
+  updateUser,
+  removeUser,
+  addCredential,
+  revokeCredential,
   deployStack,
   rollbackStack,
   removeStack,

@@ -17,6 +17,7 @@ export function nameTaken(kind: Kind, name: string): SwarmError {
       return new SwarmError('SWM_CONFLICT', `network with name ${name} already exists`);
     case 'secret':
     case 'config':
+    case 'user':
       return new SwarmError('SWM_CONFLICT', taken);
     default:
       return new SwarmError('SWM_CONFLICT', `name conflicts with an existing object: ${taken}`);

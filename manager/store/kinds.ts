@@ -14,6 +14,7 @@ import {
 } from '../../proto/gen/swarm/objects.ts';
 import { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
+import { User } from '../../proto/gen/swarm/users.ts';
 import type { Kind, ObjectTypes } from './types.ts';
 
 const messages = {
@@ -29,6 +30,7 @@ const messages = {
   claim: VolumeClaim,
   move: VolumeMove,
   hold: VolumeHold,
+  user: User,
   stack: Stack,
   stackPart: StackPart,
 } satisfies Record<Kind, unknown>;

@@ -14,6 +14,7 @@ import type {
 } from '../../proto/gen/swarm/objects.ts';
 import type { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
+import type { User } from '../../proto/gen/swarm/users.ts';
 
 /** The kinds of objects, by the name that addresses them everywhere. */
 export interface ObjectTypes {
@@ -29,6 +30,7 @@ export interface ObjectTypes {
   claim: VolumeClaim;
   move: VolumeMove;
   hold: VolumeHold;
+  user: User;
   stack: Stack;
   stackPart: StackPart;
 }

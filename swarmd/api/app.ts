@@ -37,6 +37,7 @@ import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
 import { systemRoutes } from './routes/system.ts';
 import { taskRoutes } from './routes/tasks.ts';
+import { userRoutes } from './routes/users.ts';
 import { volumeClaimRoutes } from './routes/volume-claims.ts';
 import { volumeMoveRoutes } from './routes/volume-moves.ts';
 import { volumeRoutes } from './routes/volumes.ts';
@@ -59,6 +60,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   secretRoutes,
   configRoutes,
   fileRotationRoutes,
+  userRoutes,
   networkRoutes,
   containerRoutes,
   containerStreamRoutes,

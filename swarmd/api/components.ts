@@ -17,6 +17,8 @@ export interface ApiComponents extends Pacing {
   readonly events: EventHub;
   /** The daemon's own warnings, for `info`. */
   readonly warnings?: (() => readonly string[]) | undefined;
+  /** Where this node serves users, as `tcp://host:port`. Undefined if it does not. */
+  readonly userApiHost?: (() => string | undefined) | undefined;
   /** Asks the nodes which of the ports host processes listen on; undefined without the cluster API. */
   readonly findHostListeners?:
     | ((request: FastifyRequest, ports: readonly PortConfig[]) => Promise<PortsInUse> | undefined)

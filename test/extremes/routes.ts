@@ -39,6 +39,12 @@ export const OTHER_ROUTES = {
   ],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],
+  'refuse unknown fields, and have their limits tested in test/swarmd/user-api': [
+    '/users/create',
+    '/users/:id/update',
+    '/users/:id/tokens',
+    '/users/:id/certificates',
+  ],
   'take an archive': ['/containers/:name/archive', '/images/load', '/swarm/recover'],
 };
 

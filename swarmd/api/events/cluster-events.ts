@@ -14,6 +14,7 @@ const KINDS: Partial<Record<StoreChange['kind'], EventType>> = {
   network: 'network',
   secret: 'secret',
   config: 'config',
+  user: 'user',
 };
 
 type Attributes = Record<string, string>;
@@ -47,6 +48,7 @@ export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
 function differences(change: StoreChange & { type: 'update' }): Attributes | undefined {
   if (change.kind === 'service') return serviceDifferences(change.old, change.object);
   if (change.kind === 'stack') return stackDifferences(change.old, change.object);
+  if (change.kind === 'user') return {};
   if (change.kind === 'node') return nodeDifferences(change.old, change.object);
   return isDeepStrictEqual(specOf(change.old), specOf(change.object)) ? undefined : {};
 }

@@ -6,6 +6,7 @@ export type EventType =
   | 'daemon'
   | 'service'
   | 'stack'
+  | 'user'
   | 'node'
   | 'secret'
   | 'config';

@@ -28,6 +28,7 @@ const OBJECT_TYPES = [
   'secret',
   'service',
   'stack',
+  'user',
   'volume',
 ];
 

@@ -3,7 +3,8 @@ import type { FastifyInstance, InjectOptions } from 'fastify';
 import { systemClock } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import type { ManagerApi } from '../../../manager/types.ts';
+import { accessProfile, NodeSigner } from '../../../manager/ca/index.ts';
+import type { AccessSubject, ManagerApi } from '../../../manager/types.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../../../proto/gen/swarm/logs.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Membership as Membership } from '../../../proto/gen/swarm/specs.ts';
@@ -21,6 +22,7 @@ import type {
 } from '../../../swarmd/api/node-api.ts';
 import { OciRuntimes } from '../../../worker/index.ts';
 import { type Bench as ControlBench, controlBench, member } from '../../manager/control/fixture.ts';
+import { noExternalCa } from '../../support/no-external-ca.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { FakeEngine } from './fake-engine.ts';
 import { FakeNetDriver } from './fake-netdriver.ts';
@@ -267,6 +269,15 @@ class FakeManager implements ManagerApi {
     if (request.options?.follow) {
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
     }
+  }
+
+  async signAccessCertificate(csrPem: string, subject: AccessSubject): Promise<string> {
+    const [cluster] = this.#bench.store.view((tx) => [...tx.all('cluster')]);
+    if (!cluster) throw new SwarmError('SWM_UNAVAILABLE', 'no cluster');
+    const profile = accessProfile(subject, { nodeId: NODE_ID, clusterId: cluster.id });
+    const signer = new NodeSigner({ clock: systemClock, external: noExternalCa });
+    const validityMs = subject.kind === 'user' ? subject.validityMs : undefined;
+    return signer.signProfile(cluster, csrPem, profile, validityMs);
   }
 
   async unlockKey(): Promise<string> {
