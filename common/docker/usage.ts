@@ -42,3 +42,26 @@ export interface NodeUsage extends Usage {
   readonly diskSizeBytes: number;
   readonly containers: readonly ContainerUsage[];
 }
+
+/** Between two samples: busy CPUs, and bytes per second. */
+export interface Rates {
+  readonly cpu: number;
+  readonly received: number;
+  readonly sent: number;
+  readonly read: number;
+  readonly written: number;
+}
+
+/** Undefined if the counters or the clock were reset in between. */
+export function ratesOf(now: Usage, before: Usage | undefined): Rates | undefined {
+  const seconds = before ? now.atSeconds - before.atSeconds : 0;
+  if (!before || seconds <= 0 || now.cpuSeconds < before.cpuSeconds) return undefined;
+  const rate = (key: keyof Usage) => Math.max(0, now[key] - before[key]) / seconds;
+  return {
+    cpu: rate('cpuSeconds'),
+    received: rate('receivedBytes'),
+    sent: rate('sentBytes'),
+    read: rate('readBytes'),
+    written: rate('writtenBytes'),
+  };
+}

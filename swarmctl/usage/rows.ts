@@ -1,15 +1,11 @@
-import type { ContainerUsage, NodeUsage, Usage } from '../../common/docker/usage.ts';
+import {
+  type ContainerUsage,
+  type NodeUsage,
+  type Rates,
+  ratesOf,
+} from '../../common/docker/usage.ts';
 import { naturalCompare } from '../output/human.ts';
 import type { NodeReading, Readings } from './readings.ts';
-
-/** Between two readings: processors that were busy, and bytes per second. */
-export interface Rates {
-  readonly cpu: number;
-  readonly received: number;
-  readonly sent: number;
-  readonly read: number;
-  readonly written: number;
-}
 
 /** A node, a service, or a container: that of a task, or one that somebody started by hand. */
 export interface UsageRow {
@@ -27,20 +23,6 @@ export interface UsageRow {
   /** Of a node. */
   readonly machine?: NodeUsage | undefined;
   readonly container?: ContainerUsage;
-}
-
-/** Undefined when the counters, or the clock, began anew since then. */
-export function ratesOf(now: Usage, before: Usage | undefined): Rates | undefined {
-  const seconds = before ? now.atSeconds - before.atSeconds : 0;
-  if (!before || seconds <= 0 || now.cpuSeconds < before.cpuSeconds) return undefined;
-  const rate = (key: keyof Usage) => Math.max(0, now[key] - before[key]) / seconds;
-  return {
-    cpu: rate('cpuSeconds'),
-    received: rate('receivedBytes'),
-    sent: rate('sentBytes'),
-    read: rate('readBytes'),
-    written: rate('writtenBytes'),
-  };
 }
 
 export function nodeRows({ now, before }: Readings): UsageRow[] {

@@ -1,7 +1,8 @@
 import { binarySize, humanSize } from '../../common/docker/units.ts';
+import type { Rates } from '../../common/docker/usage.ts';
 import type { Column } from '../output/list.ts';
 import type { Readings } from './readings.ts';
-import { nodeRows, type Rates, serviceRows, taskRows, type UsageRow } from './rows.ts';
+import { nodeRows, serviceRows, taskRows, type UsageRow } from './rows.ts';
 
 /** A column of a table that has to fit into a terminal. */
 export interface UsageColumn extends Column<UsageRow> {
