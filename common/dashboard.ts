@@ -14,7 +14,10 @@ export const DASHBOARD_PATHS = {
   api: '/api',
   /** A WebSocket: `StateMessage`s to the page, `Watch`es from it. */
   state: '/state',
-  /** A WebSocket: binary messages are the terminal's bytes, text messages `TerminalControl`s. */
+  /**
+   * A WebSocket that starts the exec `?exec=ID`. Binary messages are the terminal's bytes. In text
+   * messages the page acknowledges the number of bytes that it has rendered.
+   */
   terminal: '/terminal',
 } as const;
 
@@ -22,6 +25,13 @@ export const DASHBOARD_PATHS = {
 export const SOCKET_PROTOCOL = 'swarm-dashboard';
 /** A one-time link is the dashboard's URL with this fragment, followed by the code. */
 export const LOGIN_FRAGMENT = '#login=';
+
+/** The response of the Engine API's `POST /dashboard/logins`. */
+export interface DashboardLogin {
+  readonly Code: string;
+  /** Where the dashboard is on the network; only for a request with `Detach`. */
+  readonly URL?: string;
+}
 
 export type LoginRequest = { readonly code: string } | { readonly token: string };
 
@@ -178,8 +188,3 @@ export interface Watch {
   readonly nodes?: boolean | undefined;
   readonly serviceId?: string | undefined;
 }
-
-export type TerminalControl =
-  | { readonly type: 'resize'; readonly columns: number; readonly rows: number }
-  | { readonly type: 'exit'; readonly code: number }
-  | { readonly type: 'error'; readonly message: string };

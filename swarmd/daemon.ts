@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { FastifyInstance } from 'fastify';
 import { systemClock } from '../common/async/clock.ts';
 import type { Startable } from '../common/async/startable.ts';
 import { SwarmError } from '../common/errors.ts';
@@ -24,6 +25,7 @@ import {
 } from './api/index.ts';
 import { AuditLog } from './audit/audit-log.ts';
 import { type ClusterApi, createClusterApi, type WantedImage } from './cluster-api/index.ts';
+import { Dashboard } from './dashboard/index.ts';
 import { ImageCopies } from './image-copies/image-copies.ts';
 import { hasDiskSpaceFor } from './machine/disk-space.ts';
 import { imageMembers } from './machine/image-members.ts';
@@ -80,6 +82,7 @@ export class Daemon implements Startable {
   #node: SwarmNode | undefined;
   #api: ApiServer | undefined;
   #clusterApi: ClusterApi | undefined;
+  #dashboard: Dashboard | undefined;
   #imageCopies: Startable | undefined;
   #metricsListener: Listener | undefined;
   readonly #watch: EventLoopWatch;
@@ -138,6 +141,17 @@ export class Daemon implements Startable {
       { stateDir, gossipPort },
     );
     const staleMounts = new StaleMounts(engine);
+    const dashboard = new Dashboard({
+      ...base,
+      node,
+      audit: this.audit,
+      clusterApi: () => this.#clusterApi,
+    });
+    this.#dashboard = dashboard;
+    const extend = (app: FastifyInstance) => {
+      metricsRoute(this.#metrics, this.#watch)(app);
+      dashboard.addRoutes(app);
+    };
     const api = createApiServer(
       {
         ...base,
@@ -146,7 +160,7 @@ export class Daemon implements Startable {
         warnings: () => staleMounts.warnings(),
         findHostListeners: (request, ports) => this.#clusterApi?.findHostListeners(request, ports),
       },
-      { listen, extend: metricsRoute(this.#metrics, this.#watch) },
+      { listen, extend },
     );
     this.#node = node;
     node.onState(() => onState(node.state()));
@@ -272,6 +286,7 @@ export class Daemon implements Startable {
     await this.#metricsListener?.stop();
     this.#engine?.images.collector.stop();
     await this.#imageCopies?.stop();
+    await this.#dashboard?.stop();
     await this.#clusterApi?.stop();
     await this.#api?.stop();
     await this.#node?.stop();

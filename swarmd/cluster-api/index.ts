@@ -62,6 +62,8 @@ export interface ClusterApiComponents {
 
 export interface ClusterApi extends Startable {
   readonly engines: NodeApiClient;
+  /** For requests that another listener has authenticated. */
+  readonly route: RequestListener;
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
   findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
@@ -89,6 +91,7 @@ export function createClusterApi(
   );
   return {
     engines,
+    route: answer,
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
     findHostListeners: (request, ports) =>
       findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),

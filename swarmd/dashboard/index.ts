@@ -1,0 +1,73 @@
+import { fileURLToPath } from 'node:url';
+import type { FastifyInstance } from 'fastify';
+import type { Pacing } from '../../common/async/time-slices.ts';
+import type { AuditRecorder } from '../../common/audit.ts';
+import { SwarmError } from '../../common/errors.ts';
+import { requireManager } from '../api/guards.ts';
+import type { RequestListener, SwarmNodeApi } from '../api/index.ts';
+import { UserAuthenticator } from '../api/users/authenticator.ts';
+import type { NodeApiClient } from '../node-rpc/client.ts';
+import { userGrant } from './grants.ts';
+import { dashboardRoutes } from './routes.ts';
+import type { DashboardServer } from './server.ts';
+
+export interface DashboardComponents extends Pacing {
+  readonly node: SwarmNodeApi;
+  readonly audit: AuditRecorder;
+  /** Undefined while the cluster API is starting, or disabled. */
+  readonly clusterApi: () =>
+    | { readonly route: RequestListener; readonly engines: Pick<NodeApiClient, 'request'> }
+    | undefined;
+}
+
+export interface DashboardInit {
+  /** The page's files. Default: where the packages have them, beside the daemon's bundle. */
+  readonly directory?: string;
+}
+
+/** The dashboard's entry points. Its server and files are loaded on first use. */
+export class Dashboard {
+  readonly #components: DashboardComponents;
+  readonly #directory: string;
+  readonly #users: UserAuthenticator;
+  #server: Promise<DashboardServer> | undefined;
+
+  constructor(components: DashboardComponents, init: DashboardInit = {}) {
+    this.#components = components;
+    this.#directory = init.directory ?? fileURLToPath(new URL('dashboard', import.meta.url));
+    this.#users = new UserAuthenticator(components);
+  }
+
+  addRoutes(app: FastifyInstance): void {
+    dashboardRoutes(app, { users: this.#users, server: () => this.#load(), url: () => undefined });
+  }
+
+  async stop(): Promise<void> {
+    (await this.#server?.catch(() => undefined))?.stop();
+  }
+
+  async #load(): Promise<DashboardServer> {
+    requireManager(this.#components.node);
+    this.#server ??= this.#createServer().catch((error: unknown) => {
+      this.#server = undefined;
+      throw error;
+    });
+    return this.#server;
+  }
+
+  async #createServer(): Promise<DashboardServer> {
+    const clusterApi = this.#components.clusterApi();
+    if (!clusterApi) {
+      throw new SwarmError('SWM_FAILED_PRECONDITION', 'the dashboard needs the cluster API', {
+        hint: 'Start swarmd without --cluster-api=false, or wait until it has started.',
+      });
+    }
+    const { DashboardServer } = await import('./server.ts');
+    const authenticate = async (token: string) =>
+      userGrant(this.#users, await this.#users.byToken(token));
+    return DashboardServer.load(
+      { ...this.#components, ...clusterApi, authenticate },
+      this.#directory,
+    );
+  }
+}

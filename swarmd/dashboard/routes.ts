@@ -1,0 +1,76 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { type Caller, ROLES } from '../../common/access.ts';
+import type { DashboardLogin } from '../../common/dashboard.ts';
+import { SwarmError } from '../../common/errors.ts';
+import { callerOf } from '../api/access/caller.ts';
+import { badRequest, forbidden } from '../api/http/errors.ts';
+import { readOptionalJson } from '../api/http/json-body.ts';
+import { clientSignal, openStream, RAW_STREAM } from '../api/http/stream-reply.ts';
+import { hijack, upgradeBody } from '../api/http/upgrade.ts';
+import { loginOf, type UserAuthenticator } from '../api/users/authenticator.ts';
+import { grantUntil, permanentGrant, userGrant } from './grants.ts';
+import type { DashboardServer } from './server.ts';
+
+export interface RouteComponents {
+  readonly users: Pick<UserAuthenticator, 'watch'>;
+  readonly server: () => Promise<DashboardServer>;
+  /** The dashboard's address on the network, if it has one. */
+  readonly url: () => string | undefined;
+}
+
+/** Not of Docker's API: what `swarmctl dashboard` calls. */
+export function dashboardRoutes(
+  app: FastifyInstance,
+  { users, server, url }: RouteComponents,
+): void {
+  // Unless `Detach` is set, the response stays open, and the login ends when the client closes it.
+  app.post('/dashboard/logins', async (request, reply) => {
+    const body = await readOptionalJson(request);
+    const caller = withRole(personOf(request), body?.string('Role') ?? '');
+    const login = loginOf(request.raw);
+    const grant = { ...(login ? userGrant(users, login) : permanentGrant(caller)), caller };
+    const { sessions } = await server();
+    if (body?.boolean('Detach')) {
+      const URL = url() ?? notOnNetwork();
+      return { Code: sessions.createCode(grant), URL } satisfies DashboardLogin;
+    }
+    const Code = sessions.createCode(grantUntil(grant, clientSignal(reply)));
+    openStream(reply, 'application/json');
+    reply.raw.write(`${JSON.stringify({ Code } satisfies DashboardLogin)}\n`);
+    return reply;
+  });
+
+  // The connection becomes an anonymous one to the dashboard: its requests do not inherit the caller.
+  app.post('/dashboard/tunnel', async (request, reply) => {
+    personOf(request);
+    if (!upgradeBody(request.raw)) throw badRequest('a tunnel requires "Connection: Upgrade"');
+    const dashboard = await server();
+    dashboard.accept(hijack(request, reply, RAW_STREAM), 'http');
+    return reply;
+  });
+}
+
+/** A session must not prolong itself, nor a service turn its socket into access from outside. */
+function personOf({ raw }: FastifyRequest): Caller {
+  const caller = callerOf(raw);
+  if (caller && caller.Via !== 'dashboard' && caller.Via !== 'service') return caller;
+  throw forbidden("the dashboard cannot be opened from a service's socket or from the dashboard");
+}
+
+function withRole(caller: Caller, name: string): Caller {
+  if (name === '') return caller;
+  const Role = ROLES.find((role) => role === name);
+  if (!Role) throw badRequest(`invalid role "${name}": expected ${ROLES.join(', ')}`);
+  if (ROLES.indexOf(Role) <= ROLES.indexOf(caller.Role)) return { ...caller, Role };
+  throw forbidden(`${caller.Name} has the role ${caller.Role}, and cannot log in as ${Role}`);
+}
+
+function notOnNetwork(): never {
+  throw new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    'this manager does not serve the dashboard on the network',
+    {
+      hint: 'Start swarmd with --dashboard-addr, or omit --link to use a tunnel.',
+    },
+  );
+}

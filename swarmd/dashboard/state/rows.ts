@@ -1,0 +1,153 @@
+// Store objects as the rows of the state stream. Every role may see them, so they have no spec.
+import type {
+  ClaimRow,
+  NetworkAddress,
+  NetworkRow,
+  NodeRow,
+  ServiceRow,
+  TaskRow,
+} from '../../../common/dashboard.ts';
+import { encryptionOf } from '../../../common/docker/network-options.ts';
+import {
+  isDirty,
+  type MemberStatus,
+  ownerName,
+  type ReadTx,
+  stackOf,
+} from '../../../manager/index.ts';
+import type {
+  Network,
+  NetworkAttachment,
+  Node,
+  Service,
+  Task,
+  VolumeClaim,
+} from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { networkToApi } from '../../api/convert/network.ts';
+import { nodeWords } from '../../api/convert/node.ts';
+import { portToApi } from '../../api/convert/published-port.ts';
+import { updateStateOf } from '../../api/convert/service.ts';
+import { taskStates } from '../../api/convert/task.ts';
+import { rfc3339 } from '../../api/http/time.ts';
+import { countTasks } from '../../api/service-counts.ts';
+
+const MODES = {
+  replicated: 'replicated',
+  global: 'global',
+  replicatedJob: 'replicated-job',
+  globalJob: 'global-job',
+} as const;
+
+export function nodeRow(node: Node, members: readonly MemberStatus[]): NodeRow {
+  const { id, description, spec, status } = node;
+  const { role, availability, state } = nodeWords(node);
+  const member = members.find(({ nodeId }) => nodeId === id);
+  return {
+    id,
+    name: description?.hostname || id,
+    role,
+    availability,
+    state,
+    isDraining: node.drain !== undefined,
+    address: status?.addr ?? '',
+    manager: member && managerState(member),
+    version: description?.engine?.engineVersion ?? '',
+    cpus: (description?.resources?.nanoCpus ?? 0) / 1e9,
+    memoryBytes: description?.resources?.memoryBytes ?? 0,
+    labels: spec?.annotations?.labels ?? {},
+  };
+}
+
+function managerState({ leader, reachable }: MemberStatus): NodeRow['manager'] {
+  if (leader) return 'leader';
+  return reachable ? 'reachable' : 'unreachable';
+}
+
+export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
+  const { id, spec, endpoint, updateStatus } = service;
+  const { RunningTasks, DesiredTasks, CompletedTasks } = countTasks(tx, service);
+  const runtime = spec?.task?.runtime;
+  const networks = spec?.task?.networks.length ? spec.task.networks : (spec?.networks ?? []);
+  const state = updateStatus?.state ? updateStateOf(service) : '';
+  const isUpToDate = (task: Task) =>
+    task.status?.state === TaskState.RUNNING &&
+    task.desiredState <= TaskState.COMPLETE &&
+    !isDirty(service, task, tx.get('node', task.nodeId));
+  return {
+    id,
+    name: spec?.annotations?.name ?? '',
+    stack: stackOf('service', service),
+    image: runtime?.$case === 'container' ? runtime.container.image : '',
+    mode: MODES[spec?.mode?.$case ?? 'replicated'],
+    running: RunningTasks,
+    desired: DesiredTasks,
+    completed: CompletedTasks,
+    upToDate: tx.find('task', { serviceId: id }).filter(isUpToDate).length,
+    update: state ? { state, message: updateStatus?.message ?? '' } : undefined,
+    canRollBack: service.previousSpec !== undefined,
+    updatedAt: rfc3339(service.meta?.updatedAt),
+    networkIds: networks.map(({ target }) => target),
+    vips: (endpoint?.virtualIps ?? []).map(({ networkId, addr }) => ({ networkId, address: addr })),
+    ports: endpoint?.ports.map(portToApi) ?? [],
+  };
+}
+
+export function taskRow({
+  id,
+  serviceId,
+  slot,
+  nodeId,
+  status,
+  desiredState,
+  networks,
+}: Task): TaskRow {
+  const state = status?.state ?? TaskState.NEW;
+  return {
+    id,
+    serviceId,
+    slot,
+    nodeId,
+    state: taskStates.toWord(state),
+    desiredState: taskStates.toWord(desiredState),
+    since: rfc3339(status?.timestamp),
+    error: status?.err || undefined,
+    containerId: status?.container?.containerId || undefined,
+    addresses: state <= TaskState.RUNNING ? addressesOf(networks) : [],
+  };
+}
+
+export function networkRow(tx: ReadTx, network: Network): NetworkRow {
+  const { id } = network;
+  const { Name, Driver, Ingress, Internal, Options } = networkToApi(network);
+  return {
+    id,
+    name: Name,
+    stack: stackOf('network', network),
+    driver: Driver,
+    subnets: network.ipam?.configs.map(({ subnet }) => subnet) ?? [],
+    isIngress: Ingress,
+    isInternal: Internal,
+    isEncrypted: Driver === 'overlay' && encryptionOf(Options) !== undefined,
+    nodes: tx.find('node', { networkId: id }).map((node) => ({
+      id: node.id,
+      addresses: node.attachments.find(({ network }) => network?.id === id)?.addresses ?? [],
+    })),
+  };
+}
+
+export function claimRow({ id, volume, nodeId, owners, formerOwners }: VolumeClaim): ClaimRow {
+  return {
+    id,
+    volume,
+    nodeId,
+    owners: owners.map(ownerName),
+    formerOwners: formerOwners.map(ownerName),
+  };
+}
+
+function addressesOf(attachments: readonly NetworkAttachment[]): NetworkAddress[] {
+  return attachments.flatMap(({ network, addresses }) =>
+    addresses.map((address) => ({ networkId: network?.id ?? '', address })),
+  );
+}

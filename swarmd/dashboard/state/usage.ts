@@ -1,0 +1,111 @@
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { onAbort } from '../../../common/async/abort.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
+import type { UsageMessage, UsageSample, Watch } from '../../../common/dashboard.ts';
+import { type NodeUsage, ratesOf, type Usage } from '../../../common/docker/usage.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import type { ManagerApi, ReadTx } from '../../../manager/index.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import type { NodeApiClient } from '../../node-rpc/client.ts';
+import { requireUp } from '../../node-rpc/cluster-call.ts';
+import { type ClusterNode, clusterNodes, NodeUnreachableError } from '../../node-rpc/nodes.ts';
+import { USAGE_PATH } from '../../node-rpc/protocol.ts';
+
+/** Also the timeout of a sample, so that a node never has two requests in flight. */
+const INTERVAL_MS = 2_000;
+
+export type ReadUsage = (nodeId: string, signal: AbortSignal) => Promise<NodeUsage>;
+
+export interface UsageComponents {
+  readonly clock: Clock;
+  readonly manager: Pick<ManagerApi, 'readLocal'>;
+  readonly readUsage: ReadUsage;
+  /** What the open pages show. */
+  readonly watches: () => readonly Watch[];
+}
+
+export interface NodeReading {
+  readonly nodeId: string;
+  readonly at: number;
+  readonly usage?: NodeUsage;
+  /** The reading of the round before. */
+  readonly previous?: NodeUsage | undefined;
+  readonly error?: string;
+}
+
+/** Samples the watched nodes in rounds, and publishes each reading as it arrives. */
+export async function sampleUsage(
+  { clock, manager, readUsage, watches }: UsageComponents,
+  publish: (reading: NodeReading) => void,
+  signal: AbortSignal,
+): Promise<never> {
+  const read = async (node: ClusterNode) => {
+    requireUp(node);
+    const late = () => new NodeUnreachableError(node);
+    return within(clock, { ms: INTERVAL_MS, late }, (timeout) => readUsage(node.id, timeout));
+  };
+  let before = new Map<string, NodeUsage>();
+  for (;;) {
+    const at = clock.now();
+    const round = new Map<string, NodeUsage>();
+    for (const node of manager.readLocal((tx) => watchedNodes(tx, watches()))) {
+      const { id: nodeId, name } = node;
+      const previous = before.get(nodeId);
+      read(node).then(
+        (usage) => {
+          round.set(nodeId, usage);
+          publish({ nodeId, at, usage, previous });
+        },
+        (error) => publish({ nodeId, at, error: errorMessage(error).replaceAll(nodeId, name) }),
+      );
+    }
+    before = round;
+    await sleep(clock, INTERVAL_MS, signal);
+  }
+}
+
+function watchedNodes(tx: ReadTx, watches: readonly Watch[]): ClusterNode[] {
+  if (watches.some(({ nodes }) => nodes)) return clusterNodes(tx);
+  const tasks = watches.flatMap(({ serviceId }) =>
+    serviceId ? tx.find('task', { serviceId }) : [],
+  );
+  const running = tasks.filter(({ status }) => status?.state === TaskState.RUNNING);
+  const ids = new Set(running.map(({ nodeId }) => nodeId));
+  return clusterNodes(tx).filter(({ id }) => ids.has(id));
+}
+
+export function usageMessage(
+  { nodeId, at, usage, previous, error = '' }: NodeReading,
+  { serviceId }: Watch,
+): UsageMessage {
+  if (!usage) return { type: 'usage', nodeId, at, error, tasks: {} };
+  const before = new Map(previous?.containers.map((container) => [container.id, container]));
+  const tasks: Record<string, UsageSample> = {};
+  for (const container of usage.containers) {
+    const { id, task } = container;
+    if (task && task.serviceId === serviceId) tasks[task.id] = sampleOf(container, before.get(id));
+  }
+  const { diskUsedBytes, diskSizeBytes } = usage;
+  const node = { ...sampleOf(usage, previous), diskUsedBytes, diskSizeBytes };
+  return { type: 'usage', nodeId, at, node, tasks };
+}
+
+function sampleOf(usage: Usage, previous: Usage | undefined): UsageSample {
+  return { cpu: ratesOf(usage, previous)?.cpu, memoryBytes: usage.memoryBytes };
+}
+
+export function usageReader(engines: Pick<NodeApiClient, 'request'>): ReadUsage {
+  return async (nodeId, signal) => {
+    const request = engines.request(nodeId, { method: 'GET', path: USAGE_PATH });
+    onAbort(signal, () => request.destroy());
+    // After the response has begun, its stream reports the errors.
+    request.on('error', () => {});
+    const [response] = (await once(request.end(), 'response')) as [IncomingMessage];
+    const body = await json(response);
+    if (response.statusCode === 200) return body as NodeUsage;
+    throw new Error(`node ${nodeId}: ${(body as { message?: string }).message}`);
+  };
+}
