@@ -90,6 +90,7 @@ const PROGRAM: Table = {
   },
   ...CONTAINERS,
   top: () => import('./commands/system/top.ts'),
+  dashboard: () => import('./commands/dashboard.ts'),
   why: () => import('./commands/why.ts'),
   ps: () => import('./commands/container/list.ts'),
   image: {
