@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { bundleDashboard } from './dashboard.ts';
+import { packagesIn } from './licenses.ts';
 
 /** Where an installation has its own Node.js. */
 const INTERPRETER = '/usr/lib/swarm-ts/node';
@@ -95,9 +97,6 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
     writeFileSync(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${INTERPRETER}`));
   }
   const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  const packages = inputs.flatMap((path) => {
-    const [folder] = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [];
-    return folder ? [folder] : [];
-  });
-  return [...new Set(packages)].sort().map((path) => join(root, path));
+  const packages = [...packagesIn(root, inputs), ...(await bundleDashboard(root, folder))];
+  return [...new Set(packages)].sort();
 }

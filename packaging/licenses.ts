@@ -1,6 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
+/** The folders of the npm packages that the input files of a bundle belong to. */
+export function packagesIn(root: string, inputs: readonly string[]): string[] {
+  const packages = inputs.flatMap((path) => {
+    const [folder] = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [];
+    return folder ? [folder] : [];
+  });
+  return [...new Set(packages)].sort().map((path) => join(root, path));
+}
+
 /** The licences of the npm packages in `folders`, which most of them ask to go with the code. */
 export function licensesOf(folders: readonly string[]): string {
   return folders

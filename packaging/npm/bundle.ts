@@ -1,6 +1,7 @@
 // Writes the programs of the npm package to dist/npm. Libraries stay dependencies.
 import { rmSync } from 'node:fs';
 import { build } from 'esbuild';
+import { bundleDashboard } from '../dashboard.ts';
 
 const OUTPUT = 'dist/npm';
 
@@ -22,3 +23,4 @@ await build({
   packages: 'external',
   logLevel: 'warning',
 });
+await bundleDashboard(process.cwd(), OUTPUT);

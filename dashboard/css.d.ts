@@ -1,0 +1,2 @@
+// esbuild collects the style sheets that components import into main.css.
+declare module '*.css';

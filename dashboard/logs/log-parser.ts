@@ -1,0 +1,85 @@
+import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
+
+const HEADER_BYTES = 8;
+const STDERR = 2;
+const SYSTEM_ERROR = 3;
+const LINE_MAX = DASHBOARD_LIMITS.logLine.max;
+/** Room for the timestamp, details and escape sequences of a line that is cut off anyway. */
+const PENDING_MAX = 16 * LINE_MAX;
+
+const PREFIX = /^(\d{4}-\S+Z) \S*?com\.docker\.swarm\.task\.id=(\w*)\S* /;
+/** CSI and OSC sequences, other escapes, control characters but tab, and bidi overrides. */
+const NOT_TEXT =
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it removes.
+  /\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)?|\x1b[ -/]*[0-~]|[\x00-\x08\x0a-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+
+export interface LogLine {
+  /** Unique within a stream. */
+  readonly id: number;
+  /** RFC 3339 with nanoseconds, so it sorts as text. */
+  readonly time: string;
+  /** '' for a message of the daemon, such as a node whose logs are missing. */
+  readonly taskId: string;
+  readonly isStderr: boolean;
+  readonly text: string;
+}
+
+/** Parses the response of `GET /services/{id}/logs?timestamps=1&details=1` into plain text. */
+export class LogParser {
+  readonly #isMultiplexed: boolean;
+  readonly #decoder = new TextDecoder();
+  #bytes = new Uint8Array();
+  #text = '';
+  #count = 0;
+  #latest = '';
+
+  /** The stream of a service with a TTY is not multiplexed. */
+  constructor(isMultiplexed: boolean) {
+    this.#isMultiplexed = isMultiplexed;
+  }
+
+  /** The lines that `chunk` completes. */
+  push(chunk: Uint8Array): LogLine[] {
+    return this.#isMultiplexed ? this.#frames(chunk) : this.#rawLines(chunk);
+  }
+
+  #frames(chunk: Uint8Array): LogLine[] {
+    const bytes = new Uint8Array(this.#bytes.length + chunk.length);
+    bytes.set(this.#bytes);
+    bytes.set(chunk, this.#bytes.length);
+    const view = new DataView(bytes.buffer);
+    const lines: LogLine[] = [];
+    let at = 0;
+    while (at + HEADER_BYTES <= bytes.length) {
+      const end = at + HEADER_BYTES + view.getUint32(at + 4);
+      if (end > bytes.length) break;
+      lines.push(
+        this.#line(this.#decoder.decode(bytes.subarray(at + HEADER_BYTES, end)), bytes[at]),
+      );
+      at = end;
+    }
+    this.#bytes = bytes.subarray(at);
+    return lines;
+  }
+
+  #rawLines(chunk: Uint8Array): LogLine[] {
+    const texts = (this.#text + this.#decoder.decode(chunk, { stream: true })).split('\n');
+    this.#text = (texts.pop() ?? '').slice(0, PENDING_MAX);
+    return texts.map((text) => this.#line(text));
+  }
+
+  #line(raw: string, stream?: number): LogLine {
+    const match = stream === SYSTEM_ERROR ? null : PREFIX.exec(raw);
+    const [prefix = '', time = this.#latest, taskId = ''] = match ?? [];
+    if (time > this.#latest) this.#latest = time;
+    const plain = raw.slice(prefix.length).replace(NOT_TEXT, '');
+    const text = plain.length > LINE_MAX ? `${plain.slice(0, LINE_MAX)}…` : plain;
+    return { id: this.#count++, time, taskId, isStderr: stream === STDERR, text };
+  }
+}
+
+/** The newest lines of both lists, by time: each node sends its tasks' earlier lines in a block. */
+export function mergeLines(lines: readonly LogLine[], added: readonly LogLine[]): LogLine[] {
+  const byTime = (a: LogLine, b: LogLine) => Number(a.time > b.time) - Number(a.time < b.time);
+  return [...lines, ...added].sort(byTime).slice(-DASHBOARD_LIMITS.logLines.max);
+}

@@ -1,0 +1,166 @@
+import { Component } from 'preact';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { LogLine } from './log-parser.ts';
+import { useLogs } from './use-logs.ts';
+import './logs.css';
+
+/** Lines are rendered in pages of this size, from the end. A search covers all of them. */
+const PAGE_LINES = 500;
+const COLOURS = 8;
+const BOTTOM_TOLERANCE_PX = 24;
+const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
+
+export interface LogsProps {
+  /** The service's name or ID. */
+  readonly service: string;
+  readonly taskName?: (taskId: string) => string | undefined;
+}
+
+/** The logs of all tasks of a service, merged by time. */
+export function Logs(props: LogsProps) {
+  return <ServiceLogs key={props.service} {...props} />;
+}
+
+function ServiceLogs({ service, taskName }: LogsProps) {
+  const [attempt, setAttempt] = useState(0);
+  const [search, setSearch] = useState('');
+  const [limit, setLimit] = useState(PAGE_LINES);
+  const { lines: live, ended } = useLogs(service, attempt);
+  // While the user reads, new lines must not move the text.
+  const [frozen, setFrozen] = useState<readonly LogLine[]>();
+  const labelOf = useTaskLabels(taskName);
+  const view = useRef<HTMLDivElement>(null);
+
+  const lines = frozen ?? live;
+  const needle = search.toLowerCase();
+  const matches = ({ text, taskId }: LogLine) =>
+    `${labelOf(taskId).name} ${text}`.toLowerCase().includes(needle);
+  const found = needle ? lines.filter(matches) : lines;
+
+  useLayoutEffect(() => {
+    if (!frozen) view.current?.scrollTo({ top: view.current.scrollHeight });
+  });
+  const onScroll = () => {
+    const { scrollHeight, scrollTop, clientHeight } = view.current as HTMLDivElement;
+    if (!frozen && scrollHeight - scrollTop - clientHeight > BOTTOM_TOLERANCE_PX) setFrozen(live);
+  };
+  const reconnect = () => {
+    setFrozen(undefined);
+    setAttempt(attempt + 1);
+  };
+
+  return (
+    <div class="logs">
+      <div class="toolbar">
+        <input
+          type="search"
+          aria-label="Search logs"
+          placeholder="Search text or task"
+          value={search}
+          onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+        />
+        <label>
+          <input
+            type="checkbox"
+            checked={!frozen}
+            onChange={() => setFrozen(frozen ? undefined : live)}
+          />
+          Follow
+        </label>
+        <span class="muted">
+          {needle && `${found.length} of `}
+          {lines.length} {lines.length === 1 ? 'line' : 'lines'}
+        </span>
+      </div>
+      <div
+        class="log-lines"
+        role="log"
+        aria-label="Log lines"
+        aria-live="off"
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it.
+        tabIndex={0}
+        ref={view}
+        onScroll={onScroll}
+      >
+        {found.length > limit && (
+          <button type="button" onClick={() => setLimit(limit + PAGE_LINES)}>
+            Show earlier lines
+          </button>
+        )}
+        {found.slice(-limit).map((line) => (
+          <Line key={line.id} line={line} needle={needle} {...labelOf(line.taskId)} />
+        ))}
+        {found.length === 0 && (
+          <p class="muted">{needle ? 'No line matches.' : 'No output yet.'}</p>
+        )}
+      </div>
+      {ended && (
+        <p class="toolbar" role="status">
+          {ended}
+          <button type="button" onClick={reconnect}>
+            Reconnect
+          </button>
+        </p>
+      )}
+    </div>
+  );
+}
+
+interface TaskLabel {
+  readonly name: string;
+  readonly colour: string;
+}
+
+/** Colours are assigned in order of appearance. A task keeps its name after the managers prune it. */
+function useTaskLabels(taskName: LogsProps['taskName']): (taskId: string) => TaskLabel {
+  const labels = useMemo(() => new Map<string, TaskLabel>(), []);
+  return (taskId) => {
+    if (taskId === '') return { name: 'swarmd', colour: 'var(--bad)' };
+    const known = labels.get(taskId);
+    const label = {
+      name: taskName?.(taskId) ?? known?.name ?? taskId.slice(0, 12),
+      colour: known?.colour ?? `var(--series-${labels.size % COLOURS})`,
+    };
+    labels.set(taskId, label);
+    return label;
+  };
+}
+
+interface LineProps extends TaskLabel {
+  readonly line: LogLine;
+  readonly needle: string;
+}
+
+class Line extends Component<LineProps> {
+  override shouldComponentUpdate({ line, name, needle }: LineProps): boolean {
+    return line !== this.props.line || name !== this.props.name || needle !== this.props.needle;
+  }
+
+  render({ line: { time, taskId, isStderr, text }, name, colour, needle }: LineProps) {
+    const date = new Date(time);
+    return (
+      <div class={isStderr ? 'log-line stderr' : 'log-line'}>
+        <time class="muted" title={time}>
+          {Number.isNaN(date.getTime()) ? '' : TIME.format(date)}
+        </time>
+        <span class="log-task" style={{ color: colour }} title={`${name} ${taskId}`}>
+          {name}
+        </span>
+        <span class="log-text">{highlighted(text, needle)}</span>
+      </div>
+    );
+  }
+}
+
+function highlighted(text: string, needle: string) {
+  const at = needle ? text.toLowerCase().indexOf(needle) : -1;
+  if (at < 0) return text;
+  const end = at + needle.length;
+  return (
+    <>
+      {text.slice(0, at)}
+      <mark>{text.slice(at, end)}</mark>
+      {text.slice(end)}
+    </>
+  );
+}
