@@ -1,32 +1,26 @@
+// The dashboard's entry point: the login page, or the pages of a session.
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Finding } from '../common/findings.ts';
-import { StateStream, startSession } from './connection/index.ts';
-import { Logs } from './logs/index.ts';
-import { Terminal } from './terminal/index.ts';
+import { LOGIN_FRAGMENT, type SessionInfo } from '../common/dashboard.ts';
+import { onSessionEnd, startSession } from './connection/index.ts';
+import { Login } from './pages/login.tsx';
+import { Shell } from './shell.tsx';
+import { applyTheme } from './ui/theme.tsx';
 
-function App() {
-  const [findings, setFindings] = useState<readonly Finding[]>([]);
-  useEffect(() => {
-    const stream = new StateStream({
-      onOpen() {},
-      onClose() {},
-      onMessage: (message) =>
-        message.type === 'findings' && setFindings(message.diagnosis.findings),
-    });
-    return () => stream.close();
-  }, []);
-  const [, view, id = ''] = location.hash.split('/');
-  if (view === 'logs') return <Logs service={id} />;
-  if (view === 'terminal') return <Terminal container={id} />;
-  return (
-    <ul>
-      {findings.map(({ object, summary }) => (
-        <li key={object.id + summary}>{`${object.name}: ${summary}`}</li>
-      ))}
-    </ul>
-  );
+function App(start: { session?: SessionInfo | undefined; error?: string }) {
+  const [session, setSession] = useState(start.session);
+  useEffect(() => onSessionEnd(() => setSession(undefined)), []);
+  if (session) return <Shell caller={session.caller} />;
+  return <Login error={start.error} onLogin={setSession} />;
 }
 
-const root = document.getElementById('app') as HTMLElement;
-render((await startSession()) ? <App /> : <p>Run "swarmctl dashboard" to log in.</p>, root);
+applyTheme();
+// A login link that is pasted into an open tab changes only the fragment.
+addEventListener('hashchange', () => {
+  if (location.hash.startsWith(LOGIN_FRAGMENT)) location.reload();
+});
+const root = document.getElementById('app')!;
+startSession().then(
+  (session) => render(<App session={session} />, root),
+  (error: Error) => render(<App error={error.message} />, root),
+);

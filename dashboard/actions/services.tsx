@@ -1,0 +1,92 @@
+// Actions on services and jobs. Each renders nothing where it does not apply or is not allowed.
+import type { ServiceRow } from '../../common/dashboard.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
+import { get, post } from '../api.ts';
+import { plural } from '../state/format.ts';
+import { specDiff } from '../state/spec-diff.ts';
+import { ErrorMessage } from '../ui/basics.tsx';
+import { useAllowed } from '../ui/context.ts';
+import { FieldDiff } from '../ui/diff.tsx';
+import { useResource } from '../ui/requests.ts';
+import { Action } from './action.tsx';
+
+interface Props {
+  readonly service: ServiceRow;
+}
+
+export function Scale({ service }: Props) {
+  if (!useAllowed('operate', service.stack) || service.mode !== 'replicated') return null;
+  const run = (form: FormData) => {
+    const Replicas = Number(form.get('replicas'));
+    return update(service.id, (spec) => ({ ...spec, Mode: { Replicated: { Replicas } } }));
+  };
+  return (
+    <Action label="Scale" target={service.name} run={run}>
+      <p>It has {plural(service.desired, 'replica')} now.</p>
+      <label>
+        Replicas
+        <input name="replicas" type="number" min="0" required defaultValue={service.desired} />
+      </label>
+    </Action>
+  );
+}
+
+export function Restart({ service }: Props) {
+  if (!useAllowed('operate', service.stack) || service.mode.endsWith('job')) return null;
+  const run = () =>
+    update(service.id, (spec) => {
+      const ForceUpdate = (spec.TaskTemplate.ForceUpdate ?? 0) + 1;
+      return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } };
+    });
+  return (
+    <Action label="Restart" target={service.name} run={run}>
+      <p>A rolling update replaces every task, as the service's update policy says.</p>
+    </Action>
+  );
+}
+
+export function RollBack({ service }: Props) {
+  const isOffered = service.canRollBack && !service.mode.endsWith('job');
+  if (!useAllowed('operate', service.stack) || !isOffered) return null;
+  const path = `/services/${service.id}`;
+  const run = async (form: FormData) => {
+    const { Spec, PreviousSpec, Version } = await get<ServiceObject>(path);
+    // A rollback after someone else's update would undo that update instead.
+    if (form.get('changes') !== JSON.stringify(specDiff(Spec, PreviousSpec ?? Spec))) {
+      throw new Error('The service changed after the preview. Cancel, and review it again.');
+    }
+    await post(`${path}/update?version=${Version.Index}&rollback=previous`, Spec);
+  };
+  return (
+    <Action label="Roll back" target={service.name} run={run}>
+      <RollbackPreview path={path} />
+    </Action>
+  );
+}
+
+function RollbackPreview({ path }: { path: string }) {
+  const { value, error } = useResource<ServiceObject>(path);
+  if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Loading…</p>;
+  const fields = specDiff(value.Spec, value.PreviousSpec ?? value.Spec);
+  return (
+    <>
+      <p>The service returns to its previous spec.</p>
+      <FieldDiff fields={fields} />
+      <input type="hidden" name="changes" value={JSON.stringify(fields)} />
+    </>
+  );
+}
+
+export function RunNow({ service }: Props) {
+  if (!useAllowed('operate', service.stack) || !service.mode.endsWith('job')) return null;
+  return (
+    <Action label="Run now" target={service.name} run={() => post(`/jobs/${service.id}/run`)}>
+      <p>This starts one run of the job.</p>
+    </Action>
+  );
+}
+
+async function update(id: string, change: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
+  const { Spec, Version } = await get<ServiceObject>(`/services/${id}`);
+  await post(`/services/${id}/update?version=${Version.Index}`, change(Spec));
+}

@@ -1,0 +1,40 @@
+// The rollback of a stack, with a preview of its plan.
+import { useEffect } from 'preact/hooks';
+import type {
+  StackObject,
+  StackPlan,
+  StackRollbackRequest,
+} from '../../common/docker/api-stack.ts';
+import { post } from '../api.ts';
+import { Banner, ErrorMessage } from '../ui/basics.tsx';
+import { useAllowed } from '../ui/context.ts';
+import { StackDiff } from '../ui/diff.tsx';
+import { useRequest } from '../ui/requests.ts';
+import { Action } from './action.tsx';
+
+/** Without `revision`: to the last successful one. */
+export function RollBackStack({ stack, revision }: { stack: StackObject; revision?: number }) {
+  if (!useAllowed('operate', stack.Name) || stack.Revision < 2) return null;
+  const send = (DryRun: boolean) => {
+    const body: StackRollbackRequest = { Revision: revision, BaseRevision: stack.Revision, DryRun };
+    return post<StackPlan>(`/stacks/${encodeURIComponent(stack.Name)}/rollback`, body);
+  };
+  const target = revision ? `${stack.Name} to revision ${revision}` : stack.Name;
+  return (
+    <Action label="Roll back" target={target} run={() => send(false)}>
+      <PlanPreview load={() => send(true)} />
+    </Action>
+  );
+}
+
+function PlanPreview({ load }: { load: () => Promise<StackPlan> }) {
+  const { value, error, start } = useRequest<StackPlan>();
+  useEffect(() => start(load), []);
+  if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Planning…</p>;
+  return (
+    <>
+      <StackDiff changes={value.Changes} />
+      {value.Warnings.length > 0 && <Banner tone="warn">{value.Warnings.join('\n')}</Banner>}
+    </>
+  );
+}

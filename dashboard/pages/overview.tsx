@@ -1,0 +1,90 @@
+// The first page: what is wrong, then the size and load of the swarm.
+import { plural } from '../state/format.ts';
+import { href } from '../state/route.ts';
+import { SEVERITY_TONES } from '../state/status.ts';
+import { Banner, Card, Empty, PageHeader } from '../ui/basics.tsx';
+import { UsageCharts } from '../ui/charts.tsx';
+import { useSwarm } from '../ui/context.ts';
+import { Findings } from './findings.tsx';
+import { NodeList } from './nodes.tsx';
+
+export function Overview() {
+  const { diagnosis, isLoaded } = useSwarm();
+  if (!diagnosis) return <p aria-busy="true">Loading…</p>;
+  const { findings, omitted, status } = diagnosis;
+  const problems = findings.filter(({ severity }) => severity !== 'info');
+  const badge = problems[0] && {
+    tone: SEVERITY_TONES[problems[0].severity],
+    label: plural(problems.length, 'problem'),
+  };
+  return (
+    <>
+      <PageHeader title="Overview" status={badge} />
+      {!badge && (
+        <Banner tone="ok">
+          <strong>No problems.</strong> {status}
+        </Banner>
+      )}
+      <Findings findings={findings} />
+      {omitted > 0 && <p class="muted">Not shown: {plural(omitted, 'more finding')}.</p>}
+      {isLoaded && <Summary />}
+    </>
+  );
+}
+
+function Summary() {
+  const swarm = useSwarm();
+  const nodes = swarm.tables.nodes.values();
+  const managers = nodes.filter(({ manager }) => manager);
+  const services = swarm.longRunningServices();
+  const sum = (field: 'running' | 'desired') => services.reduce((all, one) => all + one[field], 0);
+  return (
+    <>
+      <div class="tiles">
+        <Tile
+          section="nodes"
+          label="Nodes ready"
+          count={nodes.filter(({ state }) => state === 'ready').length}
+          of={nodes.length}
+        />
+        <Tile
+          section="nodes"
+          label="Managers reachable"
+          count={managers.filter(({ manager }) => manager !== 'unreachable').length}
+          of={managers.length}
+        />
+        <Tile
+          section="services"
+          label="Services at scale"
+          count={services.filter(({ running, desired }) => running >= desired).length}
+          of={services.length}
+        />
+        <Tile section="services" label="Tasks running" count={sum('running')} of={sum('desired')} />
+      </div>
+      {swarm.tables.services.size === 0 && (
+        <Card>
+          <Empty
+            title="Nothing is deployed yet"
+            command="swarmctl stack deploy -c compose.yaml NAME"
+          >
+            Deploy a Compose file, and its services appear here.
+          </Empty>
+        </Card>
+      )}
+      <UsageCharts series={swarm.usage.total} />
+      <NodeList title="Nodes" />
+    </>
+  );
+}
+
+function Tile(props: { section: string; label: string; count: number; of: number }) {
+  const { section, label, count, of } = props;
+  return (
+    <a class={`card padded tile ${count < of ? 'tone-warn' : ''}`} href={href(section)}>
+      <span class="muted">{label}</span>
+      <strong>
+        {count.toLocaleString('en')} / {of.toLocaleString('en')}
+      </strong>
+    </a>
+  );
+}

@@ -1,0 +1,205 @@
+// One service or job: its state, logs and terminal.
+import { useState } from 'preact/hooks';
+import type { ServiceRow } from '../../common/dashboard.ts';
+import type { Resources, ServiceObject } from '../../common/docker/api-types.ts';
+import { spacedBinarySize } from '../../common/docker/units.ts';
+import { Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
+import { Logs } from '../logs/index.ts';
+import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
+import { href, type Route } from '../state/route.ts';
+import { commandLine, specDiff } from '../state/spec-diff.ts';
+import { serviceStatus } from '../state/status.ts';
+import { Terminal } from '../terminal/index.ts';
+import {
+  Banner,
+  Card,
+  Empty,
+  ErrorMessage,
+  Facts,
+  NotFound,
+  PageHeader,
+  Time,
+} from '../ui/basics.tsx';
+import { UsageCharts } from '../ui/charts.tsx';
+import { useAllowed, useSwarm } from '../ui/context.ts';
+import { FieldDiff } from '../ui/diff.tsx';
+import { StackLink } from '../ui/links.tsx';
+import { useResource } from '../ui/requests.ts';
+import { FindingsOf } from './findings.tsx';
+import { jobStatus, RunList, scheduleText } from './jobs.tsx';
+import { Replicas } from './services.tsx';
+import { TaskList } from './tasks.tsx';
+
+interface Props {
+  readonly service: ServiceRow;
+}
+
+export function ServicePage({ section, id, tab }: Route) {
+  const swarm = useSwarm();
+  const [service, job] = [swarm.tables.services.get(id), swarm.tables.jobs.get(id)];
+  const tabs = [
+    { path: '', title: 'Summary', View: Summary, isAllowed: true },
+    {
+      path: 'logs',
+      title: 'Logs',
+      View: ServiceLogs,
+      isAllowed: useAllowed('logs', service?.stack),
+    },
+    {
+      path: 'terminal',
+      title: 'Terminal',
+      View: TaskTerminal,
+      isAllowed: useAllowed('exec', service?.stack),
+    },
+  ].filter(({ isAllowed }) => isAllowed);
+  if (!service) return <NotFound noun="service" section={section} />;
+  const current = tabs.find(({ path }) => path === tab) ?? tabs[0]!;
+  const findings = swarm.diagnosis?.findings.filter(({ object }) => object.id === id) ?? [];
+  const status = job ? jobStatus(job) : serviceStatus(service, findings);
+  return (
+    <>
+      <PageHeader title={service.name} section={section} status={status}>
+        <Scale service={service} />
+        <Restart service={service} />
+        <RollBack service={service} />
+        <RunNow service={service} />
+      </PageHeader>
+      {tabs.length > 1 && (
+        <nav class="tabs" aria-label="Views">
+          {tabs.map(({ path, title }) => (
+            <a
+              key={path}
+              href={href(section, id, path)}
+              aria-current={path === current.path ? 'page' : undefined}
+            >
+              {title}
+            </a>
+          ))}
+        </nav>
+      )}
+      <current.View service={service} />
+    </>
+  );
+}
+
+function Summary({ service }: Props) {
+  const { tables, usage } = useSwarm();
+  const { id, stack, image, mode, update, ports, updatedAt } = service;
+  const job = tables.jobs.get(id);
+  const { value, error } = useResource<ServiceObject>(`/services/${id}`, updatedAt);
+  const changes = value?.PreviousSpec ? specDiff(value.PreviousSpec, value.Spec) : [];
+  const networks = service.networkIds.flatMap((networkId) => tables.networks.get(networkId) ?? []);
+  return (
+    <>
+      <FindingsOf id={id} />
+      <ErrorMessage error={error} />
+      {value?.Warnings?.length ? <Banner tone="warn">{value.Warnings.join('\n')}</Banner> : null}
+      <div class="columns">
+        <Card title="Details">
+          <Facts
+            facts={{
+              Replicas: !job && <Replicas service={service} />,
+              Rollout: update?.message,
+              Schedule: job && scheduleText(job),
+              'Next run': job?.Cron?.NextRun && <Time at={job.Cron.NextRun} />,
+              Mode: mode,
+              Stack: stack && <StackLink name={stack} />,
+              Image: <code title={image}>{withoutDigest(image)}</code>,
+              Ports: ports.map(portText).join(', '),
+              Networks:
+                networks.length > 0 &&
+                networks.map((network) => (
+                  <div key={network.id}>
+                    <a href={href('networks', network.id)}>{network.name}</a>
+                  </div>
+                )),
+              ...(value && specFacts(value)),
+              Updated: <Time at={updatedAt} />,
+            }}
+          />
+        </Card>
+        {changes.length > 0 && (
+          <Card title="Last change">
+            <div class="padded">
+              <FieldDiff fields={changes} />
+            </div>
+          </Card>
+        )}
+      </div>
+      {job && <RunList job={job} />}
+      {(!job || service.running > 0) && <UsageCharts series={usage.service} />}
+      <TaskList of="serviceId" id={id} />
+    </>
+  );
+}
+
+function specFacts({ Spec: { TaskTemplate, Labels } }: ServiceObject) {
+  const { Command = [], Args = [], Mounts = [] } = TaskTemplate.ContainerSpec ?? {};
+  const command = commandLine([...Command, ...Args]);
+  const labels = labelsText(Labels ?? {});
+  return {
+    Command: command && <code>{command}</code>,
+    Mounts: Mounts.map(({ Source, Type, Target }) => `${Source || Type} → ${Target}`).join('\n'),
+    Limits: resourcesText(TaskTemplate.Resources?.Limits),
+    Reservations: resourcesText(TaskTemplate.Resources?.Reservations),
+    Constraints: TaskTemplate.Placement?.Constraints?.join('\n'),
+    Labels: labels && <code>{labels}</code>,
+  };
+}
+
+function resourcesText({ NanoCPUs, MemoryBytes }: Resources = {}): string {
+  return [NanoCPUs && cpuText(NanoCPUs / 1e9), MemoryBytes && spacedBinarySize(MemoryBytes)]
+    .filter(Boolean)
+    .join(', ');
+}
+
+function ServiceLogs({ service }: Props) {
+  const swarm = useSwarm();
+  const taskName = (id: string) => {
+    const task = swarm.tables.tasks.get(id);
+    return task && swarm.taskName(task);
+  };
+  return <Logs service={service.id} taskName={taskName} />;
+}
+
+/** Opens only on request: an exec is audited, and visiting a link must not start one. */
+function TaskTerminal({ service }: Props) {
+  const swarm = useSwarm();
+  const [session, setSession] = useState<{ container: string; number: number }>();
+  const choices = swarm.tables.tasks
+    .where('serviceId', service.id)
+    .filter(({ state, containerId }) => state === 'running' && containerId)
+    .map((task) => ({
+      ...task,
+      label: `${swarm.taskName(task)} on ${swarm.nodeName(task.nodeId)}`,
+    }))
+    .sort((a, b) => compareNames(a.label, b.label));
+  const open = (event: SubmitEvent) => {
+    event.preventDefault();
+    const container = String(new FormData(event.currentTarget as HTMLFormElement).get('container'));
+    setSession({ container, number: (session?.number ?? 0) + 1 });
+  };
+  return (
+    <>
+      {choices.length === 0 ? (
+        <Card>
+          <Empty title="No running task">A terminal needs a running container.</Empty>
+        </Card>
+      ) : (
+        <form class="toolbar" onSubmit={open}>
+          <select name="container" aria-label="Task">
+            {choices.map(({ id, containerId, label }) => (
+              <option key={id} value={containerId}>
+                {label}
+              </option>
+            ))}
+          </select>
+          <button type="submit" class="primary">
+            Open terminal
+          </button>
+        </form>
+      )}
+      {session && <Terminal key={session.number} container={session.container} />}
+    </>
+  );
+}

@@ -1,0 +1,113 @@
+import { useState } from 'preact/hooks';
+import {
+  CLUSTER_VOLUMES_PATH,
+  type ClusterVolumes,
+  type VolumeCopyObject,
+} from '../../common/docker/api-cluster-volumes.ts';
+import { hasMoveEnded, type VolumeMoveObject } from '../../common/docker/api-volume-move.ts';
+import { spacedBinarySize } from '../../common/docker/units.ts';
+import { percent } from '../state/format.ts';
+import { stateStatus } from '../state/status.ts';
+import type { Swarm } from '../state/swarm.ts';
+import { Badge, Banner, Empty, ErrorMessage, PageHeader, Time } from '../ui/basics.tsx';
+import { Meter } from '../ui/charts.tsx';
+import { useSwarm } from '../ui/context.ts';
+import { NodeLink } from '../ui/links.tsx';
+import { List } from '../ui/list.tsx';
+import { useResource } from '../ui/requests.ts';
+
+export function Volumes() {
+  const swarm = useSwarm();
+  const { claims, moves } = swarm.tables;
+  // Sizes are measured on request, since each node walks all its files.
+  const [measurements, setMeasurements] = useState(0);
+  const { value, error, isPending } = useResource<ClusterVolumes>(
+    `${CLUSTER_VOLUMES_PATH}?size=${measurements > 0}`,
+    measurements || claims.version,
+  );
+  return (
+    <>
+      <PageHeader title="Volumes">
+        {isPending && (
+          <span class="muted" aria-busy="true">
+            Asking the nodes…
+          </span>
+        )}
+        <button type="button" onClick={() => setMeasurements(measurements + 1)}>
+          Measure sizes
+        </button>
+      </PageHeader>
+      <ErrorMessage error={error} />
+      {value?.Warnings.length ? <Banner tone="warn">{value.Warnings.join('\n')}</Banner> : null}
+      <List
+        noun="volumes"
+        rows={value?.Volumes ?? claimedVolumes(swarm)}
+        keyOf={({ Node, Name }) => `${Node.ID}/${Name}`}
+        textOf={({ Name, Node, State, Owners }) => [Name, Node.Name, State, ...Owners].join(' ')}
+        columns={[
+          { title: 'Volume', cell: ({ Name }) => <span class="wrap">{Name}</span> },
+          { title: 'Node', cell: ({ Node }) => <NodeLink id={Node.ID} /> },
+          { title: 'State', cell: ({ State }) => <Badge {...stateStatus(State)} /> },
+          {
+            title: 'Data of',
+            isWideOnly: true,
+            cell: ({ Owners, Current }) =>
+              Current ? `${Current.Owner} now uses the copy on ${Current.Node}` : Owners.join(', '),
+          },
+          {
+            title: 'Size',
+            cell: ({ Size }) => (
+              <span class="nowrap">{Size === undefined ? '–' : spacedBinarySize(Size)}</span>
+            ),
+          },
+        ]}
+        empty={
+          <Empty
+            title="No volumes"
+            command="swarmctl service create --mount src=data,dst=/data IMAGE"
+          >
+            A task that mounts a local volume stays on the node that has its data.
+          </Empty>
+        }
+      />
+      {moves.size > 0 && <Moves moves={moves.sorted().toReversed()} />}
+    </>
+  );
+}
+
+/** What the managers know, shown until the nodes have responded. */
+function claimedVolumes(swarm: Swarm): VolumeCopyObject[] {
+  return swarm.tables.claims.sorted().map(({ volume, nodeId, owners }) => ({
+    Name: volume,
+    Node: { ID: nodeId, Name: swarm.nodeName(nodeId) },
+    Owners: owners,
+    State: owners.length > 0 ? 'owned' : 'released',
+  }));
+}
+
+function Moves({ moves }: { moves: readonly VolumeMoveObject[] }) {
+  return (
+    <List
+      noun="moves"
+      title="Moves"
+      rows={moves}
+      keyOf={({ ID }) => ID}
+      textOf={({ Volumes, From, To, Phase }) => [...Volumes, From.Name, To.Name, Phase].join(' ')}
+      columns={[
+        { title: 'Volumes', cell: (move) => move.Volumes.join(', ') },
+        { title: 'Nodes', cell: ({ From, To }) => `${From.Name} → ${To.Name}` },
+        { title: 'Phase', cell: ({ Phase }) => <Badge {...stateStatus(Phase)} /> },
+        { title: 'Progress', cell: progressOf },
+        { title: 'Started', isWideOnly: true, cell: ({ CreatedAt }) => <Time at={CreatedAt} /> },
+      ]}
+      empty={null}
+    />
+  );
+}
+
+function progressOf(move: VolumeMoveObject) {
+  if (hasMoveEnded(move) || !move.Progress?.TotalBytes)
+    return <span class="wrap">{move.Error}</span>;
+  const fraction = move.Progress.Bytes / move.Progress.TotalBytes;
+  return <Meter fraction={fraction} tone="busy" label={percent(fraction)} />;
+}

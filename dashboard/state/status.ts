@@ -1,0 +1,86 @@
+// The status of each kind of object, as a label and a tone.
+import type { NodeRow, ServiceRow, TaskRow } from '../../common/dashboard.ts';
+import type { Finding, Severity } from '../../common/findings.ts';
+
+export type Tone = 'ok' | 'warn' | 'bad' | 'busy' | 'idle';
+
+export interface Status {
+  readonly tone: Tone;
+  readonly label: string;
+}
+
+export const SEVERITY_TONES: Readonly<Record<Severity, Tone>> = {
+  error: 'bad',
+  warning: 'warn',
+  info: 'busy',
+};
+
+/** The API's states of tasks, stacks, job runs, volumes, drains and audit records. Others are transient. */
+const STATES: Readonly<Record<Exclude<Tone, 'busy'>, readonly string[]>> = {
+  ok: ['running', 'deployed', 'ready', 'succeeded', 'completed', 'owned', 'ok'],
+  warn: ['pending', 'rolled-back', 'skipped', 'stale', 'orphaned', 'refused'],
+  bad: ['failed', 'rejected', 'timed out', 'missing', 'unreachable', 'node removed', 'blocked'],
+  idle: [
+    'complete',
+    'shutdown',
+    'remove',
+    'unmanaged',
+    'superseded',
+    'replaced',
+    'released',
+    'unclaimed',
+    'cancelled',
+    'stay',
+  ],
+};
+const TONE_OF_STATE = new Map(
+  Object.entries(STATES).flatMap(([tone, states]) => states.map((state) => [state, tone as Tone])),
+);
+const ENDED_TASK_STATES = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned'];
+
+export function stateStatus(state: string): Status {
+  return { tone: TONE_OF_STATE.get(state) ?? 'busy', label: state.replaceAll('-', ' ') };
+}
+
+export function findingStatus({ severity, kind }: Finding): Status {
+  return { tone: SEVERITY_TONES[severity], label: kind.replaceAll('-', ' ') };
+}
+
+export function nodeStatus({ state, manager, isDraining, availability }: NodeRow): Status {
+  if (state !== 'ready') return { tone: state === 'down' ? 'bad' : 'warn', label: state };
+  if (manager === 'unreachable') return { tone: 'bad', label: 'unreachable' };
+  if (isDraining) return { tone: 'busy', label: 'draining' };
+  if (availability === 'active') return { tone: 'ok', label: 'ready' };
+  return { tone: 'idle', label: availability === 'drain' ? 'drained' : 'paused' };
+}
+
+export function isRollingOut({ update }: ServiceRow): boolean {
+  return update?.state === 'updating' || update?.state === 'rollback_started';
+}
+
+/** `findings` are the service's own, most severe first: a crash loop has running tasks now and then. */
+export function serviceStatus(service: ServiceRow, findings: readonly Finding[]): Status {
+  const { running, desired, update } = service;
+  const [worst] = findings;
+  if (worst && worst.severity !== 'info') return findingStatus(worst);
+  if (isRollingOut(service)) {
+    return { tone: 'busy', label: update?.state === 'updating' ? 'updating' : 'rolling back' };
+  }
+  if (desired === 0) return { tone: 'idle', label: 'no replicas' };
+  return running < desired ? { tone: 'busy', label: 'starting' } : { tone: 'ok', label: 'healthy' };
+}
+
+export function hasEnded({ state }: TaskRow): boolean {
+  return ENDED_TASK_STATES.includes(state);
+}
+
+/** The last state that a lost node reported says nothing about the present. */
+export function taskStatus(task: TaskRow, node: NodeRow | undefined): Status {
+  const isUnknown = node !== undefined && node.state !== 'ready' && !hasEnded(task);
+  return isUnknown ? { tone: 'warn', label: 'unknown' } : stateStatus(task.state);
+}
+
+export function utilizationTone(fraction: number): Tone {
+  if (fraction >= 0.9) return 'bad';
+  return fraction >= 0.75 ? 'warn' : 'busy';
+}
