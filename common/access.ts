@@ -29,6 +29,12 @@ export interface Caller {
   readonly Via: 'socket' | 'tls' | 'certificate' | 'token' | 'dashboard' | 'service';
 }
 
+/**
+ * On a secret, config, network or volume: the stacks whose deployers may use it, separated by commas, or `*`.
+ * Only an admin can set it.
+ */
+export const SHARED_LABEL = 'swarm.shared-with';
+
 export function roleHas(role: Role, right: Right): boolean {
   return ROLES.indexOf(role) >= ROLES.indexOf(RIGHTS[right]);
 }

@@ -1,4 +1,5 @@
 export { routeConflicts } from './allocator/conflicts.ts';
+export { findNetwork } from './allocator/networks.ts';
 export {
   describeUsage,
   type NetworkUsage,
@@ -40,11 +41,14 @@ export { splitConstraint } from './scheduler/constraint.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
-export { contentOf, findStack, stackState } from './stacks/revisions.ts';
+export { registryOf } from './stacks/pre-start.ts';
+export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
+export { containerOf } from './stacks/specs.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { claimId, ownerName } from './store/claims.ts';
 export { clusterLevel, requiredLevel } from './store/cluster-level.ts';
+export { outOfSequence } from './store/errors.ts';
 export { isFrozen } from './store/footprint.ts';
 export { stackOf } from './store/index-keys.ts';
 export { byLastWrite, phaseName } from './store/moves.ts';

@@ -159,6 +159,7 @@ export class Daemon implements Startable {
         node,
         warnings: () => staleMounts.warnings(),
         findHostListeners: (request, ports) => this.#clusterApi?.findHostListeners(request, ports),
+        clusterVolumes: (request) => this.#clusterApi?.volumes(request),
       },
       { listen, extend },
     );

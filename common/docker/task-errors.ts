@@ -6,6 +6,10 @@ import { binarySize } from './units.ts';
 const OOM_KILL = 'OOM kill';
 const UNHEALTHY = 'unhealthy container';
 const CHECK_OUTPUT_MAX = 500;
+const CHECK_OUTPUT = new RegExp(
+  `(${UNHEALTHY}(?:: health check exited with \\d+)?)(?:: | and ).*`,
+  's',
+);
 
 /** `memoryLimit` is 0 for a container without one. */
 export function oomKillText(memoryLimit: number): string {
@@ -28,4 +32,9 @@ export function unhealthyText(check: { exitCode: number; output: string } | unde
 
 export function isUnhealthy(text: string): boolean {
   return text.startsWith(UNHEALTHY);
+}
+
+/** Any text that quotes `unhealthyText`, without the health check's output. */
+export function withoutCheckOutput(text: string): string {
+  return text.replace(CHECK_OUTPUT, '$1');
 }

@@ -91,7 +91,7 @@ export function preStartRun(
 }
 
 /** Credentials are for one registry, and must not be sent to another. */
-function registryOf(image: string): string {
+export function registryOf(image: string): string {
   return splitDomain(splitReference(image).name).domain;
 }
 

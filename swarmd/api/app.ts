@@ -8,6 +8,8 @@ import fastify, {
 import { abbreviate } from '../../common/abbreviate.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
+import { localEngines } from './access/engines.ts';
+import { guardRoutes } from './access/guard.ts';
 import type { ApiComponents, RouteGroup } from './components.ts';
 import { checkVersion, withoutVersion } from './http/api-version.ts';
 import { badRequest, httpErrorOf } from './http/errors.ts';
@@ -89,6 +91,7 @@ export function createApp(
   extend: (app: FastifyInstance) => void = () => {},
 ): FastifyInstance {
   const app = emptyApp(components.logger.child({ module: 'api' }));
+  guardRoutes(app, components.node, localEngines(components.node, components.clusterVolumes));
   app.setNotFoundHandler(notFoundHandler);
   for (const group of ROUTE_GROUPS) group(app, components);
   extend(app);

@@ -4,6 +4,7 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
+import type { KnownVolume } from './access/policy/scope.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { SwarmNodeApi } from './node-api.ts';
 import type { PortsInUse } from './ports-in-use.ts';
@@ -22,6 +23,10 @@ export interface ApiComponents extends Pacing {
   /** Asks the nodes which of the ports host processes listen on; undefined without the cluster API. */
   readonly findHostListeners?:
     | ((request: FastifyRequest, ports: readonly PortConfig[]) => Promise<PortsInUse> | undefined)
+    | undefined;
+  /** The volumes of all nodes; undefined without the cluster API. */
+  readonly clusterVolumes?:
+    | ((request: FastifyRequest) => Promise<readonly KnownVolume[]> | undefined)
     | undefined;
 }
 

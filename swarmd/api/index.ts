@@ -7,9 +7,9 @@ import { createApp } from './app.ts';
 import type { ApiComponents } from './components.ts';
 import { EventHub } from './events/event-hub.ts';
 import { EventSources } from './events/event-sources.ts';
-import { rejectBrowserRequests } from './http/browser-guard.ts';
-import { type ListenAddress, Listener, type RequestListener } from './listener.ts';
+import type { ListenAddress, RequestListener } from './listener.ts';
 import type { SwarmNodeApi } from './node-api.ts';
+import { rootListener } from './root-listener.ts';
 
 export { type ListenAddress, Listener, type RequestListener } from './listener.ts';
 export type * from './node-api.ts';
@@ -21,6 +21,7 @@ export interface ApiServerComponents extends Pacing {
   readonly random?: Random;
   readonly warnings?: ApiComponents['warnings'];
   readonly findHostListeners?: ApiComponents['findHostListeners'];
+  readonly clusterVolumes?: ApiComponents['clusterVolumes'];
 }
 
 export interface ApiServerInit {
@@ -40,16 +41,15 @@ export interface ApiServer extends Startable {
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
   const { node, logger = silentLogger } = components;
   const { clock, random = systemRandom, yieldTurn, warnings, findHostListeners } = components;
+  const { clusterVolumes } = components;
   const events = new EventHub();
   const sources = new EventSources({ node, events, clock });
   const app = createApp(
-    { node, logger, clock, yieldTurn, random, events, warnings, findHostListeners },
+    { node, logger, clock, yieldTurn, random, events, warnings, findHostListeners, clusterVolumes },
     init.extend,
   );
   const route: RequestListener = (request, response) => app.routing(request, response);
-  const listeners = init.listen.map(
-    (address) => new Listener(rejectBrowserRequests(route, address), address),
-  );
+  const listeners = init.listen.map((address) => rootListener(route, address));
   return {
     route,
     get ports() {

@@ -10,6 +10,7 @@ import {
   stackState,
   stackStatus,
 } from '../../manager/index.ts';
+import type { ResponseFilter } from './http/response-filter.ts';
 
 export interface StackSource extends Pacing {
   readonly manager: Pick<ManagerApi, 'read' | 'readLocal' | 'subscribe'>;
@@ -35,6 +36,7 @@ export async function* watchStack(
   source: StackSource,
   name: string,
   signal: AbortSignal,
+  filter?: ResponseFilter,
 ): AsyncGenerator<string> {
   const { clock } = source;
   const changes = subscribe(source, name, signal);
@@ -44,7 +46,7 @@ export async function* watchStack(
       const status = await readStack(source, name);
       if (!status) return;
       const { object, changesAt } = status;
-      const line = `${JSON.stringify(object)}\n`;
+      const line = `${JSON.stringify(filter?.(object) ?? object)}\n`;
       if (line !== last) yield line;
       last = line;
       if (!UNDER_WAY.includes(object.State)) return;

@@ -5,15 +5,11 @@ import type { Logger } from '../../common/logger.ts';
 import type { MemberLinks } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { VolumeTransfers } from '../../worker/index.ts';
+import type { Engines } from '../api/access/engines.ts';
+import { guardRoutes } from '../api/access/guard.ts';
 import { emptyApp } from '../api/app.ts';
-import { rejectBrowserRequests } from '../api/http/browser-guard.ts';
-import {
-  type ListenAddress,
-  Listener,
-  type PortsInUse,
-  type RequestListener,
-  type SwarmNodeApi,
-} from '../api/index.ts';
+import type { ListenAddress, PortsInUse, RequestListener, SwarmNodeApi } from '../api/index.ts';
+import { rootListener } from '../api/root-listener.ts';
 import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
 import { findHostListeners } from '../diagnostics/host-listeners.ts';
 import { networkTraceRoutes } from '../diagnostics/trace/route.ts';
@@ -23,6 +19,7 @@ import { requestCopy } from '../node-rpc/image-copy.ts';
 import { Locator } from '../node-rpc/locator.ts';
 import { type KeepImage, LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
 import { NodeApiServer } from '../node-rpc/server.ts';
+import { clusterEngines } from './engines.ts';
 import { containerRoutes } from './routes/containers.ts';
 import { eventRoutes } from './routes/events.ts';
 import { imageRoutes } from './routes/images.ts';
@@ -64,6 +61,7 @@ export interface ClusterApi extends Startable {
   readonly engines: NodeApiClient;
   /** For requests that another listener has authenticated. */
   readonly route: RequestListener;
+  readonly volumes: Engines['volumes'];
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
   findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
@@ -79,6 +77,8 @@ export function createClusterApi(
   const engines = new NodeApiClient({ links, server, ownId: () => node.state().nodeId });
   const app = emptyApp(logger);
   const parts = { node, engines, clock, logger, locator: new Locator() };
+  const allEngines = clusterEngines(parts);
+  guardRoutes(app, node, allEngines);
   for (const routes of ROUTES) routes(app, parts);
   app.setNotFoundHandler((request, reply) => {
     reply.hijack();
@@ -86,12 +86,11 @@ export function createClusterApi(
     route(request.raw, reply.raw);
   });
   const answer: RequestListener = (request, response) => app.routing(request, response);
-  const listeners = listen.map(
-    (address) => new Listener(rejectBrowserRequests(answer, address), address),
-  );
+  const listeners = listen.map((address) => rootListener(answer, address));
   return {
     engines,
     route: answer,
+    volumes: allEngines.volumes,
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
     findHostListeners: (request, ports) =>
       findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),

@@ -4,8 +4,10 @@ import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { httpErrorOf } from '../api/http/errors.ts';
+import { bufferedBody } from '../api/http/json-body.ts';
+import { responseFilter } from '../api/http/response-filter.ts';
 import { RAW_STREAM } from '../api/http/stream-reply.ts';
-import { hijack, splice, upgradeBody } from '../api/http/upgrade.ts';
+import { hijack, splice } from '../api/http/upgrade.ts';
 import { type ClusterCall, requireUp } from './cluster-call.ts';
 import { jsonLines } from './json-lines.ts';
 import type { ClusterNode } from './nodes.ts';
@@ -43,7 +45,10 @@ export async function proxyRequest(
   }
   reply.hijack();
   const { headers, statusCode = 500, statusMessage } = answer.head;
-  const rewrite = statusCode === 200 ? destination.rewrite : errorRewrite(answer.head);
+  const rewrite =
+    statusCode === 200
+      ? (destination.rewrite ?? responseFilter(request))
+      : errorRewrite(answer.head);
   if (rewrite) delete headers['content-length'];
   reply.raw.writeHead(statusCode, statusMessage, without(headers));
   reply.raw.flushHeaders();
@@ -61,7 +66,7 @@ function errorRewrite({ statusCode = 500, headers }: IncomingMessage) {
   });
 }
 
-async function* rewritten(input: IncomingMessage, rewrite: (object: object) => object) {
+async function* rewritten(input: IncomingMessage, rewrite: (object: object) => unknown) {
   for await (const object of jsonLines<object>(input)) {
     yield `${JSON.stringify(rewrite(object))}\n`;
   }
@@ -72,7 +77,7 @@ function send(
   { method, raw }: FastifyRequest,
   { node, path, body }: Destination,
 ): ClientRequest {
-  const text = body === undefined ? upgradeBody(raw) : Buffer.from(JSON.stringify(body));
+  const text = body === undefined ? bufferedBody(raw) : Buffer.from(JSON.stringify(body));
   const { upgrade } = raw.headers;
   const upstream = call.request(node, method, path, {
     ...without(raw.headers),

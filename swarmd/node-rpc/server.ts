@@ -3,6 +3,7 @@ import { type Duplex, duplexPair } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
 import type { VolumeTransfers } from '../../worker/index.ts';
+import { asRoot } from '../api/access/caller.ts';
 import { loggedUrl } from '../api/app.ts';
 import { withoutVersion } from '../api/http/api-version.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
@@ -64,7 +65,8 @@ export class NodeApiServer {
 
   constructor(components: NodeApiServerComponents) {
     this.#components = components;
-    this.#server = unboundApiServer((request, response) => this.#handle(request, response));
+    // Only managers connect, and they have authorized their own clients.
+    this.#server = unboundApiServer(asRoot((request, response) => this.#handle(request, response)));
   }
 
   /** Accepts a member link. */

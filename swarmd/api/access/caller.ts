@@ -12,3 +12,15 @@ export function setCaller(request: IncomingMessage, caller: Caller): void {
 export function callerOf(request: IncomingMessage): Caller | undefined {
   return callers.get(request);
 }
+
+/** For a listener whose clients are all root. */
+export function asRoot<Response>(
+  route: (request: IncomingMessage, response: Response) => void,
+  via: 'socket' | 'tls' = 'socket',
+): typeof route {
+  const root: Caller = { Name: 'root', Role: 'admin', Via: via };
+  return (request, response) => {
+    setCaller(request, root);
+    route(request, response);
+  };
+}

@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { abbreviate } from '../../../common/abbreviate.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
+import type { ServiceSpec as ApiServiceSpec } from '../../../common/docker/api-types.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackChange } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
 
 const VALUE_LENGTH = 200;
-const HIDDEN = '(hidden)';
+export const HIDDEN = '(hidden)';
 /** Fields whose values may be credentials. */
 const SENSITIVE =
   /^TaskTemplate\.(ContainerSpec\.Env|LogDriver\.Options|ContainerSpec\.Mounts\[.*\]\.VolumeOptions\.DriverConfig\.Options)\./s;
@@ -36,7 +37,7 @@ function fieldChanges(
   after: ServiceSpec,
   restarts: boolean,
 ): Api.FieldChange[] {
-  const [from, to] = [fieldsOf(before), fieldsOf(after)];
+  const [from, to] = [fieldsOf(serviceSpecToApi(before)), fieldsOf(serviceSpecToApi(after))];
   const paths = [...new Set([...from.keys(), ...to.keys()])];
   return paths
     .filter((path) => !isDeepStrictEqual(from.get(path), to.get(path)))
@@ -48,8 +49,8 @@ function fieldChanges(
     }));
 }
 
-/** The leaves of the API's form of the spec, by path. */
-function fieldsOf(spec: ServiceSpec): Map<string, unknown> {
+/** The leaves of a spec, by path. */
+export function fieldsOf(spec: ApiServiceSpec): Map<string, unknown> {
   const fields = new Map<string, unknown>();
   const visit = (path: string, value: unknown): void => {
     if (path === 'TaskTemplate.ContainerSpec.Env') {
@@ -63,7 +64,7 @@ function fieldsOf(spec: ServiceSpec): Map<string, unknown> {
       for (const [key, field] of entries) visit(path ? `${path}.${key}` : key, field);
     } else if (value !== undefined) fields.set(path, value);
   };
-  visit('', serviceSpecToApi(spec));
+  visit('', spec);
   return fields;
 }
 

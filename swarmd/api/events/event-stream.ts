@@ -2,6 +2,7 @@ import { finished } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
 import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
+import { responseFilter } from '../http/response-filter.ts';
 import { openStream } from '../http/stream-reply.ts';
 
 const { pendingBytes, pendingEvents } = RESPONSE_LIMITS;
@@ -32,7 +33,7 @@ export class EventStream {
 
   send(event: object): void {
     if (this.signal.aborted) return;
-    const { log, raw } = this.#reply;
+    const { log, raw, request } = this.#reply;
     if (this.#pending >= this.#maxPending || raw.writableLength >= pendingBytes.max) {
       const reason = `the client fell ${this.#pending} events (${raw.writableLength} bytes) behind`;
       log.warn(`ended an event stream: ${reason}`);
@@ -40,7 +41,10 @@ export class EventStream {
       return;
     }
     this.#pending++;
-    raw.write(`${JSON.stringify(event)}\n`, () => this.#pending--);
+    raw.write(
+      `${JSON.stringify(responseFilter(request)?.(event) ?? event)}\n`,
+      () => this.#pending--,
+    );
   }
 
   /** `error`: why later events are missing. */

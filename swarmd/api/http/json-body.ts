@@ -14,6 +14,20 @@ const BODY = 'request body';
 /** For longer texts, other work runs between checking, parsing and converting. */
 const LONG_TEXT = 64 * 1024;
 
+/** The guard may read a body before the handler does, or before a manager proxies it. */
+const bodies = new WeakMap<IncomingMessage, Buffer>();
+const readers = new WeakMap<IncomingMessage, JsonReader>();
+
+/** The body, if it is no longer in the request's stream. */
+export function bufferedBody(raw: IncomingMessage): Buffer | undefined {
+  return upgradeBody(raw) ?? bodies.get(raw);
+}
+
+/** The JSON body, if it has been read. */
+export function bufferedJson({ raw }: FastifyRequest): JsonReader | undefined {
+  return readers.get(raw);
+}
+
 /** The request's JSON object. Throws SWM_INVALID_ARGUMENT with the reason. */
 export async function readJson(request: FastifyRequest): Promise<JsonReader> {
   const body = await readOptionalJson(request);
@@ -30,7 +44,9 @@ export async function readOptionalJson(request: FastifyRequest): Promise<JsonRea
   if (text.length > LONG_TEXT) await nextTurn();
   const fields = parseObject(text);
   if (text.length > LONG_TEXT) await nextTurn();
-  return new JsonReader(fields);
+  const reader = new JsonReader(fields);
+  readers.set(request.raw, reader);
+  return reader;
 }
 
 function checkContentType(header: string): void {
@@ -67,7 +83,9 @@ function hasZeroByte(value: unknown): boolean {
 
 async function readText({ raw }: FastifyRequest): Promise<string> {
   checkLimit(bodyBytes, BODY, Number(raw.headers['content-length'] ?? 0));
-  return (upgradeBody(raw) ?? (await readBody(raw))).toString('utf8');
+  const body = bufferedBody(raw) ?? (await readBody(raw));
+  bodies.set(raw, body);
+  return body.toString('utf8');
 }
 
 /** By events, which take less time than an iterator: most bodies are small. */

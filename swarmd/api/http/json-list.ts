@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
+import { type ResponseFilter, responseFilter } from './response-filter.ts';
 
 /** Characters; the list goes out in pieces of at least so many. */
 const PIECE = 64 * 1024;
@@ -28,7 +29,8 @@ export async function sendList<T>(
   items: Iterable<T>,
   convert: (item: T) => unknown,
 ): Promise<FastifyReply> {
-  const pieces = jsonPieces(pacing, items, convert);
+  const filter = responseFilter(reply.request);
+  const pieces = jsonPieces(pacing, items, filter ? filtered(convert, filter) : convert);
   const first = await pieces.next();
   const second = await pieces.next();
   if (second.done) return reply.send(first.value);
@@ -50,6 +52,14 @@ export function memoized<T extends object>(convert: (item: T) => unknown): (item
     known.set(item, json);
     size += json.text.length;
     return json;
+  };
+}
+
+function filtered<T>(convert: (item: T) => unknown, filter: ResponseFilter): (item: T) => unknown {
+  return (item) => {
+    const value = convert(item);
+    if (value === undefined) return undefined;
+    return filter(value instanceof Json ? JSON.parse(value.text) : value);
   };
 }
 

@@ -1,9 +1,17 @@
 import type { FastifyRequest } from 'fastify';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { isIngressPort } from '../../../common/net/published-ports.ts';
-import { isFrozen, type ManagerApi, type ReadTx, serviceWarnings } from '../../../manager/index.ts';
+import {
+  containerOf,
+  isFrozen,
+  type ManagerApi,
+  type ReadTx,
+  serviceWarnings,
+} from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { PullOptions, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { restrictedAccess } from '../access/access.ts';
+import { admitServiceCreate, admitServiceUpdate } from '../access/service-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { mountWarnings } from '../convert/mount.ts';
 import { serviceToApi } from '../convert/service.ts';
@@ -106,6 +114,8 @@ async function create(
     : { ...spec, annotations: { ...annotations!, name: generatedName(random) } };
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withPullOptions(named, { registryAuth }) : named;
+  const access = restrictedAccess(request);
+  if (access) await admitServiceCreate(access, complete);
   const inUse = await hostListeners(components, request, spec);
   return { service: await fromManager(manager.control.createService(complete)), inUse };
 }
@@ -125,10 +135,15 @@ async function update(
   checkPortCount(json, current.spec);
   const spec = await resolve(node, manager, serviceSpecFromApi(json));
   const registryAuth = registryAuthHeader(request);
-  const pullOptions = registryAuth
-    ? { registryAuth }
-    : pullOptionsOf(current, query.string('registryAuthFrom'));
-  const complete = withPullOptions(spec, pullOptions);
+  const credentialsFrom = registryAuth
+    ? undefined
+    : credentialsSource(current, query.string('registryAuthFrom'));
+  const pullOptions = registryAuth ? { registryAuth } : containerOf(credentialsFrom)?.pullOptions;
+  const sent = withPullOptions(spec, pullOptions);
+  const access = restrictedAccess(request);
+  const complete = access
+    ? await admitServiceUpdate(access, { current, version, spec: sent, rollback, credentialsFrom })
+    : sent;
   const inUse = await hostListeners(components, request, spec, current);
   const updated = manager.control.updateService(current.id, version, complete, rollback);
   return answered('POST /services/{id}/update', manager, await fromManager(updated), json, inUse);
@@ -185,14 +200,13 @@ function rollbackOf(option: string): boolean {
 }
 
 /** Credentials are never shown, so an update without any keeps those of the spec it says. */
-function pullOptionsOf(service: Service, from: string): PullOptions | undefined {
+function credentialsSource(service: Service, from: string): ServiceSpec {
   if (from !== '' && from !== 'spec' && from !== 'previous-spec') {
     throw badRequest(`unsupported registryAuthFrom value: "${from}"`);
   }
   const spec = from === 'previous-spec' ? service.previousSpec : service.spec;
   if (!spec) throw badRequest('service does not have a previous spec');
-  const runtime = spec.task?.runtime;
-  return runtime?.$case === 'container' ? runtime.container.pullOptions : undefined;
+  return spec;
 }
 
 function withPullOptions(spec: ServiceSpec, pullOptions: PullOptions | undefined): ServiceSpec {

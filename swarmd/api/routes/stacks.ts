@@ -7,12 +7,15 @@ import {
   StackRevision_State as RevisionState,
   type StackChange,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { restrictedAccess } from '../access/access.ts';
+import { admitStackDeploy, admitStackRollback } from '../access/stack-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { stackChangeToApi } from '../convert/stack-changes.ts';
 import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
 import { requireManager } from '../guards.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
+import { responseFilter } from '../http/response-filter.ts';
 import { clientSignal, streamReply } from '../http/stream-reply.ts';
 import { readStack, stackGone, watchStack } from '../stack-watch.ts';
 
@@ -43,7 +46,8 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const status = await readStack(source, name);
     if (!status) throw stackNotFound(name);
     if (!watches) return status.object;
-    return streamReply(reply, 'application/json', watchStack(source, name, clientSignal(reply)));
+    const lines = watchStack(source, name, clientSignal(reply), responseFilter(request));
+    return streamReply(reply, 'application/json', lines);
   });
 
   app.get<ByName>('/stacks/:name/revisions', async ({ params: { name } }) => {
@@ -72,14 +76,20 @@ export const stackRoutes: RouteGroup = (app, components) => {
   app.post<ByName>('/stacks/:name/deploy', async (request) => {
     const { control } = requireManager(node);
     const steps = deployRequestFromApi(request.params.name, await readJson(request));
-    const decoded = await new TimeSlices(components, 'api: stacks').run(steps);
+    const slices = new TimeSlices(components, 'api: stacks');
+    const decoded = await slices.run(steps);
+    const access = restrictedAccess(request);
+    if (access) await admitStackDeploy(access, decoded, slices);
     return planToApi(components, await control.deployStack(decoded));
   });
 
   app.post<ByName>('/stacks/:name/rollback', async (request) => {
     const { control } = requireManager(node);
     const decoded = rollbackRequestFromApi(request.params.name, await readOptionalJson(request));
-    return planToApi(components, await control.rollbackStack(decoded));
+    const access = restrictedAccess(request);
+    const slices = new TimeSlices(components, 'api: stacks');
+    const admitted = access ? await admitStackRollback(access, decoded, slices) : decoded;
+    return planToApi(components, await control.rollbackStack(admitted));
   });
 
   app.delete<ByName>('/stacks/:name', async (request, reply): Promise<Api.StackRemoval> => {

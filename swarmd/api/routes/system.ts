@@ -6,6 +6,7 @@ import {
   requiredLevel,
   routeConflicts,
 } from '../../../manager/index.ts';
+import { callerOf } from '../access/caller.ts';
 import type { RouteGroup } from '../components.ts';
 import { swarmWarnings } from '../convert/swarm-warnings.ts';
 import {
@@ -32,6 +33,9 @@ export const systemRoutes: RouteGroup = (app, components) => {
   app.head('/_ping', async (_request, reply) =>
     ping(node, reply).header('content-length', '0').send(),
   );
+
+  // Not of Docker's API.
+  app.get('/whoami', async (request) => callerOf(request.raw));
 
   app.get('/version', async () => versionToApi(node.systemInfo(), `node ${process.version}`));
 

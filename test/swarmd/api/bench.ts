@@ -9,6 +9,7 @@ import type { LogMessage, SubscribeLogsRequest } from '../../../proto/gen/swarm/
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Membership as Membership } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
+import { callerOf, setCaller } from '../../../swarmd/api/access/caller.ts';
 import { createApp } from '../../../swarmd/api/app.ts';
 import { EventHub } from '../../../swarmd/api/events/event-hub.ts';
 import { EventSources } from '../../../swarmd/api/events/event-sources.ts';
@@ -161,6 +162,13 @@ export interface Answer {
   readonly json: any;
 }
 
+/** `app.inject` has no listener to set a caller. */
+export function injectAsRoot(app: FastifyInstance): void {
+  app.addHook('onRequest', async ({ raw }) => {
+    if (!callerOf(raw)) setCaller(raw, { Name: 'root', Role: 'admin', Via: 'socket' });
+  });
+}
+
 /** The API of a manager (or of a node in no swarm), to be called without a socket. */
 export async function apiBench(init: { swarm?: boolean } = {}): Promise<ApiBench> {
   const control = await controlBench();
@@ -179,13 +187,16 @@ export async function apiBench(init: { swarm?: boolean } = {}): Promise<ApiBench
     });
     node.become(ACTIVE, manager);
   }
-  const app = createApp({
-    node,
-    logger: silentLogger,
-    clock: systemClock,
-    random: seededRandom(7),
-    events,
-  });
+  const app = createApp(
+    {
+      node,
+      logger: silentLogger,
+      clock: systemClock,
+      random: seededRandom(7),
+      events,
+    },
+    injectAsRoot,
+  );
   return {
     node,
     app,

@@ -14,7 +14,7 @@ import { httpErrorOf } from '../../../swarmd/api/http/errors.ts';
 import { parseTime, rfc3339 } from '../../../swarmd/api/http/time.ts';
 import { contentOf } from '../../../swarmd/node-rpc/call-route.ts';
 import type { NodeResponse } from '../../../swarmd/node-rpc/cluster-call.ts';
-import { apiBench } from './bench.ts';
+import { apiBench, injectAsRoot } from './bench.ts';
 
 test('every answer carries the headers of the engine', async () => {
   const { call } = await apiBench();
@@ -75,7 +75,10 @@ test('the caller may add routes of its own', async () => {
       random: systemRandom,
       events: new EventHub(),
     },
-    (server) => server.get('/metrics', (_, reply) => reply.type('text/plain').send('up 1')),
+    (server) => {
+      injectAsRoot(server);
+      server.get('/metrics', (_, reply) => reply.type('text/plain').send('up 1'));
+    },
   );
   const response = await app.inject('/metrics');
   assert.equal(response.body, 'up 1');
@@ -88,6 +91,7 @@ test('a failure that somebody foresaw is logged in one line, any other with its 
   const logger = pino({ level: 'warn' }, { write: (line) => lines.push(JSON.parse(line)) });
   const parts = { node, logger, clock: systemClock, random: systemRandom, events: new EventHub() };
   const app = createApp(parts, (server) => {
+    injectAsRoot(server);
     const failWith = (error: Error) => async () => Promise.reject(error);
     server.get('/foreseen', failWith(new SwarmError('SWM_UNAVAILABLE', 'no leader')));
     server.get('/unforeseen', failWith(new SwarmError('SWM_INTERNAL', 'the key is gone')));

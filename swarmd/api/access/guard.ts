@@ -1,0 +1,55 @@
+import type { FastifyInstance } from 'fastify';
+import { isAllowed, roleHas } from '../../../common/access.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { badRequest } from '../http/errors.ts';
+import { responseFilter, setResponseFilter } from '../http/response-filter.ts';
+import type { SwarmNodeApi } from '../node-api.ts';
+import { type Access, lacksRight, refuseViolations, restrict } from './access.ts';
+import { callerOf } from './caller.ts';
+import type { Engines } from './engines.ts';
+import { operationOf, pinObject } from './operation.ts';
+import { redactor } from './redact.ts';
+import { checkRequest } from './request-checks.ts';
+import { findTarget, type Target } from './targets.ts';
+
+/** Authorizes every request of `app` before its handler runs, and redacts the response. */
+export function guardRoutes(app: FastifyInstance, node: SwarmNodeApi, engines: Engines): void {
+  // Callbacks, so that an admin's request costs no promise.
+  app.addHook('preHandler', (request, _reply, done) => {
+    const caller = callerOf(request.raw);
+    if (!caller) return done(new SwarmError('SWM_UNAUTHENTICATED', 'the request has no caller'));
+    // The cluster API passes what it does not route to the node API, whose guard judges it.
+    if (caller.Role === 'admin' || request.is404) return done();
+    const access = { request, caller, node, engines };
+    restrict(access);
+    authorize(access).then(() => done(), done);
+  });
+  app.addHook('preSerialization', (request, reply, payload, done) => {
+    const filter = responseFilter(request);
+    done(null, filter && reply.statusCode < 400 ? filter(payload) : payload);
+  });
+}
+
+async function authorize(access: Access): Promise<void> {
+  const { caller, request } = access;
+  const operation = operationOf(request);
+  if (!operation) {
+    throw lacksRight(caller, 'admin', `call ${request.method} ${request.routeOptions.url}`);
+  }
+  const { action, ref, right, redact } = operation;
+  const what = `run ${action}${ref && ` on ${ref}`}`;
+  if (!roleHas(caller.Role, right)) throw lacksRight(caller, right, what);
+  // A manager puts the decoded name into the URL that it proxies, where these would select another route.
+  if (/[?#%]/.test(ref)) throw badRequest('a name in the URL contains "?", "#" or "%"');
+  if (redact) setResponseFilter(request, redactor(redact, access, ref));
+  if (right === 'read') return;
+
+  let target: Target | undefined;
+  if (!operation.anyStack) {
+    target = await findTarget(access, operation);
+    if (!isAllowed(caller, right, target.stack)) throw lacksRight(caller, right, what);
+    if (target.restriction) refuseViolations(caller, what, [target.restriction]);
+    if (target.id !== undefined) pinObject(request, operation, target.id);
+  }
+  refuseViolations(caller, what, await checkRequest(access, operation, target));
+}

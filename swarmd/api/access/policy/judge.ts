@@ -1,0 +1,158 @@
+// The policy for deployers: a workload reaches neither a host nor another stack. Pure.
+import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
+import { VERSION_OF_LABEL } from '../../../../common/docker/file-versions.ts';
+import { containerOf, registryOf, stackOf } from '../../../../manager/index.ts';
+import type {
+  ConfigSpec,
+  ContainerSpec,
+  EndpointSpec,
+  NetworkSpec,
+  SecretSpec,
+  ServiceSpec,
+  TaskSpec,
+} from '../../../../proto/gen/swarm/specs.ts';
+import type {
+  Annotations,
+  Driver,
+  PortConfig,
+  ResourceRequirements,
+} from '../../../../proto/gen/swarm/types.ts';
+import { containerViolations } from './container.ts';
+import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
+import { each, fields, harmless, keysAmong, refusedIf } from './rules.ts';
+import { type Context, labelViolations, nameViolations, owns, type Scope } from './scope.ts';
+
+interface ServiceSubject {
+  readonly kind: 'service';
+  readonly spec: ServiceSpec;
+  readonly preStart?: readonly ContainerSpec[] | undefined;
+  /** The spec that it replaces. */
+  readonly stored?: ServiceSpec | undefined;
+  /** The spec whose registry credentials it inherits. */
+  readonly credentialsFrom?: ServiceSpec | undefined;
+}
+
+export type Subject =
+  | ServiceSubject
+  | { readonly kind: 'network'; readonly spec: NetworkSpec; readonly id?: undefined }
+  | {
+      readonly kind: 'secret' | 'config';
+      readonly spec: SecretSpec | ConfigSpec;
+      /** The object that it updates. */
+      readonly id?: string | undefined;
+    };
+
+/** The others send from the host's network, or write to its journal. */
+const LOG_DRIVERS = ['', 'json-file', 'local', 'none'];
+/** Also for the node's default driver, whose address must stay the admin's. */
+const LOG_OPTION = /^(max-size|max-file|compress|mode|max-buffer-size|tag|(labels|env)(-regex)?)$/;
+/** SSH, the APIs, VXLAN and gossip. A published port takes traffic before the host's listener. */
+const NODE_PORTS = [22, 2375, 2376, 2377, 2378, 4789, 7946];
+
+const port = fields<PortConfig>({
+  name: harmless,
+  protocol: harmless,
+  targetPort: harmless,
+  publishedPort: (number) => (NODE_PORTS.includes(number) ? [`it publishes port ${number}`] : []),
+  publishMode: harmless,
+  on: harmless,
+  preferLocal: harmless,
+  proxyProtocol: harmless,
+});
+
+const task = fields<TaskSpec>({
+  runtime: (runtime, context) =>
+    runtime?.$case === 'container'
+      ? containerViolations(runtime.container, context)
+      : ['its runtime is not a container'],
+  resources: fields<ResourceRequirements>({
+    limits: harmless,
+    reservations: refusedIf((reserved) => reserved?.generic.length, 'it reserves devices'),
+    swapBytes: harmless,
+    memorySwappiness: harmless,
+  }),
+  restart: harmless,
+  placement: harmless,
+  forceUpdate: harmless,
+  networks: each(attachmentFields),
+  logDriver: fields<Driver>({
+    name: (name) => (LOG_DRIVERS.includes(name) ? [] : [`it uses the log driver ${name}`]),
+    options: keysAmong(LOG_OPTION, 'log option'),
+  }),
+  resourceReferences: refusedIf(({ length }) => length, 'it has resource references'),
+});
+
+const service = fields<ServiceSpec>({
+  annotations: harmless,
+  task,
+  mode: harmless,
+  update: harmless,
+  rollback: harmless,
+  networks: each(attachmentFields),
+  endpoint: fields<EndpointSpec>({ mode: harmless, ports: each(port) }),
+});
+
+const file = fields<SecretSpec>({
+  annotations: harmless,
+  data: harmless,
+  // A template reads only the secrets and configs of the task that mounts it, which are judged there.
+  templating: harmless,
+  driver: refusedIf((driver) => driver?.name, 'it has a secret driver'),
+});
+
+/** Why the caller may not store `subject`; empty if it may. */
+export function judge(scope: Scope, subject: Subject): string[] {
+  const { name = '', labels = {} } = subject.spec.annotations ?? {};
+  const context = { ...scope, name, stack: labels[STACK_LABEL] };
+  if (!owns(scope, context.stack)) {
+    const stacks = scope.caller.Stacks?.join(' or ');
+    return [`it needs the label ${STACK_LABEL} with the value ${stacks}`];
+  }
+  const stored = storedAnnotations(context, subject);
+  return [
+    ...(stored?.name === name ? [] : nameViolations(context, `the ${subject.kind}`, name)),
+    ...labelViolations(labels, context, stored?.labels),
+    ...specViolations(context, subject, stored),
+  ];
+}
+
+/** A rollback may keep what an admin has granted, but not bring back what an admin has taken away. */
+export function judgeRollback(scope: Scope, from: Subject, to: Subject): string[] {
+  const granted = new Set(judge(scope, from));
+  return judge(scope, to).filter((violation) => !granted.has(violation));
+}
+
+function* specViolations(
+  context: Context,
+  subject: Subject,
+  stored: Annotations | undefined,
+): Iterable<string> {
+  if (subject.kind === 'service') return yield* serviceViolations(context, subject);
+  if (subject.kind === 'network') return yield* networkViolations(subject.spec, context);
+  yield* file(subject.spec, context);
+  // The label makes it the latest version of that name.
+  const base = subject.spec.annotations?.labels[VERSION_OF_LABEL];
+  if (base && base !== stored?.labels[VERSION_OF_LABEL]) {
+    yield* nameViolations(context, `${subject.kind} ${base}`, base);
+  }
+}
+
+function* serviceViolations(context: Context, subject: ServiceSubject): Iterable<string> {
+  const { spec, stored, preStart = [], credentialsFrom } = subject;
+  yield* service(spec, context);
+  yield* attachmentViolations(context, spec, stored);
+  for (const step of preStart) yield* containerViolations(step, context);
+  const [source, image] = [containerOf(credentialsFrom), containerOf(spec)?.image ?? ''];
+  if (source?.pullOptions?.registryAuth && registryOf(source.image) !== registryOf(image)) {
+    yield `it would send the stored credentials of ${registryOf(source.image)} to another registry (use --with-registry-auth)`;
+  }
+}
+
+/** Of the caller's object that `subject` updates. It keeps a name or label that an admin gave it. */
+function storedAnnotations(context: Context, subject: Subject): Annotations | undefined {
+  if (subject.kind === 'service') return subject.stored?.annotations;
+  const { kind, id } = subject;
+  const { tx, name } = context;
+  const object = id === undefined ? tx.find(kind, { name })[0] : tx.get(kind, id);
+  return object && owns(context, stackOf(kind, object)) ? object.spec?.annotations : undefined;
+}

@@ -1,0 +1,85 @@
+// Finds the object of a request, and with it the stack in which the caller needs its right.
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { type ReadTx, stackOf, taskName } from '../../../manager/index.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { requireManager } from '../guards.ts';
+import { lookUp } from '../lookup.ts';
+import { findNetwork, knownNetworks } from '../networks/directory.ts';
+import type { Access } from './access.ts';
+import type { ContainerIdentity } from './engines.ts';
+import type { Operation } from './operation.ts';
+
+export interface Target {
+  /** Replaces the reference in the URL; absent where that is unambiguous. */
+  readonly id?: string;
+  readonly stack: string | undefined;
+  /** The task of a container or exec. */
+  readonly task?: Task | undefined;
+  /** Why only an admin may touch it. */
+  readonly restriction?: string | undefined;
+}
+
+const TASK_ID_LABEL = 'com.docker.swarm.task.id';
+const OUTSIDE_STACKS: Target = { stack: undefined };
+
+/** Throws SWM_NOT_FOUND as the route would. */
+export async function findTarget(access: Access, operation: Operation): Promise<Target> {
+  const { type, ref, action } = operation;
+  const { engines, request } = access;
+  // A rotation names a series of versions, and is only for secrets and configs outside stacks.
+  if (!operation.route.includes('{id}') || action.endsWith('.rotate')) return OUTSIDE_STACKS;
+  switch (type) {
+    case 'stack':
+      return { stack: ref };
+    case 'job':
+      return stored(access, 'service', ref);
+    case 'service':
+    case 'task':
+    case 'secret':
+    case 'config':
+      return stored(access, type, ref);
+    case 'network':
+      return network(access, ref);
+    case 'container':
+      return container(access, ref);
+    case 'exec': {
+      const { containerId, isPrivileged } = await engines.exec(request, ref);
+      const { stack, task } = await container(access, containerId);
+      return { stack, task, restriction: isPrivileged ? 'it is privileged' : undefined };
+    }
+    default:
+      return OUTSIDE_STACKS;
+  }
+}
+
+/** A container's own labels prove nothing: its spec and its image can set any. */
+export function taskOfContainer(
+  tx: ReadTx,
+  { name, labels }: Omit<ContainerIdentity, 'id'>,
+): Task | undefined {
+  const task = tx.get('task', labels[TASK_ID_LABEL] ?? '');
+  return task && taskName(task) === name ? task : undefined;
+}
+
+function stored(
+  { node }: Access,
+  kind: 'service' | 'task' | 'secret' | 'config',
+  ref: string,
+): Promise<Target> {
+  return requireManager(node).read((tx) => {
+    const object = lookUp(tx, kind, ref);
+    return { id: object.id, stack: stackOf(kind, object) };
+  });
+}
+
+async function network({ node }: Access, ref: string): Promise<Target> {
+  const { id, labels, driver, ingress } = findNetwork(await knownNetworks(node), ref);
+  const restriction = driver !== 'overlay' || ingress ? 'it belongs to the nodes' : undefined;
+  return { id, stack: labels[STACK_LABEL], restriction };
+}
+
+async function container({ engines, node, request }: Access, ref: string): Promise<Target> {
+  const found = await engines.container(request, ref);
+  const task = node.manager?.readLocal((tx) => taskOfContainer(tx, found));
+  return { id: found.id, stack: task && stackOf('task', task), task };
+}
