@@ -1,8 +1,11 @@
 // The audit log, as `GET /audit` returns it.
 import type { Caller, Role } from './access.ts';
 
-/** `refused`: authentication or authorization failed. `failed`: any other error. */
-export const AUDIT_OUTCOMES = ['ok', 'refused', 'failed'] as const;
+/**
+ * `refused`: authentication or authorization failed. `failed`: any other error. `unknown`: the request
+ * was interrupted, and may have taken effect.
+ */
+export const AUDIT_OUTCOMES = ['ok', 'refused', 'failed', 'unknown'] as const;
 export type AuditOutcome = (typeof AUDIT_OUTCOMES)[number];
 
 /** The keys of `?filters=`. */

@@ -93,7 +93,14 @@ export class Daemon implements Startable {
     this.#components = components;
     this.#logger = components.logger;
     this.#options = options;
-    this.audit = new AuditLog(this.#logger.child({ module: 'audit' }));
+    this.audit = new AuditLog(
+      {
+        clock: systemClock,
+        logger: this.#logger.child({ module: 'audit' }),
+        hostname: () => this.#systemInfo?.hostname ?? '',
+      },
+      join(options.stateDir, 'audit'),
+    );
     this.#metrics = new Metrics({
       clock: systemClock,
       manager: () => this.#node?.manager,
@@ -127,6 +134,7 @@ export class Daemon implements Startable {
     }
     const { base, engine, links, log, members, netdriver, tunnels } = await this.startEngine();
     this.#systemInfo = await systemInfoWith(this.#options);
+    await this.audit.start();
     const node = new SwarmNode(
       {
         ...base,
@@ -157,6 +165,9 @@ export class Daemon implements Startable {
         ...base,
         logger: log('api'),
         node,
+        audit: this.audit,
+        readRemoteAudit: (request, queryFor) =>
+          this.#clusterApi?.readRemoteAudit(request, queryFor),
         warnings: () => staleMounts.warnings(),
         findHostListeners: (request, ports) => this.#clusterApi?.findHostListeners(request, ports),
         clusterVolumes: (request) => this.#clusterApi?.volumes(request),
@@ -186,6 +197,7 @@ export class Daemon implements Startable {
           links,
           route: api.route,
           keepImage,
+          audit: this.audit,
           volumeTransfers: engine.volumeTransfers,
         },
         { listen: clusterListen },
@@ -293,6 +305,7 @@ export class Daemon implements Startable {
     await this.#node?.stop();
     await this.#engine?.stop();
     await this.#netdriver?.stop();
+    await this.audit.stop();
     await this.#watch.stop();
   }
 

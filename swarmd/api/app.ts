@@ -10,12 +10,14 @@ import { isSwarmError } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { localEngines } from './access/engines.ts';
 import { guardRoutes } from './access/guard.ts';
+import { auditRequests } from './audit/hook.ts';
 import type { ApiComponents, RouteGroup } from './components.ts';
 import { checkVersion, withoutVersion } from './http/api-version.ts';
 import { badRequest, httpErrorOf } from './http/errors.ts';
 import { urlLimitError } from './http/url-limits.ts';
 import { notFoundHandler } from './not-found.ts';
 import { archiveRoutes } from './routes/archive.ts';
+import { auditRoutes } from './routes/audit.ts';
 import { buildRoutes } from './routes/build.ts';
 import { containerStreamRoutes } from './routes/container-streams.ts';
 import { containerRoutes } from './routes/containers.ts';
@@ -49,6 +51,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   systemRoutes,
   diskUsageRoutes,
   eventRoutes,
+  auditRoutes,
   swarmRoutes,
   swarmBackupRoutes,
   nodeRoutes,
@@ -92,6 +95,7 @@ export function createApp(
 ): FastifyInstance {
   const app = emptyApp(components.logger.child({ module: 'api' }));
   guardRoutes(app, components.node, localEngines(components.node, components.clusterVolumes));
+  auditRequests(app, components);
   app.setNotFoundHandler(notFoundHandler);
   for (const group of ROUTE_GROUPS) group(app, components);
   extend(app);
@@ -158,8 +162,9 @@ function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply)
     .send(Buffer.from(JSON.stringify(body)));
 }
 
+/** Without the query, which may hold build arguments or, from dockerode, a container's environment. */
 export function loggedUrl(url: string): string {
-  return abbreviate(url, REQUEST_LIMITS.path.max);
+  return abbreviate(url.split('?', 1)[0] as string, REQUEST_LIMITS.path.max);
 }
 
 function refuseSchema(): never {

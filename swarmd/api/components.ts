@@ -4,6 +4,9 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
+import type { NodeAudit } from '../audit/cluster-reader.ts';
+import type { AuditQuery } from '../audit/query.ts';
 import type { KnownVolume } from './access/policy/scope.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { SwarmNodeApi } from './node-api.ts';
@@ -16,6 +19,14 @@ export interface ApiComponents extends Pacing {
   readonly clock: Clock;
   readonly random: Random;
   readonly events: EventHub;
+  readonly audit?: AuditLog | undefined;
+  /** Queries the other nodes' audit logs; undefined without the cluster API. */
+  readonly readRemoteAudit?:
+    | ((
+        request: FastifyRequest,
+        queryFor: (nodeId: string) => AuditQuery,
+      ) => Promise<NodeAudit[]> | undefined)
+    | undefined;
   /** The daemon's own warnings, for `info`. */
   readonly warnings?: (() => readonly string[]) | undefined;
   /** Where this node serves users, as `tcp://host:port`. Undefined if it does not. */

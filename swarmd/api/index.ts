@@ -19,6 +19,8 @@ export interface ApiServerComponents extends Pacing {
   readonly node: SwarmNodeApi;
   readonly logger?: Logger;
   readonly random?: Random;
+  readonly audit?: ApiComponents['audit'];
+  readonly readRemoteAudit?: ApiComponents['readRemoteAudit'];
   readonly warnings?: ApiComponents['warnings'];
   readonly findHostListeners?: ApiComponents['findHostListeners'];
   readonly clusterVolumes?: ApiComponents['clusterVolumes'];
@@ -39,13 +41,25 @@ export interface ApiServer extends Startable {
 
 /** The Docker Engine API of one node, on all the sockets of `init.listen`. */
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
-  const { node, logger = silentLogger } = components;
+  const { audit, node, logger = silentLogger, readRemoteAudit } = components;
   const { clock, random = systemRandom, yieldTurn, warnings, findHostListeners } = components;
   const { clusterVolumes } = components;
   const events = new EventHub();
   const sources = new EventSources({ node, events, clock });
   const app = createApp(
-    { node, logger, clock, yieldTurn, random, events, warnings, findHostListeners, clusterVolumes },
+    {
+      node,
+      logger,
+      clock,
+      yieldTurn,
+      random,
+      events,
+      warnings,
+      findHostListeners,
+      clusterVolumes,
+      audit,
+      readRemoteAudit,
+    },
     init.extend,
   );
   const route: RequestListener = (request, response) => app.routing(request, response);

@@ -1,16 +1,122 @@
-import type { AuditEvent } from '../../common/audit.ts';
+import { abbreviate } from '../../common/abbreviate.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import type { Startable } from '../../common/async/startable.ts';
+import type { AuditEvent, AuditRecord, AuditRecorder } from '../../common/audit.ts';
+import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { Logger } from '../../common/logger.ts';
+import { type AuditQuery, type AuditResult, matcherOf, newest } from './query.ts';
+import { RefusalLimiter } from './refusal-limiter.ts';
+import { SegmentLog } from './segment-log.ts';
 
-/** This node's audit log. */
-export class AuditLog {
-  readonly #logger: Logger;
+/** Each has its own files and retention, so that a flood of one evicts none of the others. */
+type Category = 'changes' | 'reads' | 'failures' | 'refusals';
 
-  constructor(logger: Logger) {
-    this.#logger = logger;
+export interface AuditLogComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly hostname: () => string;
+}
+
+/** The audit records of the requests that this node received: on disk, and in the daemon's log. */
+export class AuditLog implements AuditRecorder, Startable {
+  readonly #components: AuditLogComponents;
+  readonly #logs: Readonly<Record<Category, SegmentLog>>;
+  readonly #limiter: RefusalLimiter;
+  #sequence = 0;
+
+  constructor(components: AuditLogComponents, directory: string) {
+    this.#components = components;
+    const log = (name: Category, { max }: { max: number } = AUDIT_LIMITS.otherBytes) =>
+      new SegmentLog(components, { directory, name, maxBytes: max });
+    this.#logs = {
+      changes: log('changes', AUDIT_LIMITS.changeBytes),
+      reads: log('reads'),
+      failures: log('failures'),
+      refusals: log('refusals'),
+    };
+    this.#limiter = new RefusalLimiter(components.clock, (summary) =>
+      this.#append('refusals', summary),
+    );
   }
 
-  /** Never throws and never waits. */
-  record({ Action, Outcome, ...rest }: AuditEvent): void {
-    this.#logger.info(rest, `${Action} ${Outcome}`);
+  /** An unreadable directory does not stop the daemon. */
+  async start(): Promise<void> {
+    const logs = Object.values(this.#logs);
+    for (const log of logs) {
+      await log.open().catch((error: unknown) => {
+        this.#components.logger.error(`cannot read the audit log: ${errorMessage(error)}`);
+      });
+    }
+    this.#sequence = Math.max(...logs.map(({ lastSequence }) => lastSequence));
   }
+
+  async stop(): Promise<void> {
+    this.#limiter.flush();
+    await Promise.all(Object.values(this.#logs).map((log) => log.flush()));
+  }
+
+  record(event: AuditEvent, { isRead = false } = {}): void {
+    // A viewer's logins must not be able to evict changes.
+    const isChange = !isRead && event.Role !== 'viewer';
+    if (event.Outcome === 'ok') this.#append(isChange ? 'changes' : 'reads', event);
+    else if (event.Outcome !== 'refused') this.#append('failures', event);
+    else if (this.#limiter.admit(event)) this.#append('refusals', event);
+  }
+
+  async read(query: AuditQuery): Promise<AuditResult> {
+    const { limit, since = 0 } = query;
+    const cursor = this.#sequence;
+    const after = Math.max(query.after ?? 0, Math.floor(since) * 1_000 - 1);
+    const matches = matcherOf(query);
+    const logs = Object.values(this.#logs);
+    const problems = new Set(logs.flatMap((log) => log.problems));
+    const onUnreadable = (error: unknown) => void problems.add(unreadableText(error));
+    let found: AuditRecord[] = [];
+    for (const log of logs) {
+      const enough = found.length + limit + 1;
+      for await (const batch of log.newestFirst(after, onUnreadable)) {
+        found = found.concat(batch.filter((one) => one.Sequence <= cursor && matches(one)));
+        if (found.length >= enough) break;
+      }
+    }
+    const isTruncated = found.length > limit;
+    return { records: newest(found, limit), isTruncated, cursor, problems: [...problems] };
+  }
+
+  #append(category: Category, event: AuditEvent): void {
+    const { clock, hostname, logger } = this.#components;
+    const now = Math.floor(clock.now());
+    // At least the time in microseconds: `since` can skip old segments by their names, and cursors
+    // stay valid if the files are lost.
+    this.#sequence = Math.max(this.#sequence + 1, now * 1_000);
+    const fields = bounded(event);
+    const Time = new Date(now).toISOString();
+    this.#logs[category].append({ Time, Node: hostname(), Sequence: this.#sequence, ...fields });
+    const { Action, Outcome, ...rest } = fields;
+    const details = Object.entries(rest).map(([key, value]) => [key.toLowerCase(), value]);
+    const level = Outcome === 'refused' ? 'warn' : 'info';
+    logger[level](Object.fromEntries(details), `${Action} ${Outcome}`);
+  }
+}
+
+/** Truncates long fields, and escapes control characters, which a terminal or the journal would act on. */
+function bounded(event: AuditEvent): AuditEvent {
+  const { max } = AUDIT_LIMITS.field;
+  const given = Object.entries(event).filter(([key, value]) => value || key === 'User');
+  const texts = given.map(([key, text]) => [key, abbreviate(escaped(abbreviate(text, max)), max)]);
+  return Object.fromEntries(texts) as AuditEvent;
+}
+
+function escaped(text: string): string {
+  return text.replace(
+    /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+function unreadableText(error: unknown): string {
+  if (isSwarmError(error, 'SWM_DAMAGED')) return 'damaged records were skipped';
+  if (isSwarmError(error, 'SWM_NEWER_FORMAT')) return 'records of a newer release were skipped';
+  return `cannot read the audit log: ${errorMessage(error)}`;
 }

@@ -8,8 +8,12 @@ import type { VolumeTransfers } from '../../worker/index.ts';
 import type { Engines } from '../api/access/engines.ts';
 import { guardRoutes } from '../api/access/guard.ts';
 import { emptyApp } from '../api/app.ts';
+import { auditRequests } from '../api/audit/hook.ts';
 import type { ListenAddress, PortsInUse, RequestListener, SwarmNodeApi } from '../api/index.ts';
 import { rootListener } from '../api/root-listener.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
+import type { NodeAudit } from '../audit/cluster-reader.ts';
+import type { AuditQuery } from '../audit/query.ts';
 import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
 import { findHostListeners } from '../diagnostics/host-listeners.ts';
 import { networkTraceRoutes } from '../diagnostics/trace/route.ts';
@@ -20,6 +24,7 @@ import { Locator } from '../node-rpc/locator.ts';
 import { type KeepImage, LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
 import { NodeApiServer } from '../node-rpc/server.ts';
 import { clusterEngines } from './engines.ts';
+import { readRemoteAudit } from './merge/audit.ts';
 import { containerRoutes } from './routes/containers.ts';
 import { eventRoutes } from './routes/events.ts';
 import { imageRoutes } from './routes/images.ts';
@@ -32,7 +37,7 @@ import { volumeRoutes } from './routes/volumes.ts';
 
 export type { WantedImage } from '../node-rpc/protocol.ts';
 
-const ROUTES = [
+export const ROUTES = [
   systemRoutes,
   containerRoutes,
   imageRoutes,
@@ -54,6 +59,7 @@ export interface ClusterApiComponents {
   /** This node's API, which also handles all swarm routes. */
   readonly route: RequestListener;
   readonly keepImage: KeepImage;
+  readonly audit?: AuditLog | undefined;
   readonly volumeTransfers?: VolumeTransfers;
 }
 
@@ -65,6 +71,10 @@ export interface ClusterApi extends Startable {
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
   findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
+  readRemoteAudit(
+    request: FastifyRequest,
+    queryFor: (nodeId: string) => AuditQuery,
+  ): Promise<NodeAudit[]>;
 }
 
 /** Exposes this node's engine to the managers and, on a manager, serves all engines as one. */
@@ -76,6 +86,7 @@ export function createClusterApi(
   const server = new NodeApiServer(components);
   const engines = new NodeApiClient({ links, server, ownId: () => node.state().nodeId });
   const app = emptyApp(logger);
+  auditRequests(app, components);
   const parts = { node, engines, clock, logger, locator: new Locator() };
   const allEngines = clusterEngines(parts);
   guardRoutes(app, node, allEngines);
@@ -94,6 +105,8 @@ export function createClusterApi(
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
     findHostListeners: (request, ports) =>
       findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),
+    readRemoteAudit: (request, queryFor) =>
+      readRemoteAudit(new ClusterCall(parts, request), queryFor),
     async start() {
       await app.ready();
       links.serve(LINK_PROTOCOL, server.accept);

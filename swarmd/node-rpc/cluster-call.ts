@@ -30,6 +30,8 @@ export interface NodeRequest {
   readonly body?: unknown;
   /** Disables the timeout, for long operations. */
   readonly isSlow?: boolean;
+  /** Replaces the default timeout of `askAll`. */
+  readonly timeoutMs?: number;
   /** Also tries a node that is marked down, which may still be reachable. */
   readonly isForDown?: boolean;
 }
@@ -103,15 +105,25 @@ export class ClusterCall {
   }
 
   /** Queries nodes in parallel. Unreachable ones cause only a short delay. */
-  async askAll(nodeRequest: NodeRequest, nodes = this.nodes): Promise<NodeResponses> {
+  async askAll(
+    nodeRequest: NodeRequest | ((node: ClusterNode) => NodeRequest),
+    nodes = this.nodes,
+  ): Promise<NodeResponses> {
     const unreachable: UnreachableNode[] = [];
     const members = this.#components.node.netdriver.members();
     const suspects = new Set(members.flatMap(({ alive, nodeId }) => (alive ? [] : [nodeId])));
-    const timeoutFor = ({ id }: ClusterNode) =>
-      suspects.has(id) ? SUSPECT_TIMEOUT_MS : RESPONSE_TIMEOUT_MS;
+    const ask = (node: ClusterNode) => {
+      const request = typeof nodeRequest === 'function' ? nodeRequest(node) : nodeRequest;
+      const { timeoutMs = RESPONSE_TIMEOUT_MS } = request;
+      return this.#askOrThrow(
+        node,
+        request,
+        suspects.has(node.id) ? SUSPECT_TIMEOUT_MS : timeoutMs,
+      );
+    };
     const answers = await Promise.all(
       nodes.map((node) =>
-        this.#askOrThrow(node, nodeRequest, timeoutFor(node)).catch((error: unknown) => {
+        ask(node).catch((error: unknown) => {
           unreachable.push({ node, reason: errorMessage(error) });
           return undefined;
         }),

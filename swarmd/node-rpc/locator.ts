@@ -9,8 +9,8 @@ const CACHE_MAX = 20_000;
 
 /** Finds the node of a container or exec instance. */
 export class Locator {
-  /** Caches the node ID for each full ID; neither kind of object moves. */
-  readonly #places = new Map<string, string>();
+  /** By full ID; neither kind of object moves. The name is the last one seen. */
+  readonly #places = new Map<string, { readonly nodeId: string; readonly name: string }>();
 
   /** Throws SWM_NOT_FOUND, and SWM_CONFLICT for a name that several nodes have. */
   async container(call: ClusterCall, text: string): Promise<Found> {
@@ -38,14 +38,15 @@ export class Locator {
   }
 
   #known({ nodes }: ClusterCall, id: string): Found | undefined {
-    const node = nodes.find((one) => one.id === this.#places.get(id));
-    return node && { node, id, name: id };
+    const place = this.#places.get(id);
+    const node = place && nodes.find((one) => one.id === place.nodeId);
+    return node && { node, id, name: place.name };
   }
 
   #remember(found: Found): Found {
     const [oldest] = this.#places.keys();
     if (this.#places.size >= CACHE_MAX && oldest !== undefined) this.#places.delete(oldest);
-    this.#places.set(found.id, found.node.id);
+    this.#places.set(found.id, { nodeId: found.node.id, name: found.name });
     return found;
   }
 }

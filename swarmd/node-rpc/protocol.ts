@@ -5,13 +5,15 @@ import type { TracerApi } from '../../netdriver/index.ts';
 export const LINK_PROTOCOL = 'swarm-engine/1';
 /** TCP keepalive, the only way to detect that the peer of an idle connection is gone. */
 export const KEEP_ALIVE_MS = 15_000;
-/** Identifies the manager's client in the node's audit log. */
+/** Identifies the manager's client in the node's log. */
 export const CALLER_HEADER = 'x-swarm-asked-by';
 
 /** Returns `NodeFacts`. */
 export const FACTS_PATH = '/cluster/facts';
 /** Returns the engine's resource usage. */
 export const USAGE_PATH = '/cluster/usage';
+/** Returns the `AuditResult` for the `AuditQuery` in `?query=`. */
+export const AUDIT_PATH = '/cluster/audit';
 /** Checks the paths to all peers over `?network=ID` (default: the ingress network). */
 export const NETWORK_PATH = '/cluster/network';
 /** Calls the tracer: `?method=`, with a JSON array in `?args=`. Returns `TracerResponse`. */

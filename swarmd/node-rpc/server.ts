@@ -5,12 +5,15 @@ import type { AcceptLink } from '../../netdriver/index.ts';
 import type { VolumeTransfers } from '../../worker/index.ts';
 import { asRoot } from '../api/access/caller.ts';
 import { loggedUrl } from '../api/app.ts';
+import { skipAudit } from '../api/audit/annotations.ts';
 import { withoutVersion } from '../api/http/api-version.ts';
-import { httpErrorOf } from '../api/http/errors.ts';
+import { httpErrorOf, notFound } from '../api/http/errors.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
 import { nodeFacts } from './facts.ts';
 import {
+  AUDIT_PATH,
   CALLER_HEADER,
   COPY_PATH,
   FACTS_PATH,
@@ -33,6 +36,10 @@ type Handler = (
 const HANDLERS: Readonly<Record<string, Handler>> = {
   [FACTS_PATH]: nodeFacts,
   [USAGE_PATH]: ({ engine }) => engine.usage(),
+  [AUDIT_PATH]: async (_node, query, { audit }) => {
+    if (!audit) throw notFound('this node has no audit log');
+    return audit.read(JSON.parse(query.get('query') ?? ''));
+  },
   [NETWORK_PATH]: async ({ netdriver }, query) => ({
     ways: await netdriver.checkPaths(query.get('network') ?? undefined),
     warnings: netdriver.warnings(),
@@ -54,6 +61,7 @@ export interface NodeApiServerComponents {
   /** The API of this node's engine. */
   readonly route: RequestListener;
   readonly keepImage: KeepImage;
+  readonly audit?: AuditLog | undefined;
   readonly volumeTransfers?: VolumeTransfers;
 }
 
@@ -105,8 +113,8 @@ export class NodeApiServer {
     const { logger, node, route, volumeTransfers } = this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
-    // Usage is polled every two seconds, and reveals only numbers.
-    const level = path === USAGE_PATH ? 'debug' : 'info';
+    // These are polled every second or two.
+    const level = path === USAGE_PATH || path === AUDIT_PATH ? 'debug' : 'info';
     logger[level](
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
       'engine request from a manager',
@@ -131,6 +139,8 @@ export class NodeApiServer {
       );
       return;
     }
+    // The manager records its client's request, once for all nodes.
+    skipAudit(request);
     route(request, response);
   }
 }

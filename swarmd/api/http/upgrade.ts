@@ -12,6 +12,9 @@ interface Upgrade {
   readonly body: Buffer;
 }
 
+/** Emitted on a `ServerResponse` whose connection became a stream. It may never emit `close`. */
+export const HIJACKED = Symbol('hijacked');
+
 const upgrades = new WeakMap<IncomingMessage, Upgrade>();
 const NO_BYTES = Buffer.alloc(0);
 
@@ -73,6 +76,7 @@ export function hijack(
   const headers = reply.getHeaders();
   reply.hijack();
   const response = reply.raw;
+  response.emit(HIJACKED);
   const upgrade = upgrades.get(request.raw);
   if (!upgrade) {
     response.writeHead(200, { ...plain(headers), 'content-type': contentType });

@@ -2,6 +2,8 @@ import type { MemberStatus, ReadTx } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Membership as Membership } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import { annotate } from '../audit/annotations.ts';
+import { nodeChanges } from '../audit/spec-changes.ts';
 import type { RouteGroup } from '../components.ts';
 import { nodeSpecFromApi, nodeToApi, roles } from '../convert/node.ts';
 import { requireManager } from '../guards.ts';
@@ -43,7 +45,9 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const version = new Query(request).version('node');
     const spec = nodeSpecFromApi(await readJson(request));
     const id = await manager.read(idOf(request.params.id));
+    const before = manager.readLocal((tx) => tx.get('node', id)?.spec);
     await fromManager(manager.control.updateNode(id, version, spec));
+    annotate(request, { Detail: nodeChanges(before, spec) });
     return reply.send();
   });
 

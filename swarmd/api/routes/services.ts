@@ -12,6 +12,8 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { PullOptions, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
 import { admitServiceCreate, admitServiceUpdate } from '../access/service-writes.ts';
+import { annotate } from '../audit/annotations.ts';
+import { serviceChanges } from '../audit/spec-changes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { mountWarnings } from '../convert/mount.ts';
 import { serviceToApi } from '../convert/service.ts';
@@ -145,8 +147,11 @@ async function update(
     ? await admitServiceUpdate(access, { current, version, spec: sent, rollback, credentialsFrom })
     : sent;
   const inUse = await hostListeners(components, request, spec, current);
-  const updated = manager.control.updateService(current.id, version, complete, rollback);
-  return answered('POST /services/{id}/update', manager, await fromManager(updated), json, inUse);
+  const updated = await fromManager(
+    manager.control.updateService(current.id, version, complete, rollback),
+  );
+  annotate(request, { Detail: serviceChanges(current.spec, updated.spec ?? complete) });
+  return answered('POST /services/{id}/update', manager, updated, json, inUse);
 }
 
 /** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */

@@ -4,6 +4,7 @@ import { Semaphore } from '../../../common/async/semaphore.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { taskName } from '../../../manager/index.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { annotate } from '../../api/audit/annotations.ts';
 import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../../api/container-filters.ts';
 import { badRequest, conflict } from '../../api/http/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
@@ -45,6 +46,11 @@ interface ByWildcard {
 /** Lists the containers of all nodes, and proxies requests for one container to its node. */
 export function containerRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   const { locator } = components;
+  const locate = async (call: ClusterCall, request: FastifyRequest, ref: string) => {
+    const found = await locator.container(call, ref);
+    annotate(request, { Object: `${found.node.name}/${found.name}` });
+    return found;
+  };
   // Serialise creations, so that each placement sees the previous one.
   const creation = new Semaphore(1);
 
@@ -62,7 +68,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
   app.get<ByWildcard>('/containers/*', async (request, reply) => {
     const { ref, action } = splitPath(request.params['*']);
     const call = new ClusterCall(components, request);
-    const { id, node } = await locator.container(call, ref);
+    const { id, node } = await locate(call, request, ref);
     const path = withQuery(request, `/containers/${id}/${action}`);
     if (action === 'stats') {
       const rewrite = (sample: object) => sampleInCluster(sample, node);
@@ -78,8 +84,10 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
     async handler(request, reply) {
       const { ref, action } = splitPath(request.params['*']);
       const call = new ClusterCall(components, request);
-      const { id, node } = await locator.container(call, ref);
+      const { id, node } = await locate(call, request, ref);
       if (action === 'rename') await checkNewName(call, request);
+      // For the audit record, which has the command.
+      if (action === 'exec') await readJson(request);
       const path = withQuery(request, `/containers/${id}/${action}`);
       return proxyRequest(call, request, reply, { node, path });
     },
@@ -92,7 +100,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
       );
     }
     const call = new ClusterCall(components, request);
-    const { id, node } = await locator.container(call, request.params['*']);
+    const { id, node } = await locate(call, request, request.params['*']);
     return proxyRequest(call, request, reply, {
       node,
       path: withQuery(request, `/containers/${id}`),
@@ -216,6 +224,7 @@ async function create(
   const node = withinPatternLimit('placement rules', () => placeWithVolumes(placement, candidates));
   await ensureImage(call, { reference: placement.image, node, candidates });
   await ensureVolumes(call, { names: placement.volumes, node, candidates });
+  if (name) annotate(request, { Object: `${node.name}/${name}` });
   const asked = new URLSearchParams({ name, platform: query.string('platform') });
   await proxyRequest(call, request, reply, { node, path: `/containers/create?${asked}`, body });
 }

@@ -11,6 +11,7 @@ import { NodeSpec_Membership as Membership } from '../../../proto/gen/swarm/spec
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { callerOf, setCaller } from '../../../swarmd/api/access/caller.ts';
 import { createApp } from '../../../swarmd/api/app.ts';
+import type { ApiComponents } from '../../../swarmd/api/components.ts';
 import { EventHub } from '../../../swarmd/api/events/event-hub.ts';
 import { EventSources } from '../../../swarmd/api/events/event-sources.ts';
 import type {
@@ -162,6 +163,8 @@ export interface Answer {
   readonly json: any;
 }
 
+type ExtraComponents = Partial<Pick<ApiComponents, 'audit' | 'clock' | 'readRemoteAudit'>>;
+
 /** `app.inject` has no listener to set a caller. */
 export function injectAsRoot(app: FastifyInstance): void {
   app.addHook('onRequest', async ({ raw }) => {
@@ -170,7 +173,9 @@ export function injectAsRoot(app: FastifyInstance): void {
 }
 
 /** The API of a manager (or of a node in no swarm), to be called without a socket. */
-export async function apiBench(init: { swarm?: boolean } = {}): Promise<ApiBench> {
+export async function apiBench(
+  init: { swarm?: boolean } & ExtraComponents = {},
+): Promise<ApiBench> {
   const control = await controlBench();
   const node = new FakeNode();
   const manager = new FakeManager(control);
@@ -194,6 +199,7 @@ export async function apiBench(init: { swarm?: boolean } = {}): Promise<ApiBench
       clock: systemClock,
       random: seededRandom(7),
       events,
+      ...init,
     },
     injectAsRoot,
   );

@@ -8,6 +8,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import { MemberLinks } from '../../../netdriver/index.ts';
 import { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import type { AuditLog } from '../../../swarmd/audit/audit-log.ts';
 import { type ClusterApi, createClusterApi } from '../../../swarmd/cluster-api/index.ts';
 import { NodeApiServer } from '../../../swarmd/node-rpc/server.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
@@ -24,17 +25,34 @@ export interface TestCluster {
   freeze(): Promise<void>;
 }
 
+interface AuditLogs {
+  readonly manager: AuditLog;
+  readonly worker: AuditLog;
+}
+
 /** The worker's disk space. */
 export const DISK_BYTES = 1e9;
 export const WORKER_ID = 'nodebbbbbbbbbbbbbbbbbbbbb';
 
 /** A manager `host1` with the cluster API and a worker `host2`, connected over loopback. */
-export async function testCluster(t: TestContext, clock = systemClock): Promise<TestCluster> {
-  const [manager, worker] = [await apiBench(), await apiBench({ swarm: false })];
+export async function testCluster(
+  t: TestContext,
+  clock = systemClock,
+  audit?: AuditLogs,
+): Promise<TestCluster> {
+  const manager: ApiBench = await apiBench(
+    audit && {
+      audit: audit.manager,
+      clock,
+      readRemoteAudit: (...args) => api.readRemoteAudit(...args),
+    },
+  );
+  const worker = await apiBench({ swarm: false, audit: audit?.worker });
   await addNode(manager.control, WORKER_ID, 'host2', NodeRole.WORKER);
   await Promise.all([manager.app.ready(), worker.app.ready()]);
   const nodeApi = new NodeApiServer({
     node: worker.node,
+    audit: audit?.worker,
     logger: silentLogger,
     route: (request, response) => worker.app.routing(request, response),
     keepImage: async ({ bytes, reference }) => {
@@ -67,6 +85,7 @@ export async function testCluster(t: TestContext, clock = systemClock): Promise<
   const api = createClusterApi(
     {
       node: manager.node,
+      audit: audit?.manager,
       links,
       clock,
       logger: silentLogger,

@@ -1,0 +1,118 @@
+import type { ServerResponse } from 'node:http';
+import type { FastifyRequest } from 'fastify';
+import type { Clock, Timer } from '../../../common/async/clock.ts';
+import type { AuditLog } from '../../audit/audit-log.ts';
+import { callerOf } from '../access/caller.ts';
+import { bufferedJson } from '../http/json-body.ts';
+import { HIJACKED } from '../http/upgrade.ts';
+import type { SwarmNodeApi } from '../node-api.ts';
+import { type Annotation, annotationOf } from './annotations.ts';
+import type { AuditedOperation } from './audited-operation.ts';
+import { type Ending, outcomeOf } from './outcome.ts';
+import { peerOf } from './peer.ts';
+import { objectIn, watchLastLine } from './response-tail.ts';
+import { createdSubject, requestDetails, resolveSubject } from './subject.ts';
+
+/** How long to wait for a handler's outcome after its client has disconnected. */
+const HANDLER_TIMEOUT_MS = 30_000;
+const CREATED_MAX = 1_000;
+/** Their responses are a container's output, which must not pass for an error. */
+const SESSIONS = ['container.attach', 'exec.start'];
+
+/** Recently created containers and execs by ID, which is how clients refer to them next. */
+const created = new Map<string, Annotation>();
+
+interface Components {
+  readonly audit: AuditLog;
+  readonly clock: Clock;
+  readonly node: SwarmNodeApi;
+}
+
+/** Watches one request until its outcome is known, and records it. */
+export class AuditedRequest {
+  readonly #components: Components;
+  readonly #request: FastifyRequest;
+  readonly #operation: AuditedOperation;
+  readonly #from: string | undefined;
+  readonly #subject: Annotation;
+  #closedBy: Ending['closedBy'];
+  #timer: Timer | undefined;
+  #isRecorded = false;
+
+  constructor(
+    components: Components,
+    request: FastifyRequest,
+    response: ServerResponse,
+    operation: AuditedOperation,
+  ) {
+    const { action, isRead, ref } = operation;
+    this.#components = components;
+    this.#request = request;
+    this.#operation = operation;
+    this.#from = peerOf(request.raw);
+    const subject = ref ? resolveSubject(components.node, action, ref) : {};
+    this.#subject = (subject.Object === ref && created.get(ref)) || subject;
+    const lastLine = isRead || SESSIONS.includes(action) ? undefined : watchLastLine(response);
+    // A session is recorded when it starts, since it may last for days.
+    response.once(HIJACKED, () => this.#record({ status: 101, body: {} }));
+    response.once('close', () => this.#closed(response, lastLine));
+  }
+
+  responded(status: number, payload: unknown): void {
+    this.#record({ status, body: objectIn(payload), closedBy: this.#closedBy });
+  }
+
+  #closed(response: ServerResponse, lastLine: (() => string) | undefined): void {
+    if (this.#isRecorded) return;
+    const isCutOff = !response.writableEnded;
+    const closedBy = response.errored ? 'daemon' : 'client';
+    if (isCutOff) this.#closedBy = closedBy;
+    if (response.headersSent) {
+      const body = objectIn(lastLine?.());
+      this.#record({ status: response.statusCode, body, closedBy: this.#closedBy, isCutOff });
+      return;
+    }
+    // The handler goes on, and its change may still succeed.
+    this.#timer = this.#components.clock.setTimer(HANDLER_TIMEOUT_MS, () =>
+      this.#record({ body: {} }),
+    );
+  }
+
+  #record(ending: Ending): void {
+    if (this.#isRecorded) return;
+    this.#isRecorded = true;
+    this.#timer?.cancel();
+    const { raw } = this.#request;
+    const { action, isRead, ref } = this.#operation;
+    const query = new URLSearchParams(/\?.*/s.exec(this.#request.url)?.[0]);
+    const exchange = { action, query, body: bufferedJson(this.#request), response: ending.body };
+    const annotation = annotationOf(raw);
+    const subject = { ...(ref ? this.#subject : createdSubject(exchange)), ...annotation };
+    const details = [this.#subject.Detail, ...requestDetails(exchange), annotation.Detail];
+    const Detail = details.filter(Boolean).join(', ');
+    if (action === 'container.exec') remember(ending.body.Id, { ...subject, Detail });
+    if (action === 'container.create') remember(ending.body.Id, subject);
+    const caller = callerOf(raw);
+    this.#components.audit.record(
+      {
+        User: caller?.Name ?? '',
+        Role: caller?.Role,
+        Via: caller?.Via ?? 'socket',
+        From: this.#from,
+        Action: action,
+        Object: subject.Object?.replace(/(^|\/)([0-9a-f]{12})[0-9a-f]{52}$/, '$1$2'),
+        Stack: subject.Stack,
+        Detail,
+        ...outcomeOf(ending),
+      },
+      { isRead },
+    );
+  }
+}
+
+function remember(id: unknown, subject: Annotation): void {
+  if (typeof id !== 'string') return;
+  created.set(id, subject);
+  const [oldest] = created.keys();
+  if (created.size > CREATED_MAX) created.delete(oldest as string);
+}

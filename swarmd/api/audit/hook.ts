@@ -1,0 +1,44 @@
+import type { IncomingMessage } from 'node:http';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { Clock } from '../../../common/async/clock.ts';
+import type { AuditLog } from '../../audit/audit-log.ts';
+import type { SwarmNodeApi } from '../node-api.ts';
+import { isSkipped } from './annotations.ts';
+import { auditedOperation } from './audited-operation.ts';
+import { AuditedRequest } from './audited-request.ts';
+
+export interface AuditHookComponents {
+  readonly audit?: AuditLog | undefined;
+  readonly clock: Clock;
+  readonly node: SwarmNodeApi;
+}
+
+/** Shared by the apps, since the cluster API passes requests on to the node API. */
+const requests = new WeakMap<IncomingMessage, AuditedRequest>();
+
+/** Records the app's changes, sensitive reads and refusals, each once. */
+export function auditRequests(app: FastifyInstance, components: AuditHookComponents): void {
+  const { audit } = components;
+  if (!audit) return;
+
+  const track = (request: FastifyRequest, reply: FastifyReply, isRefused: boolean) => {
+    const known = requests.get(request.raw);
+    if (known || isSkipped(request.raw)) return known;
+    const operation = auditedOperation(request, isRefused);
+    if (!operation) return undefined;
+    const audited = new AuditedRequest({ ...components, audit }, request, reply.raw, operation);
+    requests.set(request.raw, audited);
+    return audited;
+  };
+
+  app.addHook('onRequest', (request, reply, done) => {
+    track(request, reply, false);
+    done();
+  });
+  // Unlike `onResponse`, this also runs when the client is gone.
+  app.addHook('onSend', (request, reply, payload, done) => {
+    const { statusCode } = reply;
+    track(request, reply, statusCode === 401 || statusCode === 403)?.responded(statusCode, payload);
+    done();
+  });
+}

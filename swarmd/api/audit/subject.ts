@@ -1,0 +1,139 @@
+// The object of a request, and a few words on what it asks for. Fields are picked one by one: bodies and
+// query strings also hold secrets.
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { lookUp } from '../lookup.ts';
+import type { SwarmNodeApi } from '../node-api.ts';
+import type { Annotation } from './annotations.ts';
+import { maskedCommand } from './exec-command.ts';
+import { shortImage } from './spec-changes.ts';
+
+const STORE_KINDS = ['config', 'network', 'node', 'secret', 'service'] as const;
+const REFERENCE = /^[\w][\w./:-]*(@sha256:[0-9a-f]+)?$/;
+/** Query flags that change what a request does. */
+const FLAGS = {
+  dryRun: 'dry run',
+  force: 'force',
+  moveVolumes: 'move volumes',
+  rotateManagerToken: 'rotate manager token',
+  rotateManagerUnlockKey: 'rotate unlock key',
+  rotateWorkerToken: 'rotate worker token',
+};
+
+type Json = Readonly<Record<string, unknown>>;
+
+export interface Exchange {
+  readonly action: string;
+  readonly query: URLSearchParams;
+  /** Undefined unless the request's JSON body was read. */
+  readonly body: JsonReader | undefined;
+  readonly response: Json;
+}
+
+/** Resolves a reference to a name and a stack. To be called before the object is removed. */
+export function resolveSubject(node: SwarmNodeApi, action: string, ref: string): Annotation {
+  const [prefix] = action.split('.');
+  const kind = STORE_KINDS.find((one) => one === (prefix === 'job' ? 'service' : prefix));
+  try {
+    if (prefix === 'stack') return { Object: ref, Stack: ref };
+    if (prefix === 'container') {
+      const { config, name } = node.engine.get(ref);
+      return { Object: name, Stack: config.Labels?.[STACK_LABEL] };
+    }
+    if (kind && node.manager) {
+      const found = node.manager.readLocal((tx) => lookUp(tx, kind, ref));
+      const { name, labels } = found.spec?.annotations ?? {};
+      const hostname = 'description' in found ? found.description?.hostname : undefined;
+      return { Object: hostname || name || ref, Stack: labels?.[STACK_LABEL] };
+    }
+  } catch {
+    // The handler reports a missing or ambiguous object.
+  }
+  return { Object: ref };
+}
+
+/** The object of a request whose path names none. */
+export function createdSubject({ action, body, query, response }: Exchange): Annotation {
+  const tag = query.get('tag');
+  const repository = query.get('fromImage') || query.get('repo');
+  const names = [
+    at(body, 'Name'),
+    at(body, 'Volume'),
+    ...['name', 'volume', 'container', 't', 'names'].map((key) => query.get(key)),
+    repository && tag ? `${repository}${tag.includes(':') ? '@' : ':'}${tag}` : repository,
+    ...(action.endsWith('.create') ? [response.Name, response.ID, response.Id] : []),
+  ];
+  return {
+    Object: names.map(reference).find(Boolean),
+    Stack: reference(at(body, 'Labels', STACK_LABEL)),
+  };
+}
+
+export function requestDetails(exchange: Exchange): string[] {
+  const { body, query } = exchange;
+  const isSet = (key: string) => /^(1|true)$/i.test(query.get(key) ?? '');
+  const flags = Object.entries(FLAGS).filter(([key]) => isSet(key));
+  return [
+    query.get('rollback') === 'previous' && 'rollback',
+    at(body, 'DryRun') === true && FLAGS.dryRun,
+    ...actionDetails(exchange),
+    ...flags.map(([, text]) => text),
+  ].filter((text) => typeof text === 'string' && text !== '') as string[];
+}
+
+function actionDetails({ action, body, query, response }: Exchange): unknown[] {
+  const labelled = (label: string, value: unknown) =>
+    reference(value) && `${label} ${shortImage(value as string)}`;
+  const privileged = (value: unknown) => value === true && 'privileged';
+  switch (action) {
+    case 'service.create':
+      return [labelled('image', at(body, 'TaskTemplate', 'ContainerSpec', 'Image'))];
+    case 'container.create':
+      return [
+        labelled('image', at(body, 'Image')),
+        privileged(at(body, 'HostConfig', 'Privileged')),
+      ];
+    case 'container.exec': {
+      const command = [at(body, 'Cmd') ?? []].flat().map(String);
+      return [
+        command.length > 0 && maskedCommand(command),
+        labelled('user', at(body, 'User')),
+        privileged(at(body, 'Privileged')),
+      ];
+    }
+    case 'container.rename':
+      return [labelled('to', query.get('name'))];
+    case 'container.kill':
+      return [labelled('signal', query.get('signal'))];
+    case 'network.connect':
+    case 'network.disconnect':
+      return [labelled('container', at(body, 'Container'))];
+    case 'stack.deploy':
+    case 'stack.rollback': {
+      const { BaseRevision: base, Revision: revision } = response;
+      return [base !== revision && `revision ${base} → ${revision}`];
+    }
+    case 'container.copy-from':
+    case 'container.copy-to':
+      return [query.get('path')];
+    case 'swarm.inspect':
+      return [response.JoinTokens !== undefined && 'join tokens'];
+    default:
+      return [labelled('role', at(body, 'Role')), labelled('to', at(body, 'To'))];
+  }
+}
+
+/** Only what looks like a name: a URL with credentials does not. */
+function reference(value: unknown): string | undefined {
+  return typeof value === 'string' && REFERENCE.test(value) ? value : undefined;
+}
+
+/** Ignores the case of keys, as the API does. */
+function at(json: unknown, ...path: string[]): unknown {
+  let value = json;
+  for (const key of path) {
+    if (typeof value !== 'object' || value === null) return undefined;
+    value = (value instanceof JsonReader ? value : new JsonReader(value as Json)).value(key);
+  }
+  return value;
+}
