@@ -92,6 +92,7 @@ const PROGRAM: Table = {
   top: () => import('./commands/system/top.ts'),
   dashboard: () => import('./commands/dashboard.ts'),
   why: () => import('./commands/why.ts'),
+  audit: () => import('./commands/system/audit.ts'),
   ps: () => import('./commands/container/list.ts'),
   image: {
     description: 'Manage images on this node',
