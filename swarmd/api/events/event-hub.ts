@@ -7,6 +7,7 @@ export type EventType =
   | 'service'
   | 'stack'
   | 'user'
+  | 'task'
   | 'node'
   | 'secret'
   | 'config';

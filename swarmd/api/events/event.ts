@@ -57,6 +57,11 @@ function matchesObject(filters: Filters, event: ApiEvent): boolean {
   if (event.type === 'network' && filters.has('container')) {
     return filters.prefix('container', event.attributes['container'] ?? '');
   }
+  // Docker's clients expect only service events from `service=`, so tasks must be asked for.
+  if (event.type === 'task' && filters.has('type')) {
+    const { 'service.id': id = '', 'service.name': name } = event.attributes;
+    return filters.values('service').some((wanted) => id.startsWith(wanted) || wanted === name);
+  }
   if (!asked.includes(event.type)) return false;
   const name = event.attributes['name'] ?? '';
   const image = event.type === 'image' ? event.id.replace(/:[^:/]+$/, '') : '';
