@@ -1,3 +1,7 @@
+export { activeAlerts } from './alerts/active-alerts.ts';
+export { deliver } from './alerts/deliver.ts';
+export { testNotification } from './alerts/notification.ts';
+export { undelivered } from './alerts/outbox.ts';
 export { routeConflicts } from './allocator/conflicts.ts';
 export { findNetwork } from './allocator/networks.ts';
 export {
@@ -34,6 +38,7 @@ export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
 export type { ManagerComponents, ManagerInit, ManagerMode } from './manager-init.ts';
 export { isDirty } from './orchestrator/dirty.ts';
+export { isRestart } from './orchestrator/is-restart.ts';
 export { type JobOutcome, jobOutcome } from './orchestrator/job-outcome.ts';
 export { runSpecOf } from './orchestrator/job-runs.ts';
 export { loadNodes } from './orchestrator/placement.ts';

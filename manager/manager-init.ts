@@ -5,6 +5,7 @@ import type { Logger } from '../common/logger.ts';
 import type { Random } from '../common/random.ts';
 import type { Files } from '../common/storage/files.ts';
 import type { ClusterSpec, NodeSpec_Availability } from '../proto/gen/swarm/specs.ts';
+import type { PostWebhook } from './alerts/post-webhook.ts';
 import type { KeyFile, RootCa, SecurityConfig } from './ca/index.ts';
 import type { Consensus } from './consensus/index.ts';
 import type { GossipOpinion } from './dispatcher/liveness.ts';
@@ -34,6 +35,10 @@ export interface ManagerEdge {
   readonly isHostUp?: ((address: string) => Promise<boolean>) | undefined;
   /** Opens or begins the replicated log; by default `Consensus.open`, which keeps it in LevelDB. */
   readonly openLog?: typeof Consensus.open | undefined;
+  /** Sends a notification; by default over HTTP. */
+  readonly postWebhook?: PostWebhook | undefined;
+  /** Multiplies the hold-down times of alerts, which are longer than a simulated run. */
+  readonly alertTimeScale?: number | undefined;
   /** Without it, volumes cannot be moved. */
   readonly volumeCopier?: VolumeCopier | undefined;
 }

@@ -79,6 +79,7 @@ const PROGRAM: Table = {
     },
   },
   job: () => import('./commands/job.ts'),
+  'alert webhook': () => import('./commands/alerts.ts'),
   container: {
     description: 'Manage containers on this node',
     commands: {

@@ -100,7 +100,7 @@ const HELP_GROUPS: Readonly<Record<string, string>> = {
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
     'pause unpause rename wait volume',
   'Image commands:': 'image images build pull push rmi tag history load save import login logout',
-  'System commands:': 'why dashboard info version events audit system',
+  'System commands:': 'why alert webhook dashboard info version events audit system',
 };
 
 function groupHelp(program: Command): void {

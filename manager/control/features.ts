@@ -49,6 +49,7 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'managers', 'stack', 'a stack', () => true),
   feature(2, 'managers', 'user', 'a user', () => true),
   feature(2, 'managers', 'move', 'a volume move', () => true),
+  feature(2, 'managers', 'webhook', 'a webhook', () => true),
   feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
   feature(2, 'managers', 'service', 'a volume policy', usesVolumePolicies),
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),

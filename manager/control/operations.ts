@@ -8,6 +8,7 @@ import { drainNode, rebalanceServices } from './task-moves.ts';
 import { addCredential, createUser, removeUser, revokeCredential, updateUser } from './users.ts';
 import { acquireVolumeHold, releaseVolumeHold, renewVolumeHold } from './volume-holds.ts';
 import { cancelVolumeMove, moveVolume } from './volume-moves.ts';
+import { createWebhook, removeWebhook } from './webhooks.ts';
 
 type Handlers = {
   readonly [M in OperationName]: (
@@ -19,6 +20,8 @@ type Handlers = {
 /** The leader's handler of each `Control` RPC that is called with its request message. */
 const HANDLERS: Handlers = {
   runJob,
+  createWebhook,
+  removeWebhook,
   drainNode,
   rebalanceServices,
   createUser,

@@ -3,6 +3,7 @@ import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispa
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx, Store } from '../store/types.ts';
+import { noteDiskUsage } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
 import type { Session } from './session.ts';
 
@@ -37,8 +38,9 @@ interface Components {
 export function noteCondition(
   components: Components,
   session: Session,
-  { conntrackFull = false, shutdown }: Condition,
+  { conntrackFull = false, shutdown, diskUsedPercent }: Condition,
 ): void {
+  if (diskUsedPercent !== undefined) noteDiskUsage(components, session, diskUsedPercent);
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
   else noteConntrack(components, session, conntrackFull);

@@ -11,6 +11,8 @@ export class Session {
   readonly dirtyTasks = new Set<string>();
   /** When a heartbeat last led to a write, in milliseconds of the monotonic clock. */
   notedAt = Number.NEGATIVE_INFINITY;
+  /** The same for its disk usage. */
+  diskNotedAt = Number.NEGATIVE_INFINITY;
   readonly #end = new AbortController();
   #assignments: AbortController | undefined;
 

@@ -12,4 +12,6 @@ export interface SlotProblem {
   readonly text: string;
   readonly details: readonly string[];
   readonly advice: string;
+  /** The slot keeps failing and restarting, whatever the cause that `kind` names. */
+  readonly isCrashLoop?: boolean;
 }

@@ -106,6 +106,7 @@ function failureProblem(
   const count = `${first === slot[0] ? 'at least ' : ''}${failures.length}`;
   return {
     ...problem,
+    isCrashLoop: true,
     kind: problem.kind === 'task-failed' ? 'crash-loop' : problem.kind,
     details: [...problem.details, `${count} failures in a row, and restarts continue`],
   };

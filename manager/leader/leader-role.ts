@@ -1,6 +1,8 @@
 import type { Startable } from '../../common/async/startable.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { errorMessage } from '../../common/errors.ts';
+import { AlertEvaluator } from '../alerts/alert-evaluator.ts';
+import { WebhookNotifier } from '../alerts/webhook-notifier.ts';
 import { Allocator } from '../allocator/allocator.ts';
 import { ConflictLog } from '../allocator/conflict-log.ts';
 import {
@@ -94,6 +96,8 @@ export class LeaderRole implements Startable {
       ['stacks', new StackReconciler(named('stacks'))],
       ['roles', new RoleManager(named('roles'))],
       ['root-rotator', new RootRotator(named('ca'), { clusterId })],
+      ['alerts', new AlertEvaluator(named('alerts'))],
+      ['webhooks', new WebhookNotifier(named('alerts'), { clusterId })],
       [
         'join-reaper',
         new JoinReaper({

@@ -1,3 +1,4 @@
+import { Alert, Webhook } from '../../proto/gen/swarm/alerts.ts';
 import {
   Cluster,
   Config,
@@ -31,6 +32,8 @@ const messages = {
   move: VolumeMove,
   hold: VolumeHold,
   user: User,
+  webhook: Webhook,
+  alert: Alert,
   stack: Stack,
   stackPart: StackPart,
 } satisfies Record<Kind, unknown>;

@@ -1,3 +1,4 @@
+import type { Alert, Webhook } from '../../proto/gen/swarm/alerts.ts';
 import type {
   Cluster,
   Config,
@@ -31,6 +32,8 @@ export interface ObjectTypes {
   move: VolumeMove;
   hold: VolumeHold;
   user: User;
+  webhook: Webhook;
+  alert: Alert;
   stack: Stack;
   stackPart: StackPart;
 }

@@ -16,6 +16,7 @@ import { checkVersion, withoutVersion } from './http/api-version.ts';
 import { badRequest, httpErrorOf } from './http/errors.ts';
 import { urlLimitError } from './http/url-limits.ts';
 import { notFoundHandler } from './not-found.ts';
+import { alertRoutes } from './routes/alerts.ts';
 import { archiveRoutes } from './routes/archive.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { buildRoutes } from './routes/build.ts';
@@ -62,6 +63,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   stackRoutes,
   taskRoutes,
   findingRoutes,
+  alertRoutes,
   secretRoutes,
   configRoutes,
   fileRotationRoutes,

@@ -25,3 +25,23 @@ export async function hasDiskSpace(dir: string): Promise<boolean> {
   if (files > 0 && ffree < FILES_MIN) return false;
   return bavail * bsize >= Math.min(MIN_FREE_BYTES, blocks * bsize * MIN_FREE_SHARE);
 }
+
+/**
+ * A function that returns how full the file system of `dir` was at the previous call, in percent as
+ * `df` computes it. It never waits for the disk, so a hung one does not delay a heartbeat.
+ */
+export function diskUsageSampler(dir: string): () => number | undefined {
+  let percent: number | undefined;
+  let isSampling = false;
+  const sample = async () => {
+    isSampling = true;
+    const { blocks = 0, bfree = 0, bavail = 0 } = (await statfs(dir).catch(() => undefined)) ?? {};
+    const used = blocks - bfree;
+    percent = used + bavail > 0 ? Math.floor((100 * used) / (used + bavail)) : undefined;
+    isSampling = false;
+  };
+  return () => {
+    if (!isSampling) void sample();
+    return percent;
+  };
+}

@@ -25,6 +25,7 @@ import {
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
+import { diskUsageSampler } from '../machine/disk-space.ts';
 import { certificateProblem, REJOIN_HINT } from './certificate-problem.ts';
 import { dialGossipTunnel } from './gossip-tunnel.ts';
 import { KnownMembers } from './known-members.ts';
@@ -283,6 +284,7 @@ export class Membership {
         peers: this.#record.managers.map((addr) => ({ nodeId: '', addr })),
         localManager: () => (this.manager ? dialable(this.#record.listenAddr) : undefined),
         isConntrackFull: () => netdriver.isConntrackFull(),
+        diskUsedPercent: diskUsageSampler(this.#init.stateDir),
         onRefused: (reason) => this.#onRefused(reason),
         onSessionFailed: () => this.securityConfig.renewIfInvalid(),
         onPeers: (peers) => this.#queue.add(() => this.#remember(peers.map((peer) => peer.addr))),

@@ -34,6 +34,7 @@ export const OTHER_ROUTES = {
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/nodes/:id/drain', '/services/rebalance', '/stacks/:name/rollback'],
+    '/webhooks/:id/test',
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel', '/volume-claims/release'],
   ],
@@ -45,6 +46,7 @@ export const OTHER_ROUTES = {
     '/users/:id/tokens',
     '/users/:id/certificates',
   ],
+  'would make the daemon send requests to the mutated URL': ['/webhooks/create'],
   'take an archive': ['/containers/:name/archive', '/images/load', '/swarm/recover'],
 };
 

@@ -55,6 +55,8 @@ export interface AgentInit {
   readonly localManager?: () => string | undefined;
   /** Whether the host takes no new connections: the managers hear it with each heartbeat. */
   readonly isConntrackFull?: () => boolean;
+  /** Of the state directory's file system; sent with each heartbeat. */
+  readonly diskUsedPercent?: () => number | undefined;
   /** Why the managers will not hear of this node; undefined once they do again. */
   readonly onRefused?: (reason: string | undefined) => void;
   /** A session ended, or could not be opened. */
@@ -334,7 +336,12 @@ export class Agent implements AgentApi {
   }
 
   #condition(): ReturnType<SessionHandlers['condition']> {
-    return { conntrackFull: this.#init.isConntrackFull?.() ?? false, shutdown: this.#shutdown };
+    const diskUsedPercent = this.#init.diskUsedPercent?.();
+    return {
+      conntrackFull: this.#init.isConntrackFull?.() ?? false,
+      shutdown: this.#shutdown,
+      ...(diskUsedPercent !== undefined && { diskUsedPercent }),
+    };
   }
 
   /** Sends a heartbeat ahead of its time. Later heartbeats repeat it, to a new leader too. */

@@ -1,0 +1,73 @@
+// The types of `/alerts` and `/webhooks`, and of the requests that webhooks receive.
+
+/** Stable: receivers match on these. docs/guides/alerts.md describes each. */
+export type AlertKind =
+  | 'crash-loop'
+  | 'below-replicas'
+  | 'update-failed'
+  | 'deploy-failed'
+  | 'job-failed'
+  | 'node-down'
+  | 'disk-nearly-full';
+
+export interface AlertSubject {
+  readonly type: 'service' | 'stack' | 'node';
+  readonly id: string;
+  readonly name: string;
+}
+
+/** A problem of one object. */
+export interface Problem {
+  readonly kind: AlertKind;
+  readonly object: AlertSubject;
+  readonly summary: string;
+  readonly advice: string;
+}
+
+export interface AlertObject extends Problem {
+  /** `detected`: within its hold-down time, or the swarm has no webhook. It has no ID yet. */
+  readonly status: 'detected' | 'firing' | 'resolved';
+  /** The same at the start and at the end of an alert. */
+  readonly id?: string;
+  readonly startedAt?: string | undefined;
+  readonly endedAt?: string | undefined;
+}
+
+/** The body of a request to a webhook. */
+export interface Notification {
+  /** The same in every attempt to deliver this notification. */
+  readonly id: string;
+  readonly type: 'alerts' | 'test';
+  readonly cluster: string;
+  /** For Slack and compatible receivers. */
+  readonly text: string;
+  /** Oldest first. */
+  readonly alerts: readonly AlertObject[];
+}
+
+export interface WebhookCreateRequest {
+  readonly Name: string;
+  readonly URL: string;
+  readonly Secret?: string;
+}
+
+export interface WebhookObject {
+  readonly ID: string;
+  readonly Name: string;
+  /** Scheme, host and port. The rest of the URL is never returned. */
+  readonly Origin: string;
+  readonly Signed: boolean;
+  /** Starts and ends of alerts that are not delivered yet. */
+  readonly Pending: number;
+  readonly LastAttempt?: {
+    readonly At: string;
+    /** Empty after a success. */
+    readonly Error: string;
+    readonly Failures: number;
+  };
+}
+
+export interface WebhookTestResult {
+  /** Empty after a success. */
+  readonly Error: string;
+}

@@ -1,0 +1,211 @@
+// Which alert conditions hold for an object right now. Hold-down times are applied by `HoldDown`.
+import type { AlertKind, AlertSubject, Problem } from '../../common/alerts.ts';
+import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
+import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
+import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
+import { type Stack, Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
+import {
+  NodeRole,
+  NodeState,
+  UpdateStatus_UpdateState as UpdateState,
+} from '../../proto/gen/swarm/types.ts';
+import type { Context } from '../findings/context.ts';
+import { cronFindings } from '../findings/cron-findings.ts';
+import { nodeRef, serviceRef, slotName } from '../findings/describe.ts';
+import type { SlotProblem } from '../findings/slot-problem.ts';
+import { slotProblem, slotsOf } from '../findings/slot-problems.ts';
+import { updateFinding } from '../findings/update-findings.ts';
+import { isDown, isJob, isRunnable, isRunning, slotKey } from '../orchestrator/facts.ts';
+import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { ReadTx } from '../store/types.ts';
+
+export interface Condition extends Problem {
+  /**
+   * The hold-down time of each cause, in milliseconds. The alert starts when one cause has lasted
+   * that long, so a rolling update, which takes down one slot after another, starts none.
+   */
+  readonly causes: ReadonlyMap<string, number>;
+  /** It can end without a change in the store. */
+  readonly expires?: boolean;
+}
+
+export type Target = Pick<AlertSubject, 'type' | 'id'>;
+
+/** Whether the object has a firing alert of a kind. Such an alert ends only on recovery. */
+type IsFiring = (kind: AlertKind) => boolean;
+type Found = Omit<Condition, 'object' | 'advice'> & { readonly advice?: string };
+
+const NODE_DOWN_MS = 30_000;
+const DISK_MS = 60_000;
+const CRASH_LOOP_MS = 60_000;
+const SLOT_FAILED_MS = 2 * 60_000;
+/** Covers an image pull, a health check's start period or a predecessor's grace period. */
+const SLOT_STARTING_MS = 10 * 60_000;
+/** A rollback can complete between two evaluations, so its failed update counts for this long. */
+const ROLLED_BACK_MS = 60_000;
+
+/** How long a condition must be gone before its alert ends. */
+export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
+  'crash-loop': 60_000,
+  'below-replicas': 60_000,
+  'update-failed': 0,
+  'deploy-failed': 0,
+  'job-failed': 0,
+  'node-down': 30_000,
+  'disk-nearly-full': 60_000,
+};
+
+export function allTargets(tx: ReadTx): Target[] {
+  return (['node', 'stack', 'service'] as const).flatMap((type) =>
+    Array.from(tx.all(type), ({ id }) => ({ type, id })),
+  );
+}
+
+export function conditionsOf(
+  tx: ReadTx,
+  { type, id }: Target,
+  now: number,
+  isFiring: IsFiring,
+): Condition[] {
+  const about = (name: string, advice: string, found: readonly (Found | undefined)[]) =>
+    found.flatMap((each) => (each ? { advice, ...each, object: { type, id, name } } : []));
+  const why = (name: string) => `Run "swarmctl why ${name}".`;
+  if (type === 'node') {
+    const node = tx.get(type, id);
+    if (!node) return [];
+    const { name } = nodeRef(node);
+    return about(name, why(name), [nodeDown(node, isFiring), diskNearlyFull(node)]);
+  }
+  if (type === 'stack') {
+    const stack = tx.get(type, id);
+    if (!stack) return [];
+    const name = stack.spec?.annotations?.name ?? id;
+    return about(name, `Run "swarmctl stack history ${name}".`, [deployFailed(stack, isFiring)]);
+  }
+  const service = tx.get(type, id);
+  if (!service) return [];
+  // Only the explanations of `swarmctl why` need the nodes' load and the Raft members.
+  const context: Context = { tx, now, nodes: new Map(), raft: { hasLeader: true, members: [] } };
+  const found = isJob(service)
+    ? [jobFailed(context, service, isFiring)]
+    : [updateFailed(context, service, isFiring), ...slotConditions(context, service, isFiring)];
+  const { name } = serviceRef(service);
+  return about(name, why(name), found);
+}
+
+function after(ms: number): ReadonlyMap<string, number> {
+  return new Map([['', ms]]);
+}
+
+function nodeDown(node: Node, isFiring: IsFiring): Found | undefined {
+  const isMaintenance =
+    node.role === NodeRole.WORKER && node.spec?.availability === Availability.DRAIN;
+  const holds = isFiring('node-down')
+    ? node.status?.state !== NodeState.READY
+    : isDown(node) && !isMaintenance;
+  if (!holds) return undefined;
+  const summary = ['the node is down', node.status?.message].filter(Boolean).join(': ');
+  return { kind: 'node-down', summary, causes: after(NODE_DOWN_MS) };
+}
+
+function diskNearlyFull({ fullDiskPercent }: Node): Found | undefined {
+  if (fullDiskPercent === undefined) return undefined;
+  return {
+    kind: 'disk-nearly-full',
+    summary: `the file system of the state directory is ${fullDiskPercent}% full`,
+    advice: 'Free disk space on the node: see "swarmctl system df" there.',
+    causes: after(DISK_MS),
+  };
+}
+
+function hasFailed({ state, failures }: Stack): boolean {
+  if (state === StackState.FAILED) return true;
+  const isRollback = state === StackState.ROLLING_BACK || state === StackState.ROLLED_BACK;
+  return isRollback && failures.length > 0;
+}
+
+function deployFailed(stack: Stack, isFiring: IsFiring): Found | undefined {
+  const isRetrying =
+    stack.state === StackState.DEPLOYING || stack.state === StackState.ROLLING_BACK;
+  if (!hasFailed(stack) && !(isRetrying && isFiring('deploy-failed'))) return undefined;
+  const [failure] = stack.failures;
+  const summary = ['the deploy failed', failure?.name, failure?.message].filter(Boolean).join(': ');
+  return { kind: 'deploy-failed', summary, causes: after(0) };
+}
+
+function updateFailed(context: Context, service: Service, isFiring: IsFiring): Found | undefined {
+  const { state, completedAt } = service.updateStatus ?? {};
+  const isRolledBack = state === UpdateState.ROLLBACK_COMPLETED;
+  if (isRolledBack && context.now - (completedAt?.getTime() ?? 0) > ROLLED_BACK_MS)
+    return undefined;
+  const finding = updateFinding(context, service);
+  if (!finding) return undefined;
+  const isNew = !isFiring('update-failed');
+  if (isNew && (finding.severity === 'info' || isReportedByStack(context.tx, service))) {
+    return undefined;
+  }
+  return {
+    kind: 'update-failed',
+    summary: finding.summary,
+    causes: after(0),
+    expires: isRolledBack,
+  };
+}
+
+function isReportedByStack(tx: ReadTx, service: Service): boolean {
+  const name = stackOf('service', service);
+  const [stack] = name ? tx.find('stack', { name }) : [];
+  return stack !== undefined && stack.state !== StackState.DEPLOYED;
+}
+
+function jobFailed(context: Context, service: Service, isFiring: IsFiring): Found | undefined {
+  // A failed pre-start step fails its stack's deploy.
+  if (service.spec?.annotations?.labels[PRE_START_LABEL]) return undefined;
+  const base = { kind: 'job-failed', causes: after(0) } as const;
+  if (service.cronStatus) {
+    const finding = cronFindings(context, service).find(({ kind }) => kind === 'cron-run-failed');
+    return finding && { ...base, summary: finding.summary, advice: finding.advice };
+  }
+  const { state, error } = jobOutcome(context.tx, service);
+  const holds = state === 'failed' || (state === 'running' && isFiring('job-failed'));
+  return holds ? { ...base, summary: `the job failed: ${error}` } : undefined;
+}
+
+function slotConditions(context: Context, service: Service, isFiring: IsFiring): Found[] {
+  const missing = new Map<string, number>();
+  let loop: SlotProblem | undefined;
+  let cause: SlotProblem | undefined;
+  let [slots, running] = [0, 0];
+  for (const slot of slotsOf(context, service)) {
+    const problem = slotProblem(context, service, slot);
+    const [first] = slot;
+    if (!first || (!problem && !slot.some(isRunnable))) continue;
+    slots++;
+    if (problem?.isCrashLoop) loop ??= problem;
+    if (slot.some((task) => isRunnable(task) && isRunning(task))) {
+      running++;
+      continue;
+    }
+    if (problem?.kind === 'task-stopped') continue;
+    // A crash loop has its own alert, but does not end one that began before it.
+    if (problem?.isCrashLoop && !isFiring('below-replicas')) continue;
+    const hasError = problem?.severity === 'error';
+    missing.set(slotKey(service, first), hasError ? SLOT_FAILED_MS : SLOT_STARTING_MS);
+    if (hasError || !cause) cause = problem;
+  }
+  const mode = service.spec?.mode;
+  const desired = mode?.$case === 'replicated' ? mode.replicated.replicas : slots;
+  if (slots < desired) missing.set('uncreated', SLOT_FAILED_MS);
+  const describe = ({ task, text }: SlotProblem) => `${slotName(context.tx, task)} ${text}`;
+  const found: Found[] = [];
+  if (loop) {
+    const summary = `${describe(loop)}, and keeps restarting`;
+    found.push({ kind: 'crash-loop', summary, causes: after(CRASH_LOOP_MS), expires: true });
+  }
+  if (running < desired && missing.size > 0) {
+    const summary = `${running}/${desired} tasks running${cause ? `: ${describe(cause)}` : ''}`;
+    found.push({ kind: 'below-replicas', summary, causes: missing });
+  }
+  return found;
+}

@@ -1,0 +1,77 @@
+import type { AlertObject, WebhookObject, WebhookTestResult } from '../../../common/alerts.ts';
+import { newId } from '../../../common/ids.ts';
+import {
+  activeAlerts,
+  deliver,
+  type ReadTx,
+  testNotification,
+  undelivered,
+} from '../../../manager/index.ts';
+import { type Webhook, WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
+import type { RouteGroup } from '../components.ts';
+import { requireManager } from '../guards.ts';
+import { fromManager } from '../http/errors.ts';
+import { readJson } from '../http/json-body.ts';
+import { clusterOf, lookUp } from '../lookup.ts';
+
+interface ById {
+  Params: { id: string };
+}
+
+/** Not of Docker's API: alerts, and the webhooks that are notified of them. */
+export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn }) => {
+  app.get('/alerts', async (): Promise<AlertObject[]> => {
+    const manager = requireManager(node);
+    await manager.read(() => undefined);
+    return activeAlerts({ clock, yieldTurn, view: (read) => manager.readLocal(read) });
+  });
+
+  app.get('/webhooks', async () =>
+    requireManager(node).read((tx) =>
+      Array.from(tx.all('webhook'), (each) => webhookToApi(tx, each)),
+    ),
+  );
+
+  app.post('/webhooks/create', async (request, reply) => {
+    const manager = requireManager(node);
+    const body = await readJson(request);
+    const spec = WebhookSpec.fromPartial({
+      annotations: { name: body.string('Name') },
+      url: body.string('URL'),
+      secret: body.string('Secret'),
+    });
+    const { webhookId } = await fromManager(manager.control.createWebhook({ spec }));
+    return reply.code(201).send({ ID: webhookId });
+  });
+
+  // Sent by this manager, so that each one that may become the leader can be tested.
+  app.post<ById>('/webhooks/:id/test', async (request): Promise<WebhookTestResult> => {
+    const { webhook, cluster } = await requireManager(node).read((tx) => ({
+      webhook: lookUp(tx, 'webhook', request.params.id),
+      cluster: clusterOf(tx),
+    }));
+    return {
+      Error: await deliver({ clock }, webhook, testNotification(newId(random), cluster.id)),
+    };
+  });
+
+  app.delete<ById>('/webhooks/:id', async (request, reply) => {
+    const manager = requireManager(node);
+    const { id } = await manager.read((tx) => lookUp(tx, 'webhook', request.params.id));
+    await fromManager(manager.control.removeWebhook({ webhookId: id }));
+    return reply.code(204).send();
+  });
+};
+
+function webhookToApi(tx: ReadTx, webhook: Webhook): WebhookObject {
+  const { annotations, url, secret } = webhook.spec as WebhookSpec;
+  const { at, error = '', failures = 0 } = webhook.lastAttempt ?? {};
+  return {
+    ID: webhook.id,
+    Name: annotations?.name ?? '',
+    Origin: new URL(url).origin,
+    Signed: secret !== '',
+    Pending: undelivered(tx, webhook).length,
+    ...(at && { LastAttempt: { At: at.toISOString(), Error: error, Failures: failures } }),
+  };
+}

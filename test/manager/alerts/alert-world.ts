@@ -1,0 +1,79 @@
+import type { TestContext } from 'node:test';
+import type { Notification } from '../../../common/alerts.ts';
+import { silentLogger } from '../../../common/logger.ts';
+import { systemRandom } from '../../../common/random.ts';
+import { AlertEvaluator } from '../../../manager/alerts/alert-evaluator.ts';
+import type { WebhookRequest } from '../../../manager/alerts/notification.ts';
+import { WebhookNotifier } from '../../../manager/alerts/webhook-notifier.ts';
+import type { ControlContext } from '../../../manager/control/control-context.ts';
+import { createWebhook } from '../../../manager/control/webhooks.ts';
+import type { Kind, ObjectTypes } from '../../../manager/store/types.ts';
+import { WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
+import { type NodeState, NodeStatus } from '../../../proto/gen/swarm/types.ts';
+import { World } from '../findings/world.ts';
+
+/** A store with the leader's two alert loops, and a receiver. */
+export class AlertWorld extends World {
+  readonly requests: { url: string; status: number; notification: Notification }[] = [];
+  respond: (url: string) => number = () => 200;
+  #loops: (AlertEvaluator | WebhookNotifier)[] = [];
+
+  /** With the nodes `a` and `b`. */
+  static async start(t: TestContext, webhooks = ['ops']): Promise<AlertWorld> {
+    const world = new AlertWorld();
+    t.after(() => world.#stop());
+    await world.nodes(['a', 'b']);
+    for (const name of webhooks) await world.webhook(name);
+    await world.failover();
+    return world;
+  }
+
+  get context(): ControlContext {
+    return {
+      store: this.store,
+      clock: this.clock,
+      random: systemRandom,
+    } as unknown as ControlContext;
+  }
+
+  async webhook(name: string, url = `http://${name}.invalid/`): Promise<string> {
+    const spec = WebhookSpec.fromPartial({ annotations: { name }, url });
+    return (await createWebhook(this.context, { spec })).webhookId;
+  }
+
+  async failover(): Promise<void> {
+    await this.#stop();
+    const postWebhook = async ({ url, body }: WebhookRequest) => {
+      const status = this.respond(url);
+      this.requests.push({ url, status, notification: JSON.parse(body) });
+      return status;
+    };
+    const components = { ...this.context, logger: silentLogger, postWebhook };
+    this.#loops = [
+      new AlertEvaluator(components),
+      new WebhookNotifier(components, { clusterId: 'c' }),
+    ];
+    for (const loop of this.#loops) await loop.start();
+  }
+
+  patch<K extends Kind>(kind: K, id: string, fields: Partial<ObjectTypes[K]>): Promise<void> {
+    return this.store.update((tx) => tx.update(kind, { ...tx.get(kind, id)!, ...fields }));
+  }
+
+  setNode(id: string, state: NodeState): Promise<void> {
+    return this.patch('node', id, { status: NodeStatus.fromPartial({ state }) });
+  }
+
+  /** Lets time pass, then returns `status kind name` of all that the webhook has accepted. */
+  async after(seconds: number, webhook = 'ops'): Promise<string[]> {
+    await this.clock.advance(seconds * 1_000);
+    return this.requests
+      .filter(({ url, status }) => status === 200 && url.includes(webhook))
+      .flatMap(({ notification }) => notification.alerts)
+      .map(({ status, kind, object }) => `${status} ${kind} ${object.name}`);
+  }
+
+  async #stop(): Promise<void> {
+    for (const loop of this.#loops) await loop.stop();
+  }
+}
