@@ -105,6 +105,7 @@ export class Daemon implements Startable {
       clock: systemClock,
       manager: () => this.#node?.manager,
       process: processFacts,
+      certificateExpiry: () => this.#node?.certificateExpiry,
       usage: () => this.#engine?.usage(),
     });
     this.#watch = new EventLoopWatch({

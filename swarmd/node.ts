@@ -85,6 +85,11 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#components.netdriver;
   }
 
+  /** Milliseconds since the epoch; undefined outside a swarm. */
+  get certificateExpiry(): number | undefined {
+    return this.#status.membership?.securityConfig.notAfter;
+  }
+
   get manager(): ManagerApi | undefined {
     return this.#status.manager;
   }

@@ -92,6 +92,10 @@ export function createInstruments(registry: Registry) {
         ...CONTAINER_LABELS,
       ),
     },
+    certificateExpiry: gauge(
+      'swarm_node_certificate_expiry_timestamp_seconds',
+      "Expiry of this node's certificate, in Unix seconds.",
+    ),
     eventLoop: {
       delay: new Histogram({
         name: 'swarm_event_loop_delay_seconds',

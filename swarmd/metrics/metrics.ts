@@ -4,6 +4,7 @@ import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { EngineEvent } from '../../worker/index.ts';
+import { ClusterMetrics } from './cluster-metrics.ts';
 import type { LoopPeriod } from './event-loop-watch.ts';
 import { createInstruments, type Instruments } from './instruments.ts';
 import type { LoopReading } from './loop-probe.ts';
@@ -23,6 +24,8 @@ export interface MetricsComponents extends Pacing {
   /** While this node is a manager. */
   readonly manager: () => ManagerApi | undefined;
   readonly process: () => ProcessFacts;
+  /** When this node's certificate expires, in milliseconds; undefined outside a swarm. */
+  readonly certificateExpiry?: () => number | undefined;
   /** Of this machine and its containers; once there is an engine. */
   readonly usage: () => Promise<NodeUsage> | undefined;
 }
@@ -32,10 +35,12 @@ export class Metrics {
   readonly #components: MetricsComponents;
   readonly #registry = new Registry();
   readonly #instruments: Instruments = createInstruments(this.#registry);
+  readonly #cluster: ClusterMetrics;
   #longest = { longestMs: 0, workMs: 0, gcMs: 0 };
 
   constructor(components: MetricsComponents) {
     this.#components = components;
+    this.#cluster = new ClusterMetrics(components);
   }
 
   get contentType(): string {
@@ -84,7 +89,15 @@ export class Metrics {
     const manager = this.#components.manager();
     this.#setManager(manager);
     await this.#setTasks(manager);
-    return this.#registry.metrics();
+    this.#setCertificate();
+    return `${await this.#registry.metrics()}\n${await this.#cluster.scrape(manager)}`;
+  }
+
+  #setCertificate(): void {
+    const { certificateExpiry } = this.#instruments;
+    const expiry = this.#components.certificateExpiry?.();
+    if (expiry === undefined) certificateExpiry.remove();
+    else certificateExpiry.set(expiry / 1000);
   }
 
   #setEventLoop(): void {

@@ -49,6 +49,7 @@ async function manager(): Promise<ManagerApi> {
   );
   return {
     isLeader: true,
+    subscribe: () => () => {},
     leader: () => ({}),
     members: () => [{ reachable: true }, { reachable: true }, { reachable: true, learner: true }],
     stats: () => ({ ...log, ...rest, objects }) as ManagerStats,

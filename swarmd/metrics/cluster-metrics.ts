@@ -1,0 +1,136 @@
+import { X509Certificate } from 'node:crypto';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import {
+  jobOutcome,
+  type ManagerApi,
+  nodeName,
+  type ReadTx,
+  stackOf,
+  stackState,
+} from '../../manager/index.ts';
+import { JobRun_State as RunState, type Service } from '../../proto/gen/swarm/objects.ts';
+import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
+import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
+import { updateStateOf } from '../api/convert/service.ts';
+import { countTasks } from '../api/service-counts.ts';
+import { RestartCounter } from './restart-counter.ts';
+
+/** Help texts by metric. Names that end in `_total` are counters, the others gauges. */
+const HELP = {
+  swarm_service_replicas_desired: 'Number of tasks that a service should have running.',
+  swarm_service_replicas_running: 'Number of running tasks of a service.',
+  swarm_service_restarts_total:
+    'Tasks that replaced an exited or failed one while this manager was the leader.',
+  swarm_service_update_state: "1 for the state of a service's last update.",
+  swarm_job_failed: '1 if the last finished run of a job failed or timed out, otherwise 0.',
+  swarm_job_last_success_timestamp_seconds:
+    'End of the last successful run in the history of a cron job, in Unix seconds.',
+  swarm_stack_state: '1 for the state of a stack.',
+  swarm_node_state: '1 for the state of a node.',
+  swarm_ca_expiry_timestamp_seconds: 'Expiry of the root CA certificate, in Unix seconds.',
+  swarm_webhook_failures: 'Consecutive failed attempts to notify a webhook.',
+} as const;
+
+type Name = keyof typeof HELP;
+type Add = (name: Name, labels: Readonly<Record<string, string>>, value: number) => void;
+
+/**
+ * The metrics of the swarm's objects. Only the leader has samples, so sums over managers count
+ * nothing twice. They are formatted here because prom-client cannot do that in time slices.
+ */
+export class ClusterMetrics {
+  readonly #pacing: Pacing;
+  readonly #restarts = new RestartCounter();
+
+  constructor(pacing: Pacing) {
+    this.#pacing = pacing;
+  }
+
+  async scrape(manager: ManagerApi | undefined): Promise<string> {
+    this.#restarts.follow(manager);
+    const samples: Partial<Record<Name, string>> = {};
+    const add: Add = (name, labels, value) => {
+      samples[name] = `${samples[name] ?? ''}${name}${formatLabels(labels)} ${value}\n`;
+    };
+    if (manager?.isLeader) {
+      // A view of the committed state may be kept across time slices.
+      const steps = this.#collect(
+        manager.readLocal((tx) => tx),
+        add,
+      );
+      await new TimeSlices(this.#pacing, 'metrics: cluster objects').run(steps);
+    }
+    const families = Object.entries(HELP).map(([name, help]) => {
+      const type = name.endsWith('_total') ? 'counter' : 'gauge';
+      return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${samples[name as Name] ?? ''}`;
+    });
+    return families.join('\n');
+  }
+
+  *#collect(tx: ReadTx, add: Add): Generator<void> {
+    for (const service of [...tx.all('service')]) {
+      this.#collectService(tx, service, add);
+      yield;
+    }
+    for (const { id, role, spec, status } of [...tx.all('node')]) {
+      const labels = {
+        node: nodeName(tx, id),
+        node_id: id,
+        role: NodeRole[role].toLowerCase(),
+        availability: Availability[spec?.availability ?? Availability.ACTIVE].toLowerCase(),
+        state: NodeState[status?.state ?? NodeState.UNKNOWN].toLowerCase(),
+      };
+      add('swarm_node_state', labels, 1);
+      yield;
+    }
+    for (const stack of tx.all('stack')) {
+      add(
+        'swarm_stack_state',
+        { stack: stack.spec?.annotations?.name ?? '', state: stackState(stack) },
+        1,
+      );
+    }
+    for (const { spec, lastAttempt } of tx.all('webhook')) {
+      add(
+        'swarm_webhook_failures',
+        { webhook: spec?.annotations?.name ?? '' },
+        lastAttempt?.failures ?? 0,
+      );
+    }
+    for (const { rootCa } of tx.all('cluster')) {
+      if (!rootCa?.caCert.length) continue;
+      const { validTo } = new X509Certificate(rootCa.caCert);
+      add('swarm_ca_expiry_timestamp_seconds', {}, Date.parse(validTo) / 1_000);
+    }
+  }
+
+  #collectService(tx: ReadTx, service: Service, add: Add): void {
+    const labels = {
+      service: service.spec?.annotations?.name ?? '',
+      stack: stackOf('service', service) ?? '',
+    };
+    add('swarm_service_restarts_total', labels, this.#restarts.of(service.id));
+    if (service.cronStatus) {
+      const results = [RunState.SUCCEEDED, RunState.FAILED, RunState.TIMED_OUT];
+      const runs = service.cronStatus.runs.filter(({ state }) => results.includes(state));
+      const success = runs.findLast(({ state }) => state === RunState.SUCCEEDED);
+      add('swarm_job_failed', labels, runs.at(-1) === success ? 0 : 1);
+      if (success?.endedAt)
+        add('swarm_job_last_success_timestamp_seconds', labels, success.endedAt.getTime() / 1_000);
+    } else if (service.jobStatus) {
+      add('swarm_job_failed', labels, jobOutcome(tx, service).state === 'failed' ? 1 : 0);
+    } else {
+      const { DesiredTasks, RunningTasks } = countTasks(tx, service);
+      add('swarm_service_replicas_desired', labels, DesiredTasks);
+      add('swarm_service_replicas_running', labels, RunningTasks);
+      add('swarm_service_update_state', { ...labels, state: updateStateOf(service) || 'none' }, 1);
+    }
+  }
+}
+
+function formatLabels(labels: Readonly<Record<string, string>>): string {
+  const pairs = Object.entries(labels).map(
+    ([key, value]) => `${key}="${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,
+  );
+  return pairs.length > 0 ? `{${pairs.join(',')}}` : '';
+}
