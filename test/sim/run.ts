@@ -9,6 +9,7 @@ import { ServiceClients } from './cluster/service-clients.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
 import { StackClients } from './cluster/stack-clients.ts';
 import { VolumeClients } from './cluster/volume-clients.ts';
+import { createWebhook } from './cluster/webhook-client.ts';
 import { Trace } from './world/trace.ts';
 import { Violation, World } from './world/world.ts';
 
@@ -116,10 +117,12 @@ async function story(cast: Cast): Promise<void> {
   cast.volumeUsers.start();
   cast.moves.start();
   cast.stacks.start();
+  createWebhook(world, cluster);
   await world.run(1_000);
   faults.start();
   await world.run(FAULTY_MS);
   faults.heal();
+  cluster.receiver.isFlaky = false;
   await recover(cast);
   clients.stop();
   users.stop();
@@ -177,6 +180,15 @@ async function converge(cast: Cast): Promise<void> {
     await world.run(SETTLING_MS);
   }
   if (!isDone()) throw new Violation(`what was there did not stay: ${missing}`);
+  const isNotified = () => {
+    faults.keepAlive();
+    missing =
+      cluster.leader()?.life?.store.view((tx) => cluster.receiver.missing(tx)) ?? 'a leader';
+    return missing === '';
+  };
+  if (!(await world.until(isNotified, CONVERGENCE_MS, 100))) {
+    throw new Violation(`the webhook is still waiting for ${missing}`);
+  }
   if (!(await world.until(() => isSettled(cast), RECOVERY_MS, 10))) {
     throw new Violation('the members do not agree in the end');
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
-import { converges, image, Lab, lines } from '../../e2e/lab.ts';
+import { converges, image, Lab, lines, REGISTRY } from '../../e2e/lab.ts';
 import { RecordingClient } from './client.ts';
 import { blockHeartbeats, diagnoseFaults, diagnoseHealthy } from './diagnostics.ts';
 import { fieldEntries } from './entries.ts';
@@ -27,6 +27,8 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     await createEngineObjects(node);
     if (node.hasRoute('POST /volume-moves/create')) await moveVolume(node, cluster);
     if (node.hasRoute('GET /jobs')) await runCronJob(node);
+    if (node.hasRoute('GET /stacks')) await deployStack(node);
+    if (node.hasRoute('GET /webhooks')) await createWebhook(node);
     await readSwarmObjects(node);
     await readEngineObjects(node);
     if (hasClusterApi) {
@@ -109,6 +111,26 @@ async function runCronJob(node: RecordingClient): Promise<void> {
   await node.must('POST /jobs/{nightly}/run');
   await node.must('GET /jobs/{nightly}');
   await node.must('GET /jobs');
+}
+
+async function deployStack(node: RecordingClient): Promise<void> {
+  const Spec = workload.pendingService('shop_idle', { Replicated: { Replicas: 0 } });
+  await node.must('POST /stacks/{shop}/deploy', { Spec: { Services: [{ Key: 'idle', Spec }] } });
+  await waitFor(node.api, '/stacks/shop', /"State":"deployed"/);
+  for (const path of ['', '/{shop}', '/{shop}/revisions']) await node.must(`GET /stacks${path}`);
+}
+
+/** The receiver is the lab's registry, which refuses the notification. */
+async function createWebhook(node: RecordingClient): Promise<void> {
+  await node.must('POST /webhooks/create', {
+    Name: 'ops',
+    URL: `http://${REGISTRY}/hook`,
+    Secret: 'key',
+  });
+  await node.must('POST /webhooks/{ops}/test');
+  await node.must('GET /webhooks');
+  await node.must('GET /alerts');
+  await node.must('DELETE /webhooks/{ops}');
 }
 
 async function readSwarmObjects(node: RecordingClient): Promise<void> {

@@ -51,14 +51,17 @@ const DEPLOY_LATER = `
     --json '{"Image":"${IMAGE}","Cmd":["sh"],"HostConfig":{"Links":["created:other"]}}'
   ${SERVICE} --name bound --replicas 0 --network per-node -p 127.0.0.1:8060:80 ${HTTPD}`;
 
-/** A claim, a finished move and a cron run. Holds do not outlast the operation that takes them. */
+/** A claim, a finished move, a cron run, a stack, and a webhook to the service `web`. Holds do not outlast the operation that takes them. */
 const DEPLOY_LEVEL_2 = `
   ${SERVICE} --name pinned --constraint node.role==manager --mount src=kept,dst=/www ${HTTPD}
   until swarmctl service ps pinned | grep -q ' Running .* Running '; do sleep 0.2; done
   swarmctl service update -d --no-resolve-image --constraint-rm node.role==manager pinned
   swarmctl volume move kept --to worker-1
   ${SERVICE} --name nightly --mode cron --schedule '0 0 29 2 *' ${IMAGE} sleep 0
-  swarmctl job run nightly`;
+  swarmctl job run nightly
+  echo '{services: {idle: {image: "${IMAGE}", deploy: {replicas: 0}}}}' |
+    swarmctl stack deploy --resolve-image never -c - shop
+  swarmctl webhook create ops http://127.0.0.1:8080/hook`;
 
 /** API paths of the objects that `deployWorkload` creates. */
 export const WORKLOAD_PATHS = [
@@ -83,7 +86,13 @@ export async function deployLaterFeatures(lab: Lab): Promise<string[]> {
 /** For releases after 333c462d. Returns the API paths of the objects that it creates. */
 export async function deployLevel2Features(lab: Lab): Promise<string[]> {
   await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_LEVEL_2);
-  return ['/services/pinned', '/volume-moves', '/jobs/nightly'];
+  return [
+    '/services/pinned',
+    '/volume-moves',
+    '/jobs/nightly',
+    '/stacks/shop/revisions',
+    '/webhooks',
+  ];
 }
 
 /** Fills a swarm of a manager and a worker with objects of every kind, and waits until they run. */

@@ -10,6 +10,7 @@ import { ClusterSpec, NodeSpec_Availability } from '../../../proto/gen/swarm/spe
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { RaftOracle } from '../checks/raft-oracle.ts';
 import { digestOf, StoreOracle } from '../checks/store-oracle.ts';
+import { WebhookReceiver } from '../checks/webhook-receiver.ts';
 import { SimGrpc, type Tapped } from '../world/grpc.ts';
 import { SimNetwork } from '../world/network.ts';
 import { Violation, type World } from '../world/world.ts';
@@ -57,6 +58,7 @@ export class SimCluster {
   readonly raftOracle: RaftOracle;
   readonly storeOracle: StoreOracle;
   readonly transfers: SimTransfers;
+  readonly receiver: WebhookReceiver;
   readonly managers: SimManager[] = [];
   readonly workers: SimWorker[] = [];
   readonly #drift: number;
@@ -73,6 +75,7 @@ export class SimCluster {
     this.#ticks = tickMs ? { tickMs, electionTicks: Math.ceil(ELECTION_MS / tickMs) } : {};
     this.network = new SimNetwork({ world });
     this.grpc = new SimGrpc(this.network);
+    this.receiver = new WebhookReceiver(world);
     this.transfers = new SimTransfers(this.network, this.workers);
     this.raftOracle = new RaftOracle(world);
     this.storeOracle = new StoreOracle(world);
@@ -203,6 +206,7 @@ export class SimCluster {
         world,
         grpc,
         transfers: this.transfers,
+        receiver: this.receiver,
         remotes: () => this.addresses(),
         unlockKeys: () => this.#unlockKeys,
         observer: {

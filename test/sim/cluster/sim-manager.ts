@@ -17,6 +17,7 @@ import { keyPath, logDir } from '../../../manager/startup/raft-state.ts';
 import type { GuardedStore } from '../../../manager/store/level-guard.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import type { WebhookReceiver } from '../checks/webhook-receiver.ts';
 import type { SimGrpc } from '../world/grpc.ts';
 import { SimDisk } from '../world/sim-disk.ts';
 import { SimProcess } from '../world/sim-process.ts';
@@ -47,6 +48,7 @@ export interface SimManagerComponents {
   readonly grpc: SimGrpc;
   readonly observer: ManagerObserver;
   readonly transfers: SimTransfers;
+  readonly receiver: WebhookReceiver;
   /** Where a manager without a log asks to be let in. */
   readonly remotes: () => readonly string[];
   /** What users were ever told to unlock a manager with, the newest first. */
@@ -187,8 +189,9 @@ export class SimManager {
     const components = { clock, random, logger: silentLogger, yieldTurn: life.yieldTurn };
     const edge = { ...this.#edge(process), files, openLog };
     const volumeCopier = this.#components.transfers.copierFor(process);
+    const alerts = { postWebhook: this.#components.receiver.postFrom(clock), alertTimeScale: 0.02 };
     return new Manager(
-      { ...components, ...edge, securityConfig, keys, volumeCopier },
+      { ...components, ...edge, ...alerts, securityConfig, keys, volumeCopier },
       {
         stateDir: this.name,
         listenAddr: this.addr,

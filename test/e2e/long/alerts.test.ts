@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import type { Notification } from '../../../common/alerts.ts';
+import { converges, image, Lab, lines, noLab } from '../lab.ts';
+
+/** Webhooks, cluster events and cluster metrics with three managers, across a failover. */
+const skip = noLab;
+const PORT = 9099;
+const LOG = '/run/notifications.log';
+let lab: Lab;
+
+before(async () => {
+  if (!skip) lab = await Lab.up({ managers: 3, workers: 0 });
+});
+after(async () => {
+  await lab?.down();
+});
+
+const RECEIVER = `
+  const fs = require('node:fs');
+  fs.writeFileSync('${LOG}', '');
+  require('node:http').createServer(async (request, response) => {
+    fs.appendFileSync('${LOG}', await require('node:stream/consumers').text(request) + '\\n');
+    response.end();
+  }).listen(${PORT});
+  setTimeout(process.exit, 300_000);`;
+
+const metricsOf = (host: string) =>
+  lab.exec(host, 'curl', '-sS', '--unix-socket', '/run/swarm/swarmd.sock', 'http://d/metrics');
+
+test('an alert starts once and ends once, although the leader is killed between', {
+  skip,
+}, async (t) => {
+  const leader = await lab.leader('manager-1');
+  const host = lab.hosts.find((each) => each !== leader)!;
+  const swarmctl = (...args: string[]) => lab.swarmctl(host, ...args);
+  await lab.exec(
+    host,
+    'sh',
+    '-c',
+    '"$0" -e "$1" >/dev/null 2>&1 </dev/null &',
+    process.execPath,
+    RECEIVER,
+  );
+  const received = async (name: string) =>
+    lines(await lab.exec(host, 'cat', LOG))
+      .flatMap((line) => (JSON.parse(line) as Notification).alerts)
+      .filter(({ object, kind }) => object.name === name && kind !== 'disk-nearly-full')
+      .map(({ status, kind }) => `${status} ${kind}`);
+  const receives = (name: string, ...expected: string[]) =>
+    converges(async () => assert.deepEqual(await received(name), expected));
+
+  await swarmctl('webhook', 'create', 'ops', `http://${lab.address(host)}:${PORT}/canary`);
+  await converges(() => swarmctl('webhook', 'test', 'ops'));
+  await metricsOf(leader);
+  const create = ['service', 'create', '-d', '--constraint', `node.hostname==${host}`];
+  await swarmctl(
+    ...create,
+    '--name',
+    'job',
+    '--mode',
+    'replicated-job',
+    '--restart-condition',
+    'none',
+    image('busybox'),
+    'false',
+  );
+  await swarmctl(...create, '--name', 'crash', '--restart-delay', '3s', image('busybox'), 'false');
+  await receives('job', 'firing job-failed');
+  // The receiver has it; the failover repeats nothing once the store says so too.
+  await converges(async () => assert.match(await swarmctl('webhook', 'ls'), / 0 +succeeded/));
+  await converges(async () =>
+    assert.match(
+      await metricsOf(leader),
+      /^swarm_service_restarts_total\{service="crash".* [1-9]/m,
+    ),
+  );
+  assert.match(await metricsOf(leader), /^swarm_ca_expiry_timestamp_seconds \d{10}$/m);
+  assert.match(await metricsOf(host), /^swarm_node_certificate_expiry_timestamp_seconds \d{10}/m);
+  assert.doesNotMatch(await metricsOf(host), /^swarm_job_failed/m);
+  const events = ['events', '--since', '1', '--until', '0s'];
+  const failures = await lab.swarmctl(leader, ...events, '-f', 'type=task', '-f', 'service=job');
+  assert.match(failures, /^\S+ task fail .*exitCode=1.*service\.name=job\)$/);
+  assert.match((await lab.docker(leader, events)).stdout, / task fail /);
+
+  await lab.verb('kill', leader);
+  await converges(async () =>
+    assert.match(await swarmctl(...events, '-f', 'type=node'), /state\.new=down/),
+  );
+  await receives(leader, 'firing node-down');
+  await receives('crash', 'firing crash-loop');
+  const [alerts, webhooks] = [await swarmctl('alert', 'ls'), await swarmctl('webhook', 'ls')];
+  t.diagnostic(`\n${alerts}\n${webhooks}`);
+  assert.match(alerts, /job-failed +service job +firing/);
+  assert.doesNotMatch(webhooks, /canary/);
+
+  await lab.verb('restart', leader);
+  await swarmctl('service', 'update', '-d', '--args', 'true', 'job');
+  await receives('job', 'firing job-failed', 'resolved job-failed');
+  await receives(leader, 'firing node-down', 'resolved node-down');
+  await swarmctl('webhook', 'rm', 'ops');
+  await converges(async () => assert.doesNotMatch(await swarmctl('alert', 'ls'), /firing/));
+});
