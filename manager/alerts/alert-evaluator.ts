@@ -1,9 +1,9 @@
-import { withoutCheckOutput } from '../../common/docker/task-errors.ts';
 import { abbreviate } from '../../common/abbreviate.ts';
 import type { AlertKind } from '../../common/alerts.ts';
 import { sleep } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { withoutCheckOutput } from '../../common/docker/task-errors.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { newId } from '../../common/ids.ts';

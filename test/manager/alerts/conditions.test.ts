@@ -3,7 +3,10 @@ import { test } from 'node:test';
 import { activeAlerts } from '../../../manager/alerts/active-alerts.ts';
 import { noteCondition } from '../../../manager/dispatcher/node-condition.ts';
 import type { Session } from '../../../manager/dispatcher/session.ts';
-import { NodeSpec_Availability as Availability, RestartPolicy_RestartCondition as Restart } from '../../../proto/gen/swarm/specs.ts';
+import {
+  NodeSpec_Availability as Availability,
+  RestartPolicy_RestartCondition as Restart,
+} from '../../../proto/gen/swarm/specs.ts';
 import { Stack, Stack_State as StackState } from '../../../proto/gen/swarm/stacks.ts';
 import {
   NodeState,
