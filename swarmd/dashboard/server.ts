@@ -128,8 +128,8 @@ export class DashboardServer {
     { caller }: Session,
   ): SocketHandler {
     const [path, query] = url.split('?');
-    // Every role may read all that the state stream has.
-    if (path === PATHS.state) return (socket, signal) => this.#streams.serve(socket, signal);
+    if (path === PATHS.state)
+      return (socket, signal) => this.#streams.serve(caller, socket, signal);
     if (path !== PATHS.terminal) throw notFound('page not found');
     const terminal = {
       execId: new URLSearchParams(query).get('exec') ?? '',

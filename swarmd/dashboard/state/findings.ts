@@ -1,7 +1,7 @@
 import { sleep } from '../../../common/async/clock.ts';
 import type { Pacing } from '../../../common/async/time-slices.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
-import type { StateMessage } from '../../../common/dashboard.ts';
+import type { Diagnosis } from '../../../common/findings.ts';
 import { diagnose, type ManagerApi, type ReadTx } from '../../../manager/index.ts';
 
 /** Slow starts and a lost quorum come without a commit. */
@@ -10,10 +10,10 @@ const PAUSE_MIN_MS = 500;
 /** A pass visits every service. Pausing this many times its duration bounds its share of the CPU. */
 const PAUSE_FACTOR = 20;
 
-/** Publishes the JSON of a findings message at once, and whenever the findings change. */
+/** Publishes the swarm's diagnosis at once, and whenever it changes. */
 export async function watchFindings(
   { manager, clock, yieldTurn }: Pacing & { readonly manager: ManagerApi },
-  publish: (message: string) => void,
+  publish: (diagnosis: Diagnosis) => void,
   signal: AbortSignal,
 ): Promise<never> {
   const changed = new Trigger();
@@ -28,9 +28,9 @@ export async function watchFindings(
       // An election is not a lost quorum.
       const raft = { hasLeader: start - leaderSeenAt < 2 * RECHECK_MS, members: manager.members() };
       const diagnosis = await diagnose({ clock, yieldTurn, view, raft });
-      const message = JSON.stringify({ type: 'findings', diagnosis } satisfies StateMessage);
-      if (message !== last) publish(message);
-      last = message;
+      const json = JSON.stringify(diagnosis);
+      if (json !== last) publish(diagnosis);
+      last = json;
       const pauseMs = Math.max(PAUSE_MIN_MS, PAUSE_FACTOR * (clock.monotonic() - start));
       await sleep(clock, Math.min(pauseMs, RECHECK_MS), signal);
       const timer = clock.setTimer(RECHECK_MS - pauseMs, () => changed.fire());

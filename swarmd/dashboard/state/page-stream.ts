@@ -1,8 +1,10 @@
 import { sleep } from '../../../common/async/clock.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
 import type { StateMessage, Watch } from '../../../common/dashboard.ts';
+import type { Diagnosis } from '../../../common/findings.ts';
 import { RECHECK_MS } from './findings.ts';
 import { RowChanges } from './row-changes.ts';
+import type { Serialize } from './serializer.ts';
 import type { SharedFeed } from './shared-feed.ts';
 import type { RowSource } from './tables.ts';
 import { type NodeReading, usageMessage } from './usage.ts';
@@ -11,11 +13,12 @@ import { type NodeReading, usageMessage } from './usage.ts';
 const COALESCE_MS = 200;
 
 export interface Feeds {
-  readonly findings: SharedFeed<string>;
+  readonly findings: SharedFeed<Diagnosis>;
   readonly usage: SharedFeed<NodeReading>;
 }
 
 export interface PageComponents extends Feeds, RowSource {
+  readonly serialize: Serialize;
   /** Resolves when the page can take more. */
   readonly send: (message: string) => Promise<void>;
 }
@@ -26,7 +29,7 @@ export class PageStream {
   readonly #ended = new AbortController();
   readonly #changed = new Trigger();
   /** The latest unsent findings, and usage of each node. They overtake rows. */
-  readonly #urgent = new Map<string, string>();
+  readonly #urgent = new Map<string, StateMessage>();
   #watch: Watch = {};
   #stopUsage: (() => void) | undefined;
 
@@ -43,8 +46,7 @@ export class PageStream {
     this.#watch = watch;
     if (wantsUsage) {
       this.#stopUsage ??= this.#components.usage.subscribe({
-        onValue: (reading) =>
-          this.#post(reading.nodeId, JSON.stringify(usageMessage(reading, this.#watch))),
+        onValue: (reading) => this.#post(reading.nodeId, usageMessage(reading, this.#watch)),
         onError: (error) => this.end(error),
       });
     } else {
@@ -61,18 +63,20 @@ export class PageStream {
   /** Rejects with the reason for the end. */
   async run(): Promise<never> {
     const { manager, findings } = this.#components;
-    const rows = new RowChanges(this.#components);
+    const rows = new RowChanges(this.#components, this.#components.serialize);
     const stopRows = manager.subscribe(({ changes, restored }) => {
       if (restored) this.end(new Error('the manager loaded a snapshot'));
       for (const change of changes) rows.note(change);
       this.#changed.fire();
     });
+    const postFindings = (diagnosis: Diagnosis) =>
+      this.#post('findings', { type: 'findings', diagnosis });
     const stopFindings = findings.subscribe({
-      onValue: (message) => this.#post('findings', message),
+      onValue: postFindings,
       onError: (error) => this.end(error),
     });
     try {
-      if (findings.latest) this.#post('findings', findings.latest);
+      if (findings.latest) postFindings(findings.latest);
       while (!this.#urgent.has('findings')) await this.#changed.wait(this.#ended.signal);
       await this.#flush(rows);
       await this.#components.send(JSON.stringify({ type: 'synced' } satisfies StateMessage));
@@ -107,13 +111,13 @@ export class PageStream {
   async #sendUrgent(): Promise<void> {
     this.#ended.signal.throwIfAborted();
     for (const key of [...this.#urgent.keys()]) {
-      const message = this.#urgent.get(key) as string;
+      const message = this.#urgent.get(key) as StateMessage;
       this.#urgent.delete(key);
-      await this.#components.send(message);
+      await this.#components.send(this.#components.serialize(message));
     }
   }
 
-  #post(key: string, message: string): void {
+  #post(key: string, message: StateMessage): void {
     this.#urgent.set(key, message);
     this.#changed.fire();
   }

@@ -1,6 +1,7 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Table } from '../../../common/dashboard.ts';
 import type { StoreChange } from '../../../manager/index.ts';
+import type { Serialize } from './serializer.ts';
 import { markAffected, type RowSource, TABLES } from './tables.ts';
 
 const MESSAGE_LENGTH = 64 * 1024;
@@ -19,10 +20,12 @@ interface TableState {
  */
 export class RowChanges {
   readonly #source: RowSource;
+  readonly #serialize: Serialize;
   readonly #tables = new Map<Table, TableState>();
 
-  constructor(source: RowSource) {
+  constructor(source: RowSource, serialize: Serialize) {
     this.#source = source;
+    this.#serialize = serialize;
     for (const table of Object.keys(TABLES) as Table[]) {
       this.#tables.set(table, {
         dirty: new Set(source.manager.readLocal(TABLES[table].keys)),
@@ -72,7 +75,7 @@ export class RowChanges {
     const { row = null, isVolatile } = await TABLES[table].read(this.#source, key);
     if (isVolatile) volatile.add(key);
     else volatile.delete(key);
-    const json = JSON.stringify(row);
+    const json = this.#serialize(row);
     if (sent && json === (sent.get(key) ?? 'null')) return undefined;
     if (row) sent?.set(key, json);
     else sent?.delete(key);

@@ -1,4 +1,5 @@
 import type { WebSocket } from 'ws';
+import type { Caller } from '../../../common/access.ts';
 import { onAbort } from '../../../common/async/abort.ts';
 import type { Pacing } from '../../../common/async/time-slices.ts';
 import type { Watch } from '../../../common/dashboard.ts';
@@ -9,6 +10,7 @@ import type { NodeApiClient } from '../../node-rpc/client.ts';
 import { send } from '../web-sockets.ts';
 import { watchFindings } from './findings.ts';
 import { type Feeds, PageStream } from './page-stream.ts';
+import { serializerFor } from './serializer.ts';
 import { SharedFeed } from './shared-feed.ts';
 import { sampleUsage, usageReader } from './usage.ts';
 
@@ -28,7 +30,7 @@ export class StateStreams {
   }
 
   /** Rejects when the stream ends; the page then reconnects. */
-  async serve(socket: WebSocket, signal: AbortSignal): Promise<void> {
+  async serve(caller: Caller, socket: WebSocket, signal: AbortSignal): Promise<void> {
     const { node, clock, yieldTurn } = this.#components;
     const manager = requireManager(node);
     const page = new PageStream({
@@ -36,6 +38,7 @@ export class StateStreams {
       manager,
       clock,
       yieldTurn,
+      serialize: serializerFor(caller),
       send: (message) => send(socket, message),
     });
     onAbort(signal, () => page.end(signal.reason));
