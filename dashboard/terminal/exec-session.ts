@@ -29,6 +29,8 @@ export async function runExec(init: ExecInit): Promise<string> {
     Cmd: command,
     Env: ['TERM=xterm-256color'],
     Tty: true,
+    // The default begins with Ctrl+P, which shells use.
+    DetachKeys: 'ctrl-^,ctrl-^,ctrl-^',
     AttachStdin: true,
     AttachStdout: true,
     AttachStderr: true,

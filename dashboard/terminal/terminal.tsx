@@ -33,7 +33,12 @@ export function Terminal({ container }: { readonly container: string }) {
   return (
     <div class="exec">
       <form class="toolbar" onSubmit={restart}>
-        <input ref={input} aria-label="Command" placeholder="Command (default: a shell)" />
+        <input
+          ref={input}
+          size={26}
+          aria-label="Command"
+          placeholder="Command (default: a shell)"
+        />
         <button type="submit">New session</button>
         <span class="muted" role="status">
           {status}
