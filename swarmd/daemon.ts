@@ -53,11 +53,13 @@ import { logDefaults } from './options/log-defaults.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
 import { registrySettings } from './options/registry-options.ts';
+import { userApiAddress } from './options/user-api-options.ts';
 import { PidFile } from './supervision/pid-file.ts';
 import { StaleMounts } from './supervision/stale-mounts.ts';
 import type { PassedSocket } from './supervision/supervision.ts';
 import { refuseUnserved } from './supervision/unserved-sockets.ts';
 import { TurnQueue } from './turn-queue.ts';
+import { UserApi } from './user-api/user-api.ts';
 
 export interface DaemonComponents {
   /** The root of all loggers. */
@@ -83,6 +85,7 @@ export class Daemon implements Startable {
   #api: ApiServer | undefined;
   #clusterApi: ClusterApi | undefined;
   #dashboard: Dashboard | undefined;
+  #userApi: UserApi | undefined;
   #imageCopies: Startable | undefined;
   #metricsListener: Listener | undefined;
   readonly #watch: EventLoopWatch;
@@ -169,7 +172,8 @@ export class Daemon implements Startable {
         audit: this.audit,
         readRemoteAudit: (request, queryFor) =>
           this.#clusterApi?.readRemoteAudit(request, queryFor),
-        warnings: () => staleMounts.warnings(),
+        warnings: () => [...staleMounts.warnings(), ...(this.#userApi?.warnings() ?? [])],
+        userApiHost: () => this.#userApi?.host,
         findHostListeners: (request, ports) => this.#clusterApi?.findHostListeners(request, ports),
         clusterVolumes: (request) => this.#clusterApi?.volumes(request),
       },
@@ -206,6 +210,7 @@ export class Daemon implements Startable {
       await clusterApi.start();
       this.#clusterApi = clusterApi;
     }
+    await this.#serveUsers(node, (this.#clusterApi ?? api).route);
     this.#imageCopies = new ImageCopies({
       ...base,
       logger: log('image-copies'),
@@ -301,6 +306,7 @@ export class Daemon implements Startable {
     this.#engine?.images.collector.stop();
     await this.#imageCopies?.stop();
     await this.#dashboard?.stop();
+    await this.#userApi?.stop();
     await this.#clusterApi?.stop();
     await this.#api?.stop();
     await this.#node?.stop();
@@ -349,6 +355,15 @@ export class Daemon implements Startable {
       nodeName: (id) =>
         this.#node?.manager?.readLocal((tx) => tx.get('node', id))?.description?.hostname || id,
     });
+  }
+
+  async #serveUsers(node: SwarmNode, route: ApiServer['route']): Promise<void> {
+    const { userApiAddr, userApiSan: sans } = this.#options;
+    if (!userApiAddr) return;
+    const logger = this.#logger.child({ module: 'user-api' });
+    const components = { node, route, logger, clock: systemClock, audit: this.audit };
+    this.#userApi = new UserApi(components, { address: userApiAddress(userApiAddr), sans });
+    await this.#userApi.start();
   }
 
   async #serveMetrics(address: ListenAddress): Promise<void> {

@@ -44,6 +44,14 @@ export function readTlsFiles(flags: TlsFlags, command: string): TlsIdentity | un
   return { ca, cert, key };
 }
 
+/** For a client without a certificate. Empty if `--tlscacert` is not set. Throws as `readTlsFiles` does. */
+export function readCaFile(flags: TlsFlags): { readonly ca?: string } {
+  if (!flags.tlscacert) return {};
+  const ca = read(flags, 'tlscacert');
+  certificateIn(ca, flags, 'tlscacert');
+  return { ca };
+}
+
 /** The command line with all three flags, using example values for the missing ones. */
 export function withTls(command: string, flags: TlsFlags = {}): string {
   return [command, ...ALL.map((flag) => `--${flag} ${flags[flag] || EXAMPLES[flag]}`)].join(' ');

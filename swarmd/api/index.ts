@@ -22,6 +22,7 @@ export interface ApiServerComponents extends Pacing {
   readonly audit?: ApiComponents['audit'];
   readonly readRemoteAudit?: ApiComponents['readRemoteAudit'];
   readonly warnings?: ApiComponents['warnings'];
+  readonly userApiHost?: ApiComponents['userApiHost'];
   readonly findHostListeners?: ApiComponents['findHostListeners'];
   readonly clusterVolumes?: ApiComponents['clusterVolumes'];
 }
@@ -43,7 +44,7 @@ export interface ApiServer extends Startable {
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
   const { audit, node, logger = silentLogger, readRemoteAudit } = components;
   const { clock, random = systemRandom, yieldTurn, warnings, findHostListeners } = components;
-  const { clusterVolumes } = components;
+  const { clusterVolumes, userApiHost } = components;
   const events = new EventHub();
   const sources = new EventSources({ node, events, clock });
   const app = createApp(
@@ -59,6 +60,7 @@ export function createApiServer(components: ApiServerComponents, init: ApiServer
       clusterVolumes,
       audit,
       readRemoteAudit,
+      userApiHost,
     },
     init.extend,
   );

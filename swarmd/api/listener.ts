@@ -8,6 +8,7 @@ import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { type ListenFailure, listenError } from '../../common/net/listen-error.ts';
 import { isSocketListening } from '../../common/net/socket-probe.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
+import { isAccessUnit } from '../../manager/index.ts';
 import { drainAfterResponse, refuseConnection } from './http/early-response.ts';
 import { badRequest } from './http/errors.ts';
 import { promoteToUpgrade, upgradeListener } from './http/upgrade.ts';
@@ -42,13 +43,21 @@ export class Listener implements Startable {
   readonly #sockets = new Set<Duplex>();
   readonly #role: ListenFailure;
 
-  /** `role` says, in the message when `address` cannot be opened, who wanted it. */
-  constructor(route: RequestListener, address: ListenAddress, role: ListenFailure = API) {
+  /**
+   * `role` says, in the message when `address` cannot be opened, who wanted it. `apiServer` is for an
+   * API listener with TLS settings and limits of its own.
+   */
+  constructor(
+    route: RequestListener,
+    address: ListenAddress,
+    role: ListenFailure = API,
+    apiServer?: Server,
+  ) {
     this.#address = address;
     this.#role = role;
-    this.#server = serverFor(address, role === API ? HEADER_LIMIT : {});
+    this.#server = apiServer ?? serverFor(address, role === API ? HEADER_LIMIT : {});
     // Others may be open to everybody, and keep the limits of Node.
-    if (role === API) handleApiRequests(this.#server, route);
+    if (role === API || apiServer) handleApiRequests(this.#server, route);
     else this.#server.on('request', route);
     this.#server.on('connection', (socket: Socket) => {
       this.#sockets.add(socket);
@@ -151,5 +160,9 @@ function serverFor(address: ListenAddress, limits: { maxHeaderSize?: number }): 
   if (address.kind !== 'tcp' || !address.tls) return createServer(limits);
   const clients = { requestCert: true, rejectUnauthorized: true };
   // As with plain HTTP: who has ended the input of a container still gets its output.
-  return createTlsServer({ ...limits, ...address.tls, ...clients, allowHalfOpen: true });
+  const server = createTlsServer({ ...limits, ...address.tls, ...clients, allowHalfOpen: true });
+  // This port gives root access, and `--tlscacert` may be the CA that also signs users' certificates.
+  return server.prependListener('secureConnection', (socket) => {
+    if (isAccessUnit(socket.getPeerCertificate().subject?.OU)) socket.destroy();
+  });
 }

@@ -97,7 +97,7 @@ export function joinHostPort(host: string, port: number): string {
   return isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-interface HostPort {
+export interface HostPort {
   readonly host: string;
   readonly port: number;
 }
@@ -209,4 +209,9 @@ export function dialable(listenAddr: string): string {
 /** `addr` without its port, and without the brackets of IPv6. */
 export function hostOf(addr: string): string {
   return splitHostPort(addr, 0)?.host ?? addr;
+}
+
+/** A name that can be a certificate's SAN. A numeric last label is a mistyped address or a port. */
+export function isDnsName(text: string): boolean {
+  return text.length <= 253 && /^([\w-]{1,63}\.)*(?!\d+$)[\w-]{1,63}$/.test(text);
 }

@@ -9,9 +9,10 @@ import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
 import { type DnsOptions, dnsOptions } from './dns-options.ts';
 import { checkPercent, type ImageGcOptions, minAgeMs } from './image-gc.ts';
 import { type RegistryOptions, registryOptions } from './registry-options.ts';
+import { type UserApiOptions, userApiOptions } from './user-api-options.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
-export interface DaemonOptions extends DnsOptions, ImageGcOptions, RegistryOptions {
+export interface DaemonOptions extends DnsOptions, ImageGcOptions, RegistryOptions, UserApiOptions {
   readonly stateDir: string;
   readonly runDir: string;
   /** unix:///path, tcp://host:port or fd://; the first is for `swarmctl`. */
@@ -90,6 +91,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption('--tlskey <file>', 'private key of the server certificate', {
     example: '/etc/swarm/key.pem',
   }),
+  ...userApiOptions,
   new DaemonOption(
     '--containerd <socket>',
     'socket of an existing containerd (default: start a private one)',

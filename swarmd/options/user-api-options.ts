@@ -1,0 +1,46 @@
+import { isIP } from 'node:net';
+import { SwarmError } from '../../common/errors.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { USER_LIMITS } from '../../common/limits/users.ts';
+import { type HostPort, isDnsName, splitHostPort } from '../machine/addresses.ts';
+import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
+
+const DEFAULT_PORT = 2378;
+
+export interface UserApiOptions {
+  /** host:port; without it, users cannot connect to this node. */
+  readonly userApiAddr?: string;
+  readonly userApiSan: readonly string[];
+}
+
+export const userApiOptions: readonly DaemonOption[] = [
+  new DaemonOption(
+    '--user-api-addr <host:port>',
+    "while this node is a manager, serve the API to users on this TLS address, with a certificate from the swarm's CA",
+    { check: (value) => void userApiAddress(value), example: `0.0.0.0:${DEFAULT_PORT}` },
+  ),
+  new DaemonOption(
+    '--user-api-san <name>',
+    'additional DNS name or IP address in that certificate; new Docker contexts connect to the first',
+    { isList: true, separator: LIST_SEPARATOR, check: checkSan, example: '[swarm.example.com]' },
+  ),
+];
+
+/** An empty host, as in `:2378`, is every address. */
+export function userApiAddress(text: string): HostPort {
+  const address = splitHostPort(text, DEFAULT_PORT);
+  if (address && (address.host ? isHost(address.host) : text.includes(':'))) return address;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid address ${text}: expected host:port`, {
+    hint: `Use, for example, --user-api-addr 0.0.0.0:${DEFAULT_PORT}.`,
+  });
+}
+
+function checkSan(name: string, all: readonly string[]): void {
+  checkLimit(USER_LIMITS.serverNames, 'user-api-san', all.length);
+  if (isHost(name)) return;
+  throw new SwarmError('SWM_INVALID_ARGUMENT', `${name} is neither a DNS name nor an IP address`);
+}
+
+function isHost(text: string): boolean {
+  return isIP(text) !== 0 || isDnsName(text);
+}
