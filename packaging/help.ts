@@ -18,6 +18,10 @@ export const ENVIRONMENT: readonly Term[] = [
   ['SWARM_HOST', 'Default for --host.'],
   ['SWARM_CERT_PATH', 'Directory with ca.pem, cert.pem and key.pem, for tcp hosts.'],
   [
+    'SWARM_USER_TOKEN',
+    "A user's token, sent instead of a client certificate. Only ca.pem is needed.",
+  ],
+  [
     'DOCKER_HOST, DOCKER_TLS_VERIFY, DOCKER_CERT_PATH',
     'Used as by docker, if the variables above are not set.',
   ],

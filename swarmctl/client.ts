@@ -3,9 +3,9 @@ import { stringify } from 'node:querystring';
 import type { Duplex, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
-import type { TlsFlags } from '../common/net/tls-files.ts';
+import type { Caller } from '../common/access.ts';
 import { CliError } from './cli-error.ts';
-import { type Connection, connectionTo } from './connection.ts';
+import { type Connection, type Credentials, connectionTo } from './connection.ts';
 
 export const DEFAULT_HOST = 'unix:///run/swarm/swarmd.sock';
 
@@ -19,7 +19,7 @@ interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-interface ApiOptions extends TlsFlags {
+interface ApiOptions extends Credentials {
   /** The host serves the engines of all nodes as one. */
   readonly isCluster?: boolean;
   /** Gets the text of each `Warning` header of a successful response. */
@@ -52,7 +52,7 @@ export class ApiClient {
 
   /** The engines of all nodes, as the same manager serves them. */
   async ofCluster(): Promise<ApiClient> {
-    if (this.#options.isCluster) return this;
+    if (this.#options.isCluster || (await this.#isUserApi())) return this;
     const { clusterHost } = await import('./cluster-host.ts');
     return new ApiClient(clusterHost(this.host), { ...this.#options, isCluster: true });
   }
@@ -138,6 +138,16 @@ export class ApiClient {
     }
   }
 
+  /** The user API serves the cluster API on its own port. */
+  async #isUserApi(): Promise<boolean> {
+    if (this.#options.token) return true;
+    if (!this.#options.tlscert || !/^(tcp|https):/.test(this.host)) return false;
+    const caller = await this.get<Caller>('/whoami').catch((error) => {
+      if (error instanceof ApiError && error.status !== 404) throw error;
+    });
+    return caller?.Via === 'certificate';
+  }
+
   #connect(): Promise<Connection> {
     this.#connection ??= connectionTo(this.host, this.#options);
     return this.#connection;
@@ -167,7 +177,7 @@ export class ApiClient {
       ...options,
       method,
       path: search ? `${path}?${search}` : path,
-      headers: { ...headers, ...(json ? jsonHeaders(json) : {}) },
+      headers: { ...options.headers, ...headers, ...(json ? jsonHeaders(json) : {}) },
       ...(signal ? { signal } : {}),
     });
     if (upload) {

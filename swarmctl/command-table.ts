@@ -78,6 +78,14 @@ const PROGRAM: Table = {
       'rm remove down': () => import('./commands/stack/remove.ts'),
     },
   },
+  user: {
+    description: 'Manage users and their credentials',
+    commands: {
+      'create ls list inspect update rm remove': () => import('./commands/user/user.ts'),
+      'renew certificate token': () => import('./commands/user/credentials.ts'),
+    },
+  },
+  whoami: () => import('./commands/user/whoami.ts'),
   job: () => import('./commands/job.ts'),
   'alert webhook': () => import('./commands/alerts.ts'),
   container: {

@@ -8,6 +8,11 @@ const HOST = /^(tcp|http|https):\/\/(?:\[([\da-f:.]+)\]|([^:/@]+))(?::(\d{1,5}))
 
 const FORMS = 'use unix:///path, tcp://host:port or ssh://user@host';
 
+export interface Credentials extends TlsFlags {
+  /** A user's bearer token; it replaces the client certificate. */
+  readonly token?: string | undefined;
+}
+
 /** How to reach the API of a node: what `request` of Node's http or https is given for it. */
 export interface Connection {
   readonly options: RequestOptions & { readonly agent: Agent };
@@ -18,7 +23,8 @@ export interface Connection {
  * What a host (`-H`) and the files of its certificates mean. A connection for each request: one that is
  * kept may be closed just when it is used again. Throws CliError for what would not be safe.
  */
-export async function connectionTo(host: string, tls: TlsFlags): Promise<Connection> {
+export async function connectionTo(host: string, tls: Credentials): Promise<Connection> {
+  if (tls.token) checkToken(tls.token, host);
   if (host.startsWith('unix:///')) {
     return plain({ socketPath: host.slice('unix://'.length) });
   }
@@ -29,7 +35,7 @@ export async function connectionTo(host: string, tls: TlsFlags): Promise<Connect
   const [, scheme, v6, name = v6, port] = HOST.exec(host) ?? [];
   if (!scheme || !name) throw new CliError(`invalid host ${host}: ${FORMS}`);
   const hasFiles = Boolean(tls.tlscacert || tls.tlscert || tls.tlskey);
-  if (scheme === 'https' || (scheme === 'tcp' && hasFiles)) {
+  if (scheme === 'https' || (scheme === 'tcp' && (hasFiles || tls.token))) {
     return secure({ host: name, port: Number(port ?? TLS_PORT) }, host, tls);
   }
   const { isLoopback } = await import('../common/net/loopback.ts');
@@ -42,19 +48,30 @@ export async function connectionTo(host: string, tls: TlsFlags): Promise<Connect
   return plain({ host: name, port: Number(port ?? PLAIN_PORT) });
 }
 
+/** Without TLS a token would leak, or be ignored by a socket that gives root access. */
+function checkToken(token: string, host: string): void {
+  if (!/^[\w-]+$/.test(token)) throw new CliError('SWARM_USER_TOKEN does not contain a token');
+  if (/^(tcp|https):/.test(host)) return;
+  throw new CliError(
+    `SWARM_USER_TOKEN is set, but ${host} does not take tokens: use -H tcp://MANAGER:2378, or unset it`,
+  );
+}
+
 function plain(target: RequestOptions): Connection {
   return { options: { ...target, agent: new Agent({ keepAlive: false }) }, request };
 }
 
 /** Without files of its own, `https://` is a proxy that the authorities of this machine vouch for. */
-async function secure(target: RequestOptions, host: string, tls: TlsFlags): Promise<Connection> {
+async function secure(target: RequestOptions, host: string, tls: Credentials): Promise<Connection> {
   // Loaded for those who need them: most commands go to the socket of this machine.
-  const [https, { readTlsFiles }] = await Promise.all([
+  const [https, { readCaFile, readTlsFiles }] = await Promise.all([
     import('node:https'),
     import('../common/net/tls-files.ts'),
   ]);
   try {
-    const identity = readTlsFiles(tls, `swarmctl -H ${host}`);
+    const identity = tls.token
+      ? { ...readCaFile(tls), headers: { Authorization: `Bearer ${tls.token}` } }
+      : readTlsFiles(tls, `swarmctl -H ${host}`);
     const agent = new https.Agent({ keepAlive: false });
     return { options: { ...target, ...identity, agent }, request: https.request };
   } catch (error) {

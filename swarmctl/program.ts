@@ -32,6 +32,7 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
     const { target, rest } = await findTarget(argv, { env: init.env, err });
     const node = new ApiClient(target.host, {
       ...target,
+      token: init.env['SWARM_USER_TOKEN']?.trim(),
       onWarning: (text) => err.write(`WARNING: ${text}\n`),
     });
     const own = {
@@ -95,7 +96,7 @@ export async function createProgram(
 /** The help lists commands by what they are about; first what this program is for. */
 const HELP_GROUPS: Readonly<Record<string, string>> = {
   'Swarm commands:':
-    'init join join-token leave ca swarm node stack service job network secret config top',
+    'init join join-token leave ca swarm node stack service job network secret config user whoami top',
   'Container commands:':
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
     'pause unpause rename wait volume',

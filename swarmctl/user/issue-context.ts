@@ -1,0 +1,102 @@
+import type { Command } from 'commander';
+import type { IssuedCertificate, UserEndpoint } from '../../common/docker/api-users.ts';
+import { CliError } from '../cli-error.ts';
+import type { Context } from '../context.ts';
+import {
+  checkContext,
+  checkExportPath,
+  type DockerContext,
+  exportContext,
+  saveContext,
+} from './docker-context.ts';
+import { describeExpiry } from './expiry.ts';
+import { createKeyRequest } from './key-request.ts';
+
+export interface ContextFlags {
+  readonly context?: string;
+  readonly output?: string;
+  readonly endpoint?: string;
+}
+
+/** Where a new certificate will go. */
+export interface ContextPlan extends DockerContext {
+  readonly ca: string;
+  readonly isSaved: boolean;
+  readonly output: string | undefined;
+}
+
+export function addContextFlags(command: Command): Command {
+  return command
+    .option('--context <name>', 'name of the Docker context to write (default: swarm-USER)')
+    .option(
+      '-o, --output <file>',
+      'write the context to a file for "docker context import" instead',
+    )
+    .option(
+      '--endpoint <host:port>',
+      "address that the context connects to (default: this manager's)",
+    );
+}
+
+/** Checks what it can before anything is issued. Throws CliError. */
+export async function planContext(
+  { api, env }: Context,
+  user: string,
+  { context: name, output, endpoint }: ContextFlags,
+): Promise<ContextPlan> {
+  const served = await api.get<UserEndpoint>('/user-api');
+  const host = endpoint === undefined ? served.Host : hostOf(endpoint);
+  if (!host) {
+    throw new CliError(
+      'this manager does not serve users: set "user-api-addr: 0.0.0.0:2378" in /etc/swarm/swarmd.yaml and restart swarmd, or name a manager that does with --endpoint',
+    );
+  }
+  const isSaved = output === undefined || name !== undefined;
+  const plan = {
+    name: name ?? `swarm-${user}`,
+    user,
+    host,
+    ca: served.CACertificate,
+    isSaved,
+    output,
+  };
+  if (isSaved) checkContext(env, plan);
+  if (output !== undefined) checkExportPath(output);
+  return plan;
+}
+
+/** Makes a key, has it certified, and writes the context. Only the CSR is sent. Returns the credential's ID. */
+export async function issueContext(
+  { api, env, err }: Context,
+  userId: string,
+  plan: ContextPlan,
+  fields: { readonly Description?: string; readonly ExpiresAt?: string } = {},
+): Promise<string> {
+  const { key, csr } = createKeyRequest();
+  const issued = await api.post<IssuedCertificate>(`/users/${userId}/certificates`, {
+    body: { ...fields, CSR: csr },
+  });
+  const tls = { ca: plan.ca, cert: issued.Certificate, key };
+  const { name, host, output } = plan;
+  try {
+    if (output !== undefined) await exportContext(output, plan, tls);
+    if (plan.isSaved) await saveContext(env, plan, tls);
+  } catch (error) {
+    await api.delete(`/users/${userId}/credentials/${issued.ID}`).catch(() => undefined);
+    throw new CliError(`cannot write the Docker context: ${(error as Error).message}`);
+  }
+  err.write(`Issued a certificate for ${host} that expires ${describeExpiry(issued.ExpiresAt)}.\n`);
+  if (plan.isSaved) err.write(`To use it: docker context use ${name}\n`);
+  if (output !== undefined) {
+    err.write(
+      `${output} contains the private key. To use it: docker context import ${name} ${output}\n`,
+    );
+  }
+  return issued.ID;
+}
+
+function hostOf(endpoint: string): string {
+  const address = /^(?:tcp:\/\/)?((?:\[[\da-f:.]+\]|[\w.-]+):\d{1,5})$/i.exec(endpoint)?.[1];
+  if (address) return `tcp://${address}`;
+  throw new CliError(`invalid --endpoint ${endpoint}: use host:port`);
+}
