@@ -29,6 +29,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('GET /jobs')) await runCronJob(node);
     if (node.hasRoute('GET /stacks')) await deployStack(node);
     if (node.hasRoute('GET /webhooks')) await createWebhook(node);
+    if (node.hasRoute('GET /users')) await createUser(node);
     await readSwarmObjects(node);
     await readEngineObjects(node);
     if (hasClusterApi) {
@@ -131,6 +132,14 @@ async function createWebhook(node: RecordingClient): Promise<void> {
   await node.must('GET /webhooks');
   await node.must('GET /alerts');
   await node.must('DELETE /webhooks/{ops}');
+}
+
+async function createUser(node: RecordingClient): Promise<void> {
+  await node.must('POST /users/create', { Name: 'ci', Role: 'deployer', Stacks: ['shop'] });
+  await node.must('POST /users/{ci}/tokens', { Description: 'pipeline' });
+  await node.must('GET /users/{ci}');
+  await node.must('GET /users');
+  await node.must('GET /user-api');
 }
 
 async function readSwarmObjects(node: RecordingClient): Promise<void> {

@@ -51,7 +51,7 @@ const DEPLOY_LATER = `
     --json '{"Image":"${IMAGE}","Cmd":["sh"],"HostConfig":{"Links":["created:other"]}}'
   ${SERVICE} --name bound --replicas 0 --network per-node -p 127.0.0.1:8060:80 ${HTTPD}`;
 
-/** A claim, a finished move, a cron run, a stack, and a webhook to the service `web`. Holds do not outlast the operation that takes them. */
+/** A claim, a finished move, a cron run, a stack, a user, and a webhook to the service `web`. Holds do not outlast the operation that takes them. */
 const DEPLOY_LEVEL_2 = `
   ${SERVICE} --name pinned --constraint node.role==manager --mount src=kept,dst=/www ${HTTPD}
   until swarmctl service ps pinned | grep -q ' Running .* Running '; do sleep 0.2; done
@@ -61,7 +61,9 @@ const DEPLOY_LEVEL_2 = `
   swarmctl job run nightly
   echo '{services: {idle: {image: "${IMAGE}", deploy: {replicas: 0}}}}' |
     swarmctl stack deploy --resolve-image never -c - shop
-  swarmctl webhook create ops http://127.0.0.1:8080/hook`;
+  swarmctl webhook create ops http://127.0.0.1:8080/hook
+  swarmctl user create ci --role deployer --stack shop --no-certificate
+  swarmctl user token create ci`;
 
 /** API paths of the objects that `deployWorkload` creates. */
 export const WORKLOAD_PATHS = [
