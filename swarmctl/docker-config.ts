@@ -12,6 +12,18 @@ export function dockerConfigDirectory(env: NodeJS.ProcessEnv): string {
   return env['DOCKER_CONFIG'] || join(homedir(), '.docker');
 }
 
+/** The metadata file and the certificate directory of a Docker context. */
+export async function contextPaths(
+  env: NodeJS.ProcessEnv,
+  name: string,
+): Promise<{ meta: string; tls: string }> {
+  // Loaded on demand: most commands use the local socket.
+  const { createHash } = await import('node:crypto');
+  const id = createHash('sha256').update(name).digest('hex');
+  const store = join(dockerConfigDirectory(env), 'contexts');
+  return { meta: join(store, 'meta', id, 'meta.json'), tls: join(store, 'tls', id, 'docker') };
+}
+
 /** Docker's `config.json`. Like `docker`, warns about a broken one and goes on without it. */
 export function readDockerConfig<T>(caller: Caller): Partial<T> {
   try {

@@ -4,7 +4,7 @@ import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
 import type { Caller } from './context.ts';
-import { dockerConfigDirectory, readDockerConfig, readJsonFile } from './docker-config.ts';
+import { contextPaths, dockerConfigDirectory, readDockerConfig, readJsonFile } from './docker-config.ts';
 
 /** The API that commands go to. */
 export interface Target extends TlsFlags {
@@ -78,14 +78,10 @@ interface ContextFile {
 /** What `docker context use` chose, or $DOCKER_CONTEXT. */
 async function contextOf(caller: Caller): Promise<Endpoint> {
   const { env } = caller;
-  const folder = dockerConfigDirectory(env);
   const config = () => readDockerConfig<{ currentContext: string }>(caller);
   const name = env['DOCKER_CONTEXT'] || config().currentContext || 'default';
   if (name === 'default') return { ...filesOf(env), host: DEFAULT_HOST };
-  // Loaded for those who need it: most commands go to the socket of this machine.
-  const { createHash } = await import('node:crypto');
-  const id = createHash('sha256').update(name).digest('hex');
-  const path = join(folder, 'contexts', 'meta', id, 'meta.json');
+  const { meta: path, tls: certificates } = await contextPaths(env, name);
   const endpoint = readJsonFile<ContextFile>(path)?.Endpoints?.docker;
   if (!endpoint?.Host) {
     throw new CliError(
@@ -97,6 +93,5 @@ async function contextOf(caller: Caller): Promise<Endpoint> {
       `Docker context "${name}" disables TLS verification (SkipTLSVerify), which swarmctl does not support: use -H and the --tls flags`,
     );
   }
-  const certificates = join(folder, 'contexts', 'tls', id, 'docker');
   return { ...(existsSync(certificates) ? filesIn(certificates) : {}), host: endpoint.Host };
 }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +7,7 @@ import { pack } from 'tar-stream';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
 import { CliError } from '../cli-error.ts';
-import { dockerConfigDirectory, readJsonFile } from '../docker-config.ts';
+import { contextPaths, readJsonFile } from '../docker-config.ts';
 
 const CONTEXT_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_.+-]+$/;
 const PEM_FILES = ['ca', 'cert', 'key'] as const;
@@ -23,12 +22,12 @@ export interface DockerContext {
 type Meta = ReturnType<typeof metaOf>;
 
 /** Throws CliError unless the context is new, or an earlier one for the same user and host. */
-export function checkContext(env: NodeJS.ProcessEnv, context: DockerContext): void {
+export async function checkContext(env: NodeJS.ProcessEnv, context: DockerContext): Promise<void> {
   const { name } = context;
   if (!CONTEXT_NAME.test(name) || name === 'default') {
     throw new CliError(`"${name}" is not a valid name for a Docker context: use --context NAME`);
   }
-  const old = readJsonFile<Partial<Meta>>(pathsOf(env, name).meta);
+  const old = readJsonFile<Partial<Meta>>((await contextPaths(env, name)).meta);
   const isSameUser = old?.Metadata?.Description === metaOf(context).Metadata.Description;
   if (!old || (isSameUser && old.Endpoints?.docker?.Host === context.host)) return;
   throw new CliError(
@@ -42,7 +41,7 @@ export async function saveContext(
   context: DockerContext,
   tls: TlsIdentity,
 ): Promise<void> {
-  const paths = pathsOf(env, context.name);
+  const paths = await contextPaths(env, context.name);
   for (const file of PEM_FILES) {
     await writeFileAtomic(join(paths.tls, `${file}.pem`), tls[file], PRIVATE);
   }
@@ -74,10 +73,4 @@ function metaOf({ name, user, host }: DockerContext) {
     Metadata: { Description: `swarm user ${user}` },
     Endpoints: { docker: { Host: host, SkipTLSVerify: false } },
   };
-}
-
-function pathsOf(env: NodeJS.ProcessEnv, name: string): { meta: string; tls: string } {
-  const id = createHash('sha256').update(name).digest('hex');
-  const store = join(dockerConfigDirectory(env), 'contexts');
-  return { meta: join(store, 'meta', id, 'meta.json'), tls: join(store, 'tls', id, 'docker') };
 }

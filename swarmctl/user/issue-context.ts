@@ -60,7 +60,7 @@ export async function planContext(
     isSaved,
     output,
   };
-  if (isSaved) checkContext(env, plan);
+  if (isSaved) await checkContext(env, plan);
   if (output !== undefined) checkExportPath(output);
   return plan;
 }
