@@ -4,7 +4,12 @@ import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
 import type { Caller } from './context.ts';
-import { contextPaths, dockerConfigDirectory, readDockerConfig, readJsonFile } from './docker-config.ts';
+import {
+  contextPaths,
+  dockerConfigDirectory,
+  readDockerConfig,
+  readJsonFile,
+} from './docker-config.ts';
 
 /** The API that commands go to. */
 export interface Target extends TlsFlags {

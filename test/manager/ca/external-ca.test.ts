@@ -5,6 +5,7 @@ import { type Clock, systemClock } from '../../../common/async/clock.ts';
 import { ExternalCa } from '../../../manager/ca/external-ca.ts';
 import { httpsPost } from '../../../manager/ca/https-post.ts';
 import { identityOfCertificate } from '../../../manager/ca/identity.ts';
+import { accessProfile } from '../../../manager/ca/profile.ts';
 import { createRootCa, type RootCa } from '../../../manager/ca/root-ca.ts';
 import type { NodeFiles } from '../../../manager/ca/state-files.ts';
 import { createCertificateRequest, requestOfRoot } from '../../../manager/ca/x509.ts';
@@ -56,6 +57,16 @@ test('a node certificate is asked for as CFSSL has it, over mutual TLS', async (
     },
   ]);
   assert.deepEqual(signer.clients, ['manager1']);
+});
+
+test("a user's certificate is refused if the CA gives it a node's subject", async (t) => {
+  const { signer, ca, csrPem } = await bench(t);
+  const profile = accessProfile({ kind: 'user', userId: 'user1', validityMs: 0 }, manager);
+  const pem = await ca(signer.url).issueProfile(csrPem, profile);
+  assert.match(new X509Certificate(pem).subject, /OU=swarm-user/);
+  const body = success(await ca(signer.url).issue(csrPem, { ...identity, nodeId: 'user1' }));
+  signer.override = () => ({ status: 200, body });
+  await assert.rejects(ca(signer.url).issueProfile(csrPem, profile), /OU=swarm-worker instead of/);
 });
 
 test('several are tried in their order', async (t) => {
