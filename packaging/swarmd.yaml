@@ -25,6 +25,13 @@
 # private key of the server certificate
 #tlskey: /etc/swarm/key.pem
 
+# while this node is a manager, serve the API to users on this TLS address, with a certificate from
+# the swarm's CA
+#user-api-addr: 0.0.0.0:2378
+
+# additional DNS name or IP address in that certificate; new Docker contexts connect to the first
+#user-api-san: [swarm.example.com]
+
 # socket of an existing containerd (default: start a private one)
 #containerd: /run/containerd/containerd.sock
 
