@@ -75,15 +75,15 @@ function isHealthy(): Promise<void> {
 async function finishMove(): Promise<void> {
   await swarmctl('volume', 'move', 'data', '--to', target);
   await runsOn(target);
-  const old = logOn(source);
+  const [from, to] = [source, target];
+  // Before the checks, so that one failure does not fail the tests that follow.
+  [source, target] = [to, from];
+  const old = logOn(from);
   assert.match(old, /stopped\n$/);
-  await converges(async () =>
-    assert.ok(logOn(target).startsWith(`${old}started ${target}`), 'lost writes'),
-  );
-  assert.equal(await checksumOn(target), checksum);
-  assert.equal(await lab.swarmctl(source, 'ps', '-q'), '');
-  assert.match(await swarmctl('volume', 'move', 'data', '--to', target), /is already on/);
-  [source, target] = [target, source];
+  await converges(async () => assert.ok(logOn(to).startsWith(`${old}started ${to}`), 'lost writes'));
+  assert.equal(await checksumOn(to), checksum);
+  assert.equal(await lab.swarmctl(from, 'ps', '-q'), '');
+  assert.match(await swarmctl('volume', 'move', 'data', '--to', to), /is already on/);
 }
 
 /** Keeps the task from exiting until `interrupt` is done, so that the move cannot get past its stop. */
