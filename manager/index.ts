@@ -45,6 +45,7 @@ export { loadNodes } from './orchestrator/placement.ts';
 export { splitConstraint } from './scheduler/constraint.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
+export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { registryOf } from './stacks/pre-start.ts';
 export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';

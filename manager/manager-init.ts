@@ -10,6 +10,7 @@ import type { KeyFile, RootCa, SecurityConfig } from './ca/index.ts';
 import type { Consensus } from './consensus/index.ts';
 import type { GossipOpinion } from './dispatcher/liveness.ts';
 import type { RpcListener, RpcServerComponents } from './rpc/rpc-server.ts';
+import type { AcceptApiTunnel } from './server/api-tunnel.ts';
 import type { AcceptGossipTunnel } from './server/gossip-tunnel.ts';
 import type { SecurityConfigApi } from './types.ts';
 import type { VolumeCopier } from './volumes/copier.ts';
@@ -51,6 +52,7 @@ export interface ManagerComponents extends ManagerEdge, Pacing {
   /** What this node's gossip says of the others' life: the dispatcher then waits less for the dead. */
   readonly gossip?: GossipOpinion;
   readonly acceptGossipTunnel?: AcceptGossipTunnel | undefined;
+  readonly acceptApiTunnel?: AcceptApiTunnel | undefined;
   /** Told how long each proposal took until it was applied here, milliseconds. */
   readonly onProposed?: ((ms: number) => void) | undefined;
   /** From `readManagerKeys`. A manager that is not locked, or is new, finds them itself. */

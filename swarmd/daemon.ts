@@ -23,6 +23,8 @@ import {
   Listener,
   type SwarmNodeState,
 } from './api/index.ts';
+import { Forwarder } from './api-sockets/forwarder.ts';
+import { TunnelServer } from './api-sockets/tunnel-server.ts';
 import { AuditLog } from './audit/audit-log.ts';
 import { type ClusterApi, createClusterApi, type WantedImage } from './cluster-api/index.ts';
 import { Dashboard } from './dashboard/index.ts';
@@ -139,6 +141,10 @@ export class Daemon implements Startable {
     const { base, engine, links, log, members, netdriver, tunnels } = await this.startEngine();
     this.#systemInfo = await systemInfoWith(this.#options);
     await this.audit.start();
+    const apiTunnels = new TunnelServer({
+      manager: () => this.#node?.manager,
+      route: () => this.#api?.route,
+    });
     const node = new SwarmNode(
       {
         ...base,
@@ -146,12 +152,15 @@ export class Daemon implements Startable {
         engine,
         netdriver,
         tunnels,
+        acceptApiTunnel: apiTunnels.accept,
         systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
         volumeCopier: this.#volumeCopier(),
         onProposed: (ms) => this.#metrics.proposed(ms),
       },
       { stateDir, gossipPort },
     );
+    const forwarder = new Forwarder({ ...base, dialer: () => node.managerDialer });
+    engine.serveApiSockets((taskId, connection) => void forwarder.forward(taskId, connection));
     const staleMounts = new StaleMounts(engine);
     const dashboard = new Dashboard({
       ...base,

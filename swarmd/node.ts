@@ -99,6 +99,10 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#status.membership?.agent;
   }
 
+  get managerDialer(): Pick<Membership, 'managers' | 'dialApiTunnel'> | undefined {
+    return this.#status.membership;
+  }
+
   systemInfo(): SystemInfo {
     return this.#components.systemInfo();
   }

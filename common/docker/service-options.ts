@@ -1,6 +1,7 @@
 // Container options for which Docker's service spec has no field. They are stored as container
 // labels, which the docker CLI and Portainer preserve when they update a service.
 import { booleanOf } from '../boolean.ts';
+import { parseApiSocket } from './api-socket.ts';
 import {
   BLKIO_WEIGHT,
   CPU_PERIOD_US,
@@ -84,7 +85,7 @@ const ifTrue = (value: string) => booleanOf(value) !== false;
 const ifHost = (value: string) => value === 'host';
 const devicePath = (entry: string) => entry.replace(/:\d+(\.\d+)? ?([kmgtp]?i?b?)$/i, '');
 
-/** By the name of the flag, which is that of `docker run`. */
+/** By the name of the flag, which is that of `docker run` where it has one. */
 const TABLE = {
   annotation: {
     syntax: 'key=value',
@@ -93,6 +94,17 @@ const TABLE = {
     // Runtimes take configuration from annotations, such as systemd unit properties.
     reachesHost: always,
     settings: (entry) => ({ Annotations: parse.annotation(entry) }),
+  },
+  'api-socket': {
+    syntax: 'role[:stack,…]',
+    summary: 'an API socket at /var/run/docker.sock: viewer, operator, deployer or admin',
+    // Every caller has a viewer's rights. Any other role could exceed those of the service's author.
+    reachesHost: (value) => value !== 'viewer',
+    // The agent and the managers read this option from the task, never from a container.
+    settings(value) {
+      parseApiSocket(value);
+      return {};
+    },
   },
   'blkio-weight': {
     syntax: 'weight',

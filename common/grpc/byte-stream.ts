@@ -6,6 +6,7 @@ const CHUNK_BYTES = 32 * 1024;
 
 interface Call extends EventEmitter {
   write(message: { data: Buffer }): boolean;
+  end(): unknown;
   pause(): unknown;
   resume(): unknown;
 }
@@ -17,14 +18,7 @@ interface Call extends EventEmitter {
 export function byteStream(call: Call, hangUp: () => void): Duplex {
   const stream = new Duplex({
     read: () => void call.resume(),
-    write(data: Buffer, _encoding, done) {
-      let hasRoom = true;
-      for (let at = 0; at < data.length; at += CHUNK_BYTES) {
-        hasRoom = call.write({ data: data.subarray(at, at + CHUNK_BYTES) });
-      }
-      if (hasRoom) done();
-      else call.once('drain', done);
-    },
+    write: (data: Buffer, _encoding, done) => send(call, data, done),
     destroy(_error, done) {
       hangUp();
       done(null);
@@ -34,4 +28,36 @@ export function byteStream(call: Call, hangUp: () => void): Duplex {
   for (const event of ['end', 'error', 'cancelled', 'close'])
     call.on(event, () => stream.destroy());
   return stream;
+}
+
+/**
+ * Like `byteStream`, but each direction ends by itself, as in a half-open socket, and bytes that were
+ * received before the end can still be read.
+ */
+export function halfOpenStream(call: Call, hangUp: () => void): Duplex {
+  const stream = new Duplex({
+    read: () => void call.resume(),
+    write: (data: Buffer, _encoding, done) => send(call, data, done),
+    final(done) {
+      call.end();
+      done();
+    },
+    destroy(_error, done) {
+      hangUp();
+      done(null);
+    },
+  });
+  call.on('data', ({ data }: { data: Buffer }) => stream.push(data) || call.pause());
+  call.on('end', () => stream.push(null));
+  for (const event of ['error', 'cancelled']) call.on(event, () => stream.destroy());
+  return stream;
+}
+
+function send(call: Call, data: Buffer, done: () => void): void {
+  let hasRoom = true;
+  for (let at = 0; at < data.length; at += CHUNK_BYTES) {
+    hasRoom = call.write({ data: data.subarray(at, at + CHUNK_BYTES) });
+  }
+  if (hasRoom) done();
+  else call.once('drain', done);
 }

@@ -56,6 +56,7 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/swarm.LogBroker/ListenSubscriptions': { who: 'node', about: 'its own logs', bytes: SMALL },
   '/swarm.LogBroker/PublishLogs': { who: 'node', about: 'its own logs', bytes: 4 * MIB },
   '/swarm.GossipTunnel/Open': { who: 'node', about: 'itself', bytes: 64 * KIB },
+  '/swarm.ApiTunnel/Open': { who: 'node', about: 'its own tasks', bytes: 64 * KIB },
   '/swarm.Logs/SubscribeLogs': { who: 'manager', about: 'the swarm', bytes: 64 * KIB },
   '/swarm.ControlStream/Forward': { who: 'manager', about: 'the swarm', bytes: 16 * MIB },
   '/swarm.Raft/StreamMessages': { who: 'member', about: 'the swarm', bytes: 16 * MIB },

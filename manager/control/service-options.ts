@@ -1,3 +1,9 @@
+import { posix } from 'node:path';
+import {
+  API_SOCKET_DIR,
+  DOCKER_SOCKET,
+  DOCKER_SOCKET_PARENTS,
+} from '../../common/docker/api-socket.ts';
 import {
   activeOptions,
   checkOptionValue,
@@ -13,7 +19,11 @@ import {
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { closestWord } from '../../common/spelling.ts';
-import type { ContainerSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import {
+  type ContainerSpec,
+  Mount_MountType as MountType,
+  type ServiceSpec,
+} from '../../proto/gen/swarm/specs.ts';
 import { invalid } from './validate-names.ts';
 import { amountOver, attempt, type Violations, violation } from './violations.ts';
 
@@ -44,6 +54,18 @@ export function* optionViolations(container: ContainerSpec): Violations {
     const values = optionValues(container.labels, name);
     yield* amountOver(limit, optionLabel(name), values.length);
     for (const value of values.slice(0, limit.max)) yield* attempt(checkLabel, name, value);
+  }
+  if (activeOptions(container).includes('api-socket')) yield* socketMountViolations(container);
+}
+
+/** A tmpfs above the socket's path is allowed: the engine copies the link into it. */
+function* socketMountViolations({ mounts }: ContainerSpec): Violations {
+  for (const { target, type } of mounts) {
+    const path = posix.resolve('/', target);
+    const isAbove = DOCKER_SOCKET_PARENTS.includes(path) && type !== MountType.TMPFS;
+    if (!isAbove && ![DOCKER_SOCKET, '/run/docker.sock', API_SOCKET_DIR].includes(path)) continue;
+    const message = `the mount at ${path} would hide the socket of the option api-socket`;
+    yield violation(invalid(message, 'Remove the mount.'));
   }
 }
 

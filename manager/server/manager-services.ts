@@ -1,4 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
+import { ApiTunnelService } from '../../proto/gen/swarm/api_tunnel.ts';
 import { CAService, NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { ControlStreamService } from '../../proto/gen/swarm/control.ts';
 import { DispatcherService, ResourceAllocatorService } from '../../proto/gen/swarm/dispatcher.ts';
@@ -33,6 +34,7 @@ import type { ManagerComponents } from '../manager-init.ts';
 import type { RpcListener } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
+import { apiTunnelService } from './api-tunnel.ts';
 import type { CatchUp } from './catch-up.ts';
 import { gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
@@ -73,6 +75,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
     }),
   );
   server.add(GossipTunnelService, gossipTunnelService(components.acceptGossipTunnel));
+  server.add(ApiTunnelService, apiTunnelService(components.acceptApiTunnel));
   const tellCommit = () => consensus()?.tellCommit();
   server.add(ControlStreamService, controlService({ ...components, tellCommit }));
   // The join tokens are in the store too, and must go with the root that is told.

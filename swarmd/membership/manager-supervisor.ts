@@ -27,6 +27,7 @@ export interface ManagerSupervisorComponents extends Pacing {
   readonly securityConfig: ManagerComponents['securityConfig'];
   readonly gossip: NonNullable<ManagerComponents['gossip']>;
   readonly acceptGossipTunnel?: ManagerComponents['acceptGossipTunnel'];
+  readonly acceptApiTunnel?: ManagerComponents['acceptApiTunnel'];
   readonly onProposed?: ManagerComponents['onProposed'];
   readonly volumeCopier?: ManagerComponents['volumeCopier'];
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;

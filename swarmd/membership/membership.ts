@@ -7,6 +7,7 @@ import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type {
+  AcceptApiTunnel,
   KeyFile,
   Manager,
   ManagerMode,
@@ -27,11 +28,11 @@ import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
 import { diskUsageSampler } from '../machine/disk-space.ts';
 import { certificateProblem, REJOIN_HINT } from './certificate-problem.ts';
-import { dialGossipTunnel } from './gossip-tunnel.ts';
 import { KnownMembers } from './known-members.ts';
 import { ManagerSupervisor } from './manager-supervisor.ts';
 import { describeNode } from './node-description.ts';
 import { gossipKey, type NodeRecord, swarmDir, tasksDir, writeNodeRecord } from './node-files.ts';
+import { dialApiTunnel, dialGossipTunnel } from './tunnels.ts';
 import { WorkQueue } from './work-queue.ts';
 
 const DESCRIPTION_DEBOUNCE_MS = 500;
@@ -45,6 +46,7 @@ export interface MembershipComponents extends Pacing {
   readonly engine: EngineApi;
   readonly netdriver: NetDriverApi;
   readonly tunnels?: ManagerTunnels;
+  readonly acceptApiTunnel?: AcceptApiTunnel;
   /** Labels and resources may change while the daemon runs. */
   readonly systemInfo: () => SystemInfo;
   /** For metrics, see `ManagerComponents`. */
@@ -113,6 +115,7 @@ export class Membership {
         logger,
         gossip,
         acceptGossipTunnel,
+        acceptApiTunnel: components.acceptApiTunnel,
         yieldTurn,
         onProposed,
         volumeCopier,
@@ -191,6 +194,11 @@ export class Membership {
   async ready(signal: AbortSignal): Promise<void> {
     if (!this.#agent) throw new Error('the membership is not started');
     await this.#agent.ready(AbortSignal.any([signal, this.#refused.signal]));
+  }
+
+  dialApiTunnel(addr: string, taskId: string, signal: AbortSignal): Promise<Duplex> {
+    const credentials = this.securityConfig.clientCredentials(NodeRole.MANAGER);
+    return dialApiTunnel({ addr, taskId }, credentials, signal);
   }
 
   /** Writes it down, to be taken up by the next start of the daemon. */

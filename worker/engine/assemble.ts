@@ -14,6 +14,7 @@ import { Builder } from './build/builder.ts';
 import { StepNetworks } from './build/step-networks.ts';
 import { BuildKit } from './buildkit/buildkit.ts';
 import type { AdoptionComponents } from './container/adoption.ts';
+import { ApiSockets } from './container/api-sockets.ts';
 import { Creator } from './container/creator.ts';
 import { ExitHandler } from './container/exit-handler.ts';
 import { HealthChecks } from './container/health.ts';
@@ -88,8 +89,10 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const fsHelper = new FsHelper(components);
   const spoolsDir = join(stateDir, 'log-spools');
   const logs = new ContainerLogs(components, { ...init, containersDir, spoolsDir });
+  const apiSockets = new ApiSockets(components, { dir: join(runDir, 'api-sockets') });
   const base = {
     ...components,
+    apiSockets,
     logs,
     runtime,
     ociRuntimes,
@@ -154,6 +157,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     staging,
     volumeTransfers: new VolumeTransfers({ volumes, staging }),
     files,
+    apiSockets,
     attachments,
     sandboxes,
     starter,

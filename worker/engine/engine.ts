@@ -17,6 +17,7 @@ import { assemble, type EngineComponents, type EngineInit, type EngineParts } fr
 import type { Builder } from './build/builder.ts';
 import type { BuildKit } from './buildkit/buildkit.ts';
 import { adopt, removeFailedStarts } from './container/adoption.ts';
+import type { AcceptApiConnection } from './container/api-sockets.ts';
 import { checkTerminalSize } from './container/check-limits.ts';
 import type { ContainerEntry } from './container/container.ts';
 import { inspectContainer } from './container/inspect.ts';
@@ -101,6 +102,8 @@ export class Engine implements EngineApi {
       ioDir: dirs.io,
       labels,
     });
+    const running = this.#parts.table.all().filter(({ active }) => active);
+    await this.#parts.apiSockets.resume(running.map(({ record }) => record));
     await this.#parts.logs.resume(this.#parts.table.recordOf);
     void this.runtime.watch({
       outOfMemory: (id) => this.#outOfMemory(id),
@@ -111,6 +114,7 @@ export class Engine implements EngineApi {
 
   async stop(): Promise<void> {
     this.#parts.fsHelper.stop();
+    this.#parts.apiSockets.stop();
     this.images.collector.stop();
     this.#parts.health.stopAll();
     this.#parts.exits.stop();
@@ -147,6 +151,10 @@ export class Engine implements EngineApi {
 
   setNeededImages(needed: NeededImages): void {
     this.#parts.imageUsage.needed = needed;
+  }
+
+  serveApiSockets(accept: AcceptApiConnection): void {
+    this.#parts.apiSockets.accept = accept;
   }
 
   setSwarmAttacher(attacher: SwarmAttacher | undefined): void {

@@ -48,6 +48,8 @@ export interface TaskContainerOptions {
   readonly taskId: string;
   readonly endpoints: readonly EndpointConfig[];
   readonly files: readonly InjectedFile[];
+  /** Gives the container an API socket at /var/run/docker.sock. */
+  readonly hasApiSocket?: boolean;
 }
 
 export type ContainerStatus =

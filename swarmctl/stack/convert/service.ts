@@ -6,6 +6,7 @@ import {
   type StackService,
 } from '../../../common/docker/api-stack.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
+import { withOption } from '../../../common/docker/service-option-labels.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
 import type { Mapping } from '../../compose/project.ts';
 import { convertContainer, convertPreStart } from './container.ts';
@@ -83,12 +84,16 @@ function extensionLabels({ service, report }: ServiceScope): {
   const at = report.at(EXTENSION);
   const rebalance = at.at('rebalance').oneOf(options.rebalance, ['auto', 'manual']);
   const includesUnready = booleanOption(options.dns_include_unready, at.at('dns_include_unready'));
+  const socket = options.api_socket === undefined ? [] : [`${options.api_socket}`];
   return {
     serviceLabels: {
       ...cronLabels(options.cron, at.at('cron')),
       ...(rebalance && { [REBALANCE_LABEL]: rebalance }),
     },
-    containerLabels: includesUnready ? { [INCLUDE_UNREADY_LABEL]: 'true' } : {},
+    containerLabels: {
+      ...(includesUnready && { [INCLUDE_UNREADY_LABEL]: 'true' }),
+      ...at.at('api_socket').attempt(() => withOption({}, 'api-socket', socket)),
+    },
   };
 }
 

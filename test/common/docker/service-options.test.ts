@@ -24,6 +24,7 @@ const rate = (Rate: number) => [{ Path: DISK, Rate }];
 
 const CASES: Record<ServiceOptionName, [valid: string, effect: ContainerSettings, bad: string]> = {
   annotation: ['a=b=c', { Annotations: { a: 'b=c' } }, 'swarm.reserved-devices=x'],
+  'api-socket': ['deployer:shop,blog', {}, 'root'],
   'blkio-weight': ['10', { BlkioWeight: 10 }, '9'],
   'blkio-weight-device': [`${DISK}:20`, { BlkioWeightDevice: [{ Path: DISK, Weight: 20 }] }, DISK],
   'cgroup-parent': ['a.slice', { CgroupParent: 'a.slice' }, '/a/../..'],

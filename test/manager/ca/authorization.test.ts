@@ -64,6 +64,7 @@ ResourceAllocator/DetachNetwork        no       yes    yes     yes     yes      
 LogBroker/ListenSubscriptions          no       yes    yes     yes     yes      no      no      no
 LogBroker/PublishLogs                  no       yes    yes     yes     yes      no      no      no
 GossipTunnel/Open                      no       yes    yes     yes     yes      no      no      no
+ApiTunnel/Open                         no       yes    yes     yes     yes      no      no      no
 Logs/SubscribeLogs                     no       no     yes     no      no       no      no      no
 ControlStream/Forward                  no       no     yes     no      no       no      no      no
 Raft/StreamMessages                    no       no     yes     yes     no       no      no      yes

@@ -170,13 +170,14 @@ test("an application's own template syntax reaches it unchanged", () => {
 test('x-swarm sets our own options', () => {
   const port = '{ target: 80, x-swarm: { prefer: local, proxy_protocol: v2, interfaces: [eth1] } }';
   const conversion = convertWeb(
-    `x-swarm: { rebalance: auto, dns_include_unready: "true" }, ports: [${port}], volumes: ["data:/data"]`,
+    `x-swarm: { rebalance: auto, dns_include_unready: "true", api_socket: "operator:a,b" }, ports: [${port}], volumes: ["data:/data"]`,
     {
       rest: '  backup: { image: b, x-swarm: { cron: { schedule: "@daily", catch_up: 2h, history: 3 } } }\nvolumes: { data: { x-swarm: { policy: any } } }',
     },
   );
   const { web, container } = conversion;
   assert.equal(web.Labels?.['swarm.rebalance'], 'auto');
+  assert.equal(container.Labels?.['swarm.container.api-socket'], 'operator:a,b');
   assert.equal(container.Labels?.['swarm.dns.include-unready'], 'true');
   assert.equal(container.Mounts?.[0]?.VolumeOptions?.Labels?.['swarm.volume.policy'], 'any');
   const { PreferLocal, ProxyProtocol, HostAddresses } = web.EndpointSpec?.Ports?.[0] ?? {};
@@ -192,6 +193,7 @@ test('bad values are refused with the cause', () => {
     'x-swram: {}': /did you mean x-swarm\?/,
     'x-swarm-cron: a': /did you mean x-swarm: \{ cron/,
     'x-swarm: { rebalanse: auto }': /rebalanse: unknown option; did you mean rebalance\?/,
+    'x-swarm: { api_socket: veiwer }': /x-swarm\.api_socket: .*Did you mean viewer/,
     'x-swarm: [a]': /expected a mapping of cron/,
     'x-swarm: { cron: "61 * * * *" }': /x-swarm\.cron: .*61/,
     'x-swarm: { cron: { history: 1 } }': /requires a schedule/,

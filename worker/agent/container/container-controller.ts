@@ -1,5 +1,6 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { pullProgressText } from '../../../common/docker/pull-progress.ts';
+import { activeOptions } from '../../../common/docker/service-option-labels.ts';
 import { oomKillText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
@@ -68,10 +69,11 @@ export class ContainerController implements Controller {
     await puller.ensure(this.#spec.image, auth, { signal, onPullState });
     requirePinnedVolumes(engine, this.#task, node());
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
+    const hasApiSocket = activeOptions(this.#spec).includes('api-socket');
     await retryable(
       engine.create(body, {
         name: taskName(this.#task),
-        task: { taskId: this.#task.id, endpoints, files },
+        task: { taskId: this.#task.id, endpoints, files, hasApiSocket },
         signal,
       }),
     );

@@ -27,6 +27,7 @@ import type { InjectedFiles } from '../volume/injected-files.ts';
 import { makeMountPoints, populateVolumes } from '../volume/mount-points.ts';
 import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
+import { type ApiSockets, keepingApiSocketLink, linkApiSocket } from './api-sockets.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
 import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
@@ -52,6 +53,7 @@ export interface CreatorComponents {
   readonly volumes: Volumes;
   readonly fsHelper: FsHelper;
   readonly files: InjectedFiles;
+  readonly apiSockets: Pick<ApiSockets, 'mountOf'>;
   readonly events: EventBus;
   readonly imageUsage: ImageUsage;
 }
@@ -195,10 +197,12 @@ export class Creator {
     const rootfs = await runtime.snapshots.prepare(id, parent, snapshot);
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
     await writeMarkerFile(rootfs);
+    if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
     const mounts = await makeMountPoints(requests, context, undo);
     await populateVolumes(requests, mounts, { ...context, rootfs });
     undo.push(() => files.remove(id));
     const injected = await files.write(id, task?.files ?? []);
+    if (task?.hasApiSocket) injected.push(this.#parts.apiSockets.mountOf(id));
     return {
       id,
       name,
@@ -208,7 +212,7 @@ export class Creator {
       networks,
       imageId: image.id,
       imageManifest: platformManifest(image),
-      mounts,
+      mounts: task?.hasApiSocket ? mounts.map(keepingApiSocketLink) : mounts,
       injected,
       taskId: task?.taskId ?? '',
       taskEndpoints: task?.endpoints ?? [],

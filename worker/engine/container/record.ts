@@ -9,7 +9,7 @@ import type {
   MountPoint,
 } from '../types.ts';
 
-/** A secret or config file that the engine wrote for this container. */
+/** A secret, a config or the API socket's directory, which the container mounts read-only. */
 export interface InjectedPath {
   readonly source: string;
   readonly target: string;

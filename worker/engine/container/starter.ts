@@ -20,6 +20,7 @@ import { HeldSources } from '../volume/held-sources.ts';
 import { withImagesMounted } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { Accounts } from './accounts.ts';
+import type { ApiSockets } from './api-sockets.ts';
 import { withCdiEdits } from './cdi-edits.ts';
 import type { ContainerEntry } from './container.ts';
 import { linkVariables } from './links.ts';
@@ -38,6 +39,7 @@ export interface StarterComponents {
   readonly cdi: CdiRegistry;
   readonly sandboxes: Sandboxes;
   readonly sharedMemory: SharedMemory;
+  readonly apiSockets: ApiSockets;
   readonly table: ContainerTable;
   readonly volumes: Volumes;
   readonly fsHelper: FsHelper;
@@ -90,6 +92,7 @@ export class Starter {
 
   /** Removes any leftover processes of a container, whichever component crashed before. */
   async clear(record: ContainerRecord): Promise<void> {
+    this.#parts.apiSockets.close(record.id);
     await this.#parts.runtime.tasks.clear(record.id, this.cgroupOf(record));
     this.#parts.sharedMemory.close(record);
   }
@@ -135,6 +138,8 @@ export class Starter {
         sources.hold(record.mounts, signal),
       );
       undo.push(() => sharedMemory.close(record));
+      undo.push(() => this.#parts.apiSockets.close(record.id));
+      await this.#parts.apiSockets.open(record);
       const Env = [...linkVariables(record, recordOf), ...(record.config.Env ?? [])];
       const input = await specInput(
         { ...record, config: { ...record.config, Env }, mounts },
