@@ -64,6 +64,7 @@ export const containerViolations = fields<ContainerSpec>({
   image: harmless,
   command: harmless,
   args: harmless,
+  // It is also a DNS name, which `attachmentViolations` judges.
   hostname: harmless,
   // Templates see only the task's own service, node, secrets and configs.
   env: harmless,

@@ -1,7 +1,7 @@
 // Which networks a caller may create, and which a service may join under which DNS names.
 import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
 import { VIP_OPTION } from '../../../../common/docker/network-options.ts';
-import { findNetwork, PREDEFINED_LABEL, stackOf } from '../../../../manager/index.ts';
+import { containerOf, findNetwork, PREDEFINED_LABEL, stackOf } from '../../../../manager/index.ts';
 import type { Network, Service } from '../../../../proto/gen/swarm/objects.ts';
 import type {
   NetworkAttachmentConfig,
@@ -76,14 +76,31 @@ export function* attachmentViolations(
     if (!isOwn && addressesOf(attachment).some((address) => !kept.includes(address))) {
       yield `it chooses its address on ${what}`;
     }
-    const added = aliases.filter((alias) => !before?.aliases.includes(alias));
-    const taken = added.length > 0 ? foreignNames(context, network) : new Set();
-    for (const alias of added) {
-      const isForeign = taken.has(alias.toLowerCase()) || (!isOwn && mayShadow(context, alias));
-      if (isForeign)
-        yield `the alias ${alias} on ${what} would shadow a name that another stack uses`;
+    // DNS resolves a task's hostname like an alias.
+    const names = [...aliases, hostnameOf(spec)];
+    const known = before ? [...before.aliases, hostnameOf(stored)] : [];
+    const added = names.filter((name) => name !== '' && !known.includes(name));
+    const taken = added.length > 0 ? foreignNames(context, network) : [];
+    for (const name of added) {
+      const isTaken = taken.some((other) => mayResolveAs(name, other));
+      if (isTaken || (!isOwn && mayShadow(context, name))) {
+        yield `the name ${name} on ${what} could shadow one that another stack uses`;
+      }
     }
   }
+}
+
+/** With the placeholders whose values are no choice of the caller's written as `<field>`. */
+function hostnameOf(spec: ServiceSpec | undefined): string {
+  return (containerOf(spec)?.hostname ?? '')
+    .replace(/\{\{\s*\.Service\.Name\s*\}\}/g, () => spec?.annotations?.name ?? '')
+    .replace(/\{\{\s*\.\w+\.(ID|Hostname|Slot)\s*\}\}/g, '<$1>');
+}
+
+function mayResolveAs(name: string, other: string): boolean {
+  const withoutNumbers = (text: string) => text.replace(/(\d|<Slot>)+/g, '0');
+  const [a, b] = name.includes('<Slot>') ? [name, other].map(withoutNumbers) : [name, other];
+  return name.includes('{{') || a?.toLowerCase() === b?.toLowerCase();
 }
 
 /** Whether an alias is an external domain name, or one that another stack reserves. */
@@ -95,7 +112,7 @@ function mayShadow(context: Context, alias: string): boolean {
 }
 
 /** The names that other stacks' services on `network` resolve, there or on their other networks. */
-function foreignNames(context: Context, network: Network): Set<string> {
+function foreignNames(context: Context, network: Network): string[] {
   const foreignOn = (networkId: string): Service[] =>
     context.tx
       .find('service', { networkId })
@@ -103,7 +120,7 @@ function foreignNames(context: Context, network: Network): Set<string> {
   const visible = new Set(
     foreignOn(network.id).flatMap(({ spec }) => attachmentsOf(spec).map(({ target }) => target)),
   );
-  const names = [...visible].flatMap((networkId) =>
+  return [...visible].flatMap((networkId) =>
     foreignOn(networkId).flatMap(({ spec }) => [
       spec?.annotations?.name ?? '',
       ...attachmentsOf(spec).flatMap(({ target, aliases }) =>
@@ -111,7 +128,6 @@ function foreignNames(context: Context, network: Network): Set<string> {
       ),
     ]),
   );
-  return new Set(names.map((name) => name.toLowerCase()));
 }
 
 function addressesOf({ addresses, driverAttachmentOpts }: NetworkAttachmentConfig): string[] {
