@@ -49,7 +49,7 @@ export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/a
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { registryOf } from './stacks/pre-start.ts';
 export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
-export { containerOf } from './stacks/specs.ts';
+export { containerOf, withContainer } from './stacks/specs.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { claimId, ownerName } from './store/claims.ts';

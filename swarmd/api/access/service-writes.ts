@@ -2,7 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isAllowed } from '../../../common/access.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
-import { containerOf, outOfSequence, stackOf } from '../../../manager/index.ts';
+import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
+import { containerOf, outOfSequence, stackOf, withContainer } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { withDefaults } from '../convert/service-defaults.ts';
@@ -81,17 +82,15 @@ function changedFields(stored: ServiceSpec, sent: ServiceSpec, isRedacted: boole
   );
 }
 
-/** Clients fill in defaults, and the Docker CLI sorts ulimits on every update. */
+/** Clients fill in defaults. On every update, the Docker CLI also sorts ulimits and respells the image. */
 function comparable(spec: ServiceSpec): Api.ServiceSpec {
-  const ulimits = containerOf(spec)?.ulimits.toSorted((a, b) => a.name.localeCompare(b.name));
-  const api = serviceSpecToApi(withDefaults(spec));
-  const container = api.TaskTemplate.ContainerSpec;
-  const Ulimits = ulimits?.map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard }));
-  if (!container || !Ulimits) return api;
-  return {
-    ...api,
-    TaskTemplate: { ...api.TaskTemplate, ContainerSpec: { ...container, Ulimits } },
-  };
+  const { image = '', ulimits = [] } = containerOf(spec) ?? {};
+  const { name, tag = 'latest', digest } = splitReference(image);
+  const normalized = withContainer(spec, {
+    image: JSON.stringify([splitDomain(name), tag, digest]),
+    ulimits: ulimits.toSorted((a, b) => a.name.localeCompare(b.name)),
+  });
+  return serviceSpecToApi(withDefaults(normalized));
 }
 
 /** Go clients do not tell a zero value from an absent one. */
