@@ -1,6 +1,5 @@
 import type { FastifyRequest } from 'fastify';
 import type { Right } from '../../../common/access.ts';
-import { bufferedJson } from '../http/json-body.ts';
 import { ROUTE_TABLE, type RouteOptions } from './route-table.ts';
 
 /** What a request asks for, according to the route table. */
@@ -38,13 +37,6 @@ export function operationOf(request: FastifyRequest): Operation | undefined {
     return operation;
   }
   return undefined;
-}
-
-/** The name of a request's object: from the URL, or from the body of a creation once that is read. */
-export function objectNameOf(request: FastifyRequest): string {
-  const query = request.query as Record<string, unknown> | undefined;
-  const names = [operationOf(request)?.ref, query?.['name'], bufferedJson(request)?.value('Name')];
-  return names.find((name): name is string => typeof name === 'string' && name !== '') ?? '';
 }
 
 /** Makes the handler act on the object that was judged, even if its name is given to another meanwhile. */

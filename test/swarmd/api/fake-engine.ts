@@ -185,7 +185,7 @@ export class FakeEngine implements EngineApi {
         Running: state.status === 'running',
         ExitCode: state.exitCode,
       },
-      Config: config,
+      Config: { ...config, HostConfig: undefined },
       HostConfig: hostConfig,
       NetworkSettings: { Ports: {}, Networks: {} },
     };
@@ -252,7 +252,7 @@ export class FakeEngine implements EngineApi {
         entrypoint,
         arguments: args,
         user: config.User ?? '',
-        privileged: false,
+        privileged: config.Privileged ?? false,
       },
       OpenStdin: false,
       OpenStdout: true,

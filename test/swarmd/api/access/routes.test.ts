@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import type { FastifyInstance } from 'fastify';
+import { ROLES, roleHas } from '../../../../common/access.ts';
+import { ROUTE_TABLE } from '../../../../swarmd/api/access/route-table.ts';
+import { CANARY, user, world } from './world.ts';
+
+const APIS = ['node', 'cluster'] as const;
+/** Makes streams end, and removals return at once. */
+const QUERY = '?since=0.001&until=4102444800&stream=0&detach=1&stdout=1&tail=5';
+/** Routes that daemon.ts adds, and routes of the cluster API alone, are 404 in a bench. */
+const isMissing = (text: string) => text.includes('page not found');
+
+function requests(objects: Record<string, string>) {
+  return Object.entries(ROUTE_TABLE).map(([route, [right, action, options]]) => {
+    const [method = '', path = ''] = route.split(' ');
+    const name = objects[action.split('.')[0] ?? ''] ?? 'nothing';
+    const query = path === '/events' ? `?since=1&until=${Date.now() / 1000}` : QUERY;
+    return {
+      route,
+      right,
+      action,
+      options,
+      method,
+      url: `${path.replaceAll('{id}', name)}${query}`,
+    };
+  });
+}
+
+test('every route declares its right', async (t) => {
+  const routes = new Set<string>();
+  const collect = (message: unknown) =>
+    (message as { fastify: FastifyInstance }).fastify.addHook('onRoute', ({ method, url }) => {
+      for (const one of [method].flat()) routes.add(`${one} ${url}`);
+    });
+  subscribe('fastify.initialization', collect);
+  await world(t).finally(() => unsubscribe('fastify.initialization', collect));
+  assert.ok(routes.size > 100, `${routes.size} routes`);
+  for (const file of readdirSync('swarmd', { recursive: true, encoding: 'utf8' })) {
+    if (!file.endsWith('.ts')) continue;
+    const calls = readFileSync(`swarmd/${file}`, 'utf8').matchAll(
+      /app\.(get|post|put|delete)(?:<.*?>)?\(\s*'(.+?)'/g,
+    );
+    for (const [, method, url] of calls) routes.add(`${method?.toUpperCase()} ${url}`);
+  }
+  const declared = Object.keys(ROUTE_TABLE);
+  const undeclared = [...routes].filter((route) => {
+    const key = route.replace(/:\w+/g, '{id}');
+    // Plugins cannot be installed: every method but GET only reports that.
+    if (key.endsWith(' /plugins/*')) return false;
+    if (!key.endsWith('*')) return !declared.includes(key);
+    return !declared.some((other) => other.startsWith(key.slice(0, -1)));
+  });
+  assert.deepEqual(undeclared, []);
+});
+
+for (const api of APIS) {
+  test(`every route and role, in its own and in another stack, on the ${api} socket`, async (t) => {
+    const { actAs, objects, send } = await world(t);
+    const wrong: string[] = [];
+    for (const role of ROLES) {
+      actAs(user(role));
+      for (const stack of ['b', 'a'] as const) {
+        const all = requests(role === 'admin' ? {} : objects[stack]);
+        // Removals last, since the other routes need the objects.
+        all.sort((x, y) => Number(x.method === 'DELETE') - Number(y.method === 'DELETE'));
+        for (const { route, right, action, options, method, url } of all) {
+          // Without the right, or with every right, the stack makes no difference.
+          if (stack === 'b' && (role === 'admin' || right === 'read' || !roleHas(role, right)))
+            continue;
+          const isOwn = stack === 'a' && route.includes('{id}') && !action.endsWith('.rotate');
+          const inScope = right === 'read' || role === 'admin' || options?.anyStack || isOwn;
+          const isAllowed = roleHas(role, right) && Boolean(inScope);
+          for (const isUpgrade of isAllowed && right !== 'exec' ? [false] : [false, true]) {
+            const { status, text } = await send(api, method, url, undefined, isUpgrade);
+            const isDenied =
+              status === 403 && (method === 'HEAD' || text.includes('permission denied'));
+            if (isDenied !== isAllowed || isMissing(text)) continue;
+            wrong.push(`${role} in ${stack}: ${route}: ${status} ${text}`);
+          }
+        }
+      }
+    }
+    assert.deepEqual(wrong, []);
+  });
+}
+
+test('a request without a caller is refused, and so is an undeclared action', async (t) => {
+  const { actAs, send } = await world(t);
+  assert.equal((await send('cluster', 'GET', '/_ping')).status, 401);
+  actAs(user('deployer'));
+  assert.equal((await send('cluster', 'GET', '/containers/a/other')).status, 403);
+  assert.deepEqual(JSON.parse((await send('cluster', 'GET', '/whoami')).text), user('deployer'));
+});
+
+test('no response shows a viewer a canary', async (t) => {
+  const { actAs, manager, objects, send } = await world(t);
+  const event = { type: 'container', id: 'c', attributes: {}, timeMs: Date.now() - 5_000 } as const;
+  manager.node.engine.publish({ ...event, action: `exec_create: echo ${CANARY}` });
+  const leaks = async () => {
+    const found = new Set<string>();
+    for (const api of APIS) {
+      for (const { method, right, route, url } of requests(objects.a)) {
+        if (method !== 'GET' || right !== 'read') continue;
+        const { text } = await send(api, method, url);
+        if ([CANARY, btoa(CANARY), 'SWMTKN'].some((one) => text.includes(one))) found.add(route);
+      }
+    }
+    return [...found];
+  };
+  actAs(user('admin'));
+  const visible = await leaks();
+  assert.ok(visible.length >= 11, `an admin sees canaries only in ${visible}`);
+  actAs(user('viewer'));
+  assert.deepEqual(await leaks(), []);
+  actAs(user('deployer'));
+  assert.match((await send('node', 'GET', '/services/a_web')).text, /KEY=hidden-canary/);
+  assert.match((await send('node', 'GET', '/services/b_web')).text, /KEY=\(hidden\)/);
+});
