@@ -1,4 +1,4 @@
-import type { Controller } from './controller.ts';
+import type { Controller, StartOutcome } from './controller.ts';
 
 /**
  * A task that is nothing but an address for a container that somebody runs by hand: it runs for as
@@ -7,7 +7,9 @@ import type { Controller } from './controller.ts';
 export class AttachmentController implements Controller {
   async prepare(): Promise<void> {}
 
-  async start(): Promise<void> {}
+  async start(): Promise<StartOutcome> {
+    return 'running';
+  }
 
   wait(signal: AbortSignal): Promise<void> {
     return new Promise((_, reject) => {

@@ -1,11 +1,13 @@
 import type { ContainerStatus, PortStatus } from '../../proto/gen/swarm/types.ts';
 
+export type StartOutcome = 'running' | 'complete';
+
 /** Runs one task. Operations come one at a time; an aborted one rejects with the signal's reason. */
 export interface Controller {
   /** Makes all that is needed to start, and tells in words how far it is. Idempotent. */
   prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void>;
-  /** Resolves when the task works, i.e. is healthy if it says what that means. Idempotent. */
-  start(signal: AbortSignal): Promise<void>;
+  /** Resolves when the task is ready (healthy, if it has a check), or has exited with 0. Idempotent. */
+  start(signal: AbortSignal): Promise<StartOutcome>;
   /**
    * Resolves when the task ended well; rejects with `TaskExitError` when it did not. `report` sets the
    * status message of the running task.

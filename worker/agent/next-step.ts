@@ -17,6 +17,9 @@ export type Step =
 
 const IDLE: Step = { kind: 'idle' };
 
+/** The status of a task that exited with 0. */
+export const COMPLETED = { state: TaskState.COMPLETE, message: 'finished' } as const;
+
 /**
  * What a task in `state` does next on its way to `desired`. Preparing, starting and running are
  * carried through even when they end beyond `desired`: they are under way, and their outcome counts.
@@ -29,7 +32,7 @@ export function nextStep(desired: TaskState, state: TaskState): Step {
   if (state > desired) return IDLE;
   if (state === TaskState.PREPARING) return run('prepare', TaskState.READY, 'prepared');
   if (state === TaskState.STARTING) return run('start', TaskState.RUNNING, 'started');
-  if (state === TaskState.RUNNING) return run('wait', TaskState.COMPLETE, 'finished');
+  if (state === TaskState.RUNNING) return run('wait', COMPLETED.state, COMPLETED.message);
   if (state >= desired) return IDLE;
   return advance(state);
 }

@@ -7,7 +7,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { type Controller, TaskExitError, TemporaryError } from './controller.ts';
-import { failureState, nextStep, type Operation, type Step } from './next-step.ts';
+import { COMPLETED, failureState, nextStep, type Operation, type Step } from './next-step.ts';
 
 export interface TaskManagerComponents {
   readonly controller: Controller;
@@ -111,15 +111,17 @@ export class TaskManager {
     const abort = new AbortController();
     this.#inFlight = { step, abort };
     const signal = AbortSignal.any([abort.signal, closing]);
+    let outcome: unknown;
     try {
-      await this.#operation(step.operation)(signal);
+      outcome = await this.#operation(step.operation)(signal);
     } finally {
       this.#inFlight = undefined;
     }
-    this.#enter(step.state, { message: step.message });
+    const { state, message } = outcome === 'complete' ? COMPLETED : step;
+    this.#enter(state, { message });
   }
 
-  #operation(operation: Operation): (signal: AbortSignal) => Promise<void> {
+  #operation(operation: Operation): (signal: AbortSignal) => Promise<unknown> {
     const { controller } = this.#components;
     if (operation === 'wait') {
       return (signal) => controller.wait(signal, (message) => this.#setMessage(message));

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeDescription, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { Reporter } from '../../../worker/agent/reporter.ts';
 import { member } from '../../manager/control/fixture.ts';
 import { task } from '../../manager/dispatcher/objects.ts';
 import { AgentWorld } from './harness.ts';
@@ -96,6 +97,22 @@ test('a task that fails before it is ready is never reported as running', async 
   // The message is that of the last state before the failure.
   const { message, err, container } = world.manager.task('t1').status ?? {};
   assert.deepEqual([message, err, container?.exitCode], ['starting', 'task: non-zero exit (3)', 3]);
+  await world.agent.stop({ leave: false });
+});
+
+test('a task that exits with 0 before it is ready is never reported as running', async (t) => {
+  const world = await AgentWorld.start();
+  const healthcheck = { test: ['CMD', 'true'] };
+  await world.manager.put({ tasks: [task('t1', 'n1', withContainer({ healthcheck }))] });
+  await world.reaches('t1', TaskState.STARTING);
+  await world.run(1_000);
+  const report = t.mock.method(Reporter.prototype, 'add');
+  world.engine.exit('t1', 0);
+  await world.reaches('t1', TaskState.COMPLETE);
+  assert.deepEqual(
+    report.mock.calls.map(({ arguments: [, status] }) => TaskState[status.state]),
+    ['COMPLETE'],
+  );
   await world.agent.stop({ leave: false });
 });
 

@@ -15,7 +15,12 @@ import {
   TaskState,
 } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
-import { type Controller, TaskExitError, TemporaryError } from '../controller.ts';
+import {
+  type Controller,
+  type StartOutcome,
+  TaskExitError,
+  TemporaryError,
+} from '../controller.ts';
 import { createBody, stopTimeoutOf } from './create-body.ts';
 import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
@@ -79,7 +84,7 @@ export class ContainerController implements Controller {
     );
   }
 
-  async start(signal: AbortSignal): Promise<void> {
+  async start(signal: AbortSignal): Promise<StartOutcome> {
     const { devices, engine } = this.#components;
     const container = this.#require();
     const localOnlyImageBytes = this.#localOnlyBytes();
@@ -95,8 +100,10 @@ export class ContainerController implements Controller {
     this.#localOnlyImageBytes = await localOnlyImageBytes;
     if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
     else await unlessAborted(engine.serves(container.id), signal);
-    // A failed task must not pass through RUNNING: a start-first update would stop its predecessor.
-    if (!(await this.#enableService(container.id))) await this.wait(signal, () => {});
+    if (await this.#enableService(container.id)) return 'running';
+    // An exited task must not pass through RUNNING: a start-first update would stop its predecessor.
+    await this.wait(signal, () => {});
+    return 'complete';
   }
 
   async wait(signal: AbortSignal, report: (message: string) => void): Promise<void> {
