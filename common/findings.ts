@@ -30,6 +30,7 @@ export type FindingKind =
   | 'cron-clock-ahead'
   | 'cron-run-failed'
   | 'cron-run-skipped'
+  | 'cron-unreadable'
   | 'cron-suspended'
   // Updates.
   | 'updating'

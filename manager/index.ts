@@ -30,7 +30,7 @@ export { featuresInUse } from './control/feature-gate.ts';
 export { objectsOverLimits, serviceWarnings } from './control/stored-problems.ts';
 export { validateCluster } from './control/validate-cluster.ts';
 export { PREDEFINED_LABEL } from './control/validate-network.ts';
-export { cronSettingsOf, nextRunOf } from './cron/advance.ts';
+export { nextRunOf, readCronSettings } from './cron/advance.ts';
 export { isConntrackFull } from './dispatcher/node-condition.ts';
 export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';

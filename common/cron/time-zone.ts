@@ -18,6 +18,16 @@ export function offsetsOf(timeZone: string): OffsetAt {
   };
 }
 
+/** Time zone databases differ between Node.js versions. */
+export function isKnownTimeZone(timeZone: string): boolean {
+  try {
+    offsetsOf(timeZone);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** The first second in (`after`, `until`] that has the offset of `until`. Both are whole seconds. */
 export function transitionIn(offsetAt: OffsetAt, after: number, until: number): number {
   const offset = offsetAt(until);

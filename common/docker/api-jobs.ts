@@ -10,6 +10,8 @@ export interface JobObject {
     readonly Timezone: string;
     readonly Suspended: boolean;
     readonly NextRun?: string;
+    /** Why the answering manager cannot read the settings, such as a time zone that it lacks. */
+    readonly Error?: string;
   };
   /** Newest first. A job without a schedule has only its latest run. */
   readonly Runs: readonly JobRunObject[];

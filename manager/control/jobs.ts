@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { CRON_LABELS, hasSchedule } from '../../common/cron/labels.ts';
-import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/errors.ts';
 import type { RunJobRequest, RunJobResponse } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
@@ -9,6 +9,7 @@ import {
   cronSettingsOf,
   isCursorAhead,
   overlapConflict,
+  readCronSettings,
   rewound,
   startRun,
   withCursor,
@@ -85,13 +86,8 @@ function isRescheduled(before: Service, after: Service): boolean {
 
 /** Settings that this manager cannot read must not block the update that corrects them. */
 function advancedIfValid(tx: ReadTx, service: Service, now: number): Service {
-  try {
-    const settings = cronSettingsOf(service);
-    return settings ? advance(tx, service, settings, now) : service;
-  } catch (error) {
-    if (isSwarmError(error, 'SWM_INVALID_ARGUMENT')) return service;
-    throw error;
-  }
+  const { settings } = readCronSettings(service);
+  return settings ? advance(tx, service, settings, now) : service;
 }
 
 function withManualRun(tx: ReadTx, service: Service, now: number): Service {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Schedule } from '../../common/cron/schedule.ts';
 import { type CronSettings, parseCronLabels } from '../../common/cron/settings.ts';
 import { formatDuration } from '../../common/docker/duration.ts';
+import { isSwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
@@ -16,8 +17,21 @@ export function cronSettingsOf({ cronStatus, spec }: Service): CronSettings | un
   return cronStatus && parseCronLabels(spec?.annotations?.labels);
 }
 
-/** The next instant at which a cron job runs; Infinity while it is suspended. */
-export function nextRunOf(service: Service, settings = cronSettingsOf(service)): number {
+/** Like `cronSettingsOf`, but returns the error: this manager may lack a time zone that another leader accepted. */
+export function readCronSettings(service: Service): {
+  settings?: CronSettings | undefined;
+  error?: string;
+} {
+  try {
+    return { settings: cronSettingsOf(service) };
+  } catch (error) {
+    if (!isSwarmError(error)) throw error;
+    return { error: error.message };
+  }
+}
+
+/** The next instant at which a cron job runs; Infinity while it is suspended or its settings are unreadable. */
+export function nextRunOf(service: Service, settings = readCronSettings(service).settings): number {
   return !settings || settings.isSuspended ? Infinity : settings.schedule.next(cursorOf(service));
 }
 

@@ -2,14 +2,14 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import type { CronSettings } from '../../common/cron/settings.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { isGlobal } from '../orchestrator/facts.ts';
 import { isRelevantNodeChange, isRelevantTaskChange } from '../orchestrator/relevance.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, Store, StoreChange, WriteTx } from '../store/types.ts';
-import { advance, cronSettingsOf, nextDeadline } from './advance.ts';
+import { advance, nextDeadline, readCronSettings } from './advance.ts';
 import { isActive } from './history.ts';
 
 export interface CronSchedulerComponents extends Pacing {
@@ -122,15 +122,13 @@ export class CronScheduler implements Startable {
     if (isGlobal(service) && advanced.cronStatus?.runs.some(isActive)) this.#activeGlobal.add(id);
   }
 
-  /** This manager's time zone database may lack a zone that another leader accepted. */
   #settingsOf(service: Service): CronSettings | undefined {
-    try {
-      return cronSettingsOf(service);
-    } catch (error) {
-      if (!isSwarmError(error)) throw error;
-      const details = { serviceId: service.id, err: error.message };
-      this.#components.logger.error(details, 'cannot schedule cron job');
-      return undefined;
-    }
+    const { settings, error } = readCronSettings(service);
+    if (error)
+      this.#components.logger.error(
+        { serviceId: service.id, err: error },
+        'cannot schedule cron job',
+      );
+    return settings;
   }
 }

@@ -1,6 +1,6 @@
 import type { Finding } from '../../common/findings.ts';
 import { type JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
-import { cronSettingsOf, cursorOf, isCursorAhead, nextRunOf, runsOf } from '../cron/advance.ts';
+import { cursorOf, isCursorAhead, nextRunOf, readCronSettings, runsOf } from '../cron/advance.ts';
 import { isActive } from '../cron/history.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { Context } from './context.ts';
@@ -49,6 +49,17 @@ function failedRunFinding({ tx }: Context, service: Service): Finding | undefine
 
 function scheduleFinding({ now }: Context, service: Service): Finding | undefined {
   const object = serviceRef(service);
+  const { settings, error } = readCronSettings(service);
+  if (error) {
+    return {
+      kind: 'cron-unreadable',
+      severity: 'error',
+      object,
+      summary: `this manager cannot read the schedule: ${error}`,
+      details: ['the job does not run while this manager is the leader'],
+      advice: `Upgrade this manager, or choose another zone: "swarmctl service update --timezone ZONE ${object.name}".`,
+    };
+  }
   if (isCursorAhead(service, now)) {
     return {
       kind: 'cron-clock-ahead',
@@ -59,7 +70,7 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
       advice: `Correct the managers' clocks. To schedule from now on: "swarmctl service update --force ${object.name}".`,
     };
   }
-  if (cronSettingsOf(service)?.isSuspended) {
+  if (settings?.isSuspended) {
     return {
       kind: 'cron-suspended',
       severity: 'info',

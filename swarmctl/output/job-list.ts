@@ -1,3 +1,4 @@
+import { isKnownTimeZone } from '../../common/cron/time-zone.ts';
 import type { JobObject, JobRunObject } from '../../common/docker/api-jobs.ts';
 import { formatDuration } from '../../common/docker/duration.ts';
 import { ago } from './human.ts';
@@ -46,12 +47,12 @@ export function lastRunOf({ Runs }: JobObject): JobRunObject | undefined {
 
 export function nextRunText(job: JobObject): string {
   if (job.Cron?.Suspended) return 'suspended';
-  return job.Cron?.NextRun ? zonedTime(job.Cron.NextRun, job) : '';
+  return job.Cron?.NextRun ? zonedTime(job.Cron.NextRun, job) : (job.Cron?.Error ?? '');
 }
 
 /** In the job's time zone, with the offset that tells the two passes of a repeated hour apart. */
 function zonedTime(time: string, { Cron }: JobObject): string {
-  const timeZone = Cron?.Timezone ?? 'UTC';
+  const timeZone = Cron && isKnownTimeZone(Cron.Timezone) ? Cron.Timezone : 'UTC';
   // The Swedish locale writes ISO 8601 dates.
   const text = new Date(time).toLocaleString('sv-SE', { timeZone, timeZoneName: 'longOffset' });
   return text

@@ -1,5 +1,7 @@
+import { booleanOf } from '../../../common/boolean.ts';
+import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import type { JobObject, JobRunObject } from '../../../common/docker/api-jobs.ts';
-import { cronSettingsOf, jobOutcome, nextRunOf, type ReadTx } from '../../../manager/index.ts';
+import { jobOutcome, nextRunOf, type ReadTx, readCronSettings } from '../../../manager/index.ts';
 import {
   type JobRun,
   type Service,
@@ -20,18 +22,24 @@ const STATES: Readonly<Record<State, JobRunObject['State']>> = {
 
 export function jobToApi(tx: ReadTx, service: Service): JobObject {
   const names = { ID: service.id, Name: service.spec?.annotations?.name ?? '' };
-  const settings = cronSettingsOf(service);
-  if (!settings) return { ...names, Runs: [latestRun(tx, service)] };
-  const next = nextRunOf(service, settings);
+  if (!service.cronStatus) return { ...names, Runs: [latestRun(tx, service)] };
   return {
     ...names,
-    Cron: {
-      Schedule: settings.schedule.expression,
-      Timezone: settings.schedule.timezone,
-      Suspended: settings.isSuspended,
-      ...time('NextRun', next < Infinity ? new Date(next) : undefined),
-    },
-    Runs: (service.cronStatus?.runs ?? []).map(runToApi).reverse(),
+    Cron: cronToApi(service),
+    Runs: service.cronStatus.runs.map(runToApi).reverse(),
+  };
+}
+
+function cronToApi(service: Service): NonNullable<JobObject['Cron']> {
+  const { settings, error } = readCronSettings(service);
+  const labels = service.spec?.annotations?.labels ?? {};
+  const next = nextRunOf(service, settings);
+  return {
+    Schedule: settings?.schedule.expression ?? labels[CRON_LABELS.schedule] ?? '',
+    Timezone: labels[CRON_LABELS.timezone] ?? 'UTC',
+    Suspended: booleanOf(labels[CRON_LABELS.suspend] ?? 'false') ?? false,
+    ...time('NextRun', next < Infinity ? new Date(next) : undefined),
+    ...optional('Error', error),
   };
 }
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type JobRun, JobRun_State as State } from '../../../proto/gen/swarm/objects.ts';
+import { JOB_COLUMNS, runColumns } from '../../../swarmctl/output/job-list.ts';
+import { jobToApi } from '../../../swarmd/api/convert/job.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { webWorld } from './world.ts';
 
@@ -45,4 +47,20 @@ test('a job that waits for the time of a clock that was ahead is an error', asyn
     ['error cron-clock-ahead'],
   );
   assert.match(findings[0]?.advice ?? '', /service update --force web/);
+});
+
+test('a time zone that this manager lacks is a finding, and the job is still listed', async () => {
+  const runs = [{ number: 1, state: State.SUCCEEDED }];
+  const world = await cronWorld(runs, { 'swarm.cron.timezone': 'Mars/Olympus' });
+  assert.deepEqual(await world.summaries('web'), [
+    'error cron-unreadable: this manager cannot read the schedule: unknown time zone "Mars/Olympus"',
+  ]);
+  const [job] = world.store.view((tx) => Array.from(tx.all('service'), (one) => jobToApi(tx, one)));
+  assert.ok(job, 'the job exists');
+  assert.deepEqual(
+    JOB_COLUMNS.slice(2, 5).map(({ value }) => value(job)),
+    ['0 2 * * *', 'Mars/Olympus', 'unknown time zone "Mars/Olympus"'],
+  );
+  const run = { State: 'running', Message: '', StartedAt: '2026-01-01T02:00:00Z' } as const;
+  assert.equal(runColumns(job)[2]?.value(run), '2026-01-01 02:00:00 UTC');
 });
