@@ -1,4 +1,5 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_FailureAction as FailureAction,
   UpdateConfig_UpdateOrder as Order,
@@ -24,6 +25,7 @@ import {
   isRunnable,
   isUnplaced,
   moveIn,
+  restartOf,
   stateOf,
 } from './facts.ts';
 import type { Plan, Steps } from './plan.ts';
@@ -146,13 +148,15 @@ function isDirtyNow(plan: Plan, task: Task): boolean {
 /** Notes which of the new tasks run, and which failed within the time they are monitored. */
 function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): Steps {
   const monitor = monitorMs(plan.service);
-  for (const { created } of slots) {
+  for (const slot of slots) {
     yield;
+    const { created } = slot;
     if (!created || memory.failed.has(created.id)) continue;
     const ran = memory.runningSince.get(created.id);
     if (stateOf(created) === TaskState.RUNNING) {
       if (ran === undefined) memory.runningSince.set(created.id, plan.stateSince(created));
     } else if (endedByItself(created)) {
+      if (isCompletedOneShot(plan, slot, created)) continue;
       if (ran === undefined || plan.stateSince(created) - ran <= monitor)
         memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
@@ -162,6 +166,15 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
       else plan.wake(deadline);
     }
   }
+}
+
+/** An exit with 0 is no failure if the restart policy accepts it and the task replaced no running one. */
+function isCompletedOneShot(plan: Plan, { key, dirty }: Progress, task: Task): boolean {
+  if (stateOf(task) !== TaskState.COMPLETE || dirty.length > 0) return false;
+  if (restartOf(task.spec?.restart).condition === Condition.ANY) return false;
+  const tasks = plan.slots.get(key) ?? [];
+  const predecessor = tasks[tasks.findIndex(({ id }) => id === task.id) - 1];
+  return !predecessor || endedByItself(predecessor);
 }
 
 /** True when the update does not go on: it is paused, or has become a rollback. */

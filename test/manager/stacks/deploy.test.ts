@@ -5,8 +5,17 @@ import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../common/docker/api-stack
 import { STABILITY_MS } from '../../../manager/stacks/health.ts';
 import { withContainer } from '../../../manager/stacks/specs.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
-import { NetworkSpec, SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import {
+  NetworkSpec,
+  RestartPolicy_RestartCondition,
+  SecretSpec,
+  ServiceSpec,
+} from '../../../proto/gen/swarm/specs.ts';
+import {
+  NodeRole,
+  UpdateConfig_FailureAction,
+  UpdateConfig_UpdateOrder,
+} from '../../../proto/gen/swarm/types.ts';
 import { describeChanges, StackBench } from './bench.ts';
 import { deployOf, service } from './models.ts';
 
@@ -234,4 +243,34 @@ test('a deploy is refused while a manager would drop stacks', async (t) => {
     /a stack requires feature level 2 on all managers/,
   );
   assert.deepEqual(bench.names('secret'), []);
+});
+
+/** As a Compose service with `restart: "no"` and the default update settings. */
+const neverRestarted = (image: string) =>
+  service('once', {
+    image,
+    task: { restart: { condition: RestartPolicy_RestartCondition.NONE } },
+    spec: {
+      update: {
+        parallelism: 1,
+        failureAction: UpdateConfig_FailureAction.ROLLBACK,
+        order: UpdateConfig_UpdateOrder.START_FIRST,
+      },
+    },
+  });
+
+test('a one-shot service can be changed, whether its last run succeeded or failed', async (t) => {
+  for (const first of ['done1', 'crash']) {
+    const bench = await StackBench.start(t);
+    await bench.deploy([neverRestarted(first)]);
+    await bench.deploy([neverRestarted('done2')]);
+    assert.deepEqual([await bench.state(), bench.images], ['deployed 2', [first, 'done2']]);
+  }
+});
+
+test('a task that exits with 0 in place of a running one fails the deploy', async (t) => {
+  const bench = await StackBench.start(t);
+  await bench.deploy([neverRestarted('server')]);
+  await bench.deploy([neverRestarted('done')]);
+  assert.match(await bench.state(), /^failed 2: .*rolled back/);
 });
