@@ -18,6 +18,12 @@ export class Overlay {
     kinds.map((kind) => [kind, new Map<string, OverlayEntry>()]),
   );
   readonly #tables: Tables = newTables();
+  #drops = 0;
+
+  /** Grows whenever an entry is dropped, for cache invalidation. */
+  get drops(): number {
+    return this.#drops;
+  }
 
   isEmpty(kind: Kind): boolean {
     return this.entries(kind).size === 0;
@@ -41,7 +47,7 @@ export class Overlay {
     const entries = this.entries(kind);
     const previous = entries.get(id);
     if (entry) entries.set(id, entry);
-    else entries.delete(id);
+    else if (entries.delete(id)) this.#drops++;
     if (entry?.object) this.table(kind).set(entry.object as ObjectTypes[typeof kind]);
     else if (previous?.object) this.table(kind).delete(id);
     return previous;
@@ -53,6 +59,7 @@ export class Overlay {
   }
 
   clear(): void {
+    this.#drops++;
     for (const kind of kinds) {
       this.entries(kind).clear();
       this.#tables[kind].clear();

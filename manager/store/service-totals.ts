@@ -4,7 +4,7 @@ import { footprintOf, isFrozen, slotsOf } from './footprint.ts';
 import { serviceSpecBytes } from './sizes.ts';
 import type { ReadTx, ServiceTotals } from './types.ts';
 
-const ZERO: ServiceTotals = {
+export const ZERO_TOTALS: ServiceTotals = {
   specBytes: 0,
   ports: 0,
   tasks: 0,
@@ -15,10 +15,10 @@ const ZERO: ServiceTotals = {
 
 /** The share of one service. */
 export function totalsOf(tx: ReadTx, spec: ServiceSpec | undefined): ServiceTotals {
-  if (!spec) return ZERO;
+  if (!spec) return ZERO_TOTALS;
   const { tasks, bytesPerTask } = footprintOf(tx, spec, 1);
   const own = {
-    ...ZERO,
+    ...ZERO_TOTALS,
     specBytes: serviceSpecBytes(spec),
     ports: spec.endpoint?.ports.length ?? 0,
   };
@@ -44,7 +44,7 @@ export function addTotals(a: ServiceTotals, b: ServiceTotals, sign: 1 | -1 = 1):
 export class RunningTotals {
   readonly #shares = new Map<string, ServiceTotals>();
   readonly #unmeasured = new Map<string, ServiceSpec | undefined>();
-  #sum = ZERO;
+  #sum = ZERO_TOTALS;
 
   set({ id, spec }: Service): void {
     this.delete(id);
@@ -61,21 +61,25 @@ export class RunningTotals {
   clear(): void {
     this.#shares.clear();
     this.#unmeasured.clear();
-    this.#sum = ZERO;
+    this.#sum = ZERO_TOTALS;
   }
 
-  sum(tx: ReadTx, exceptIds: Iterable<string> = []): ServiceTotals {
+  sum(tx: ReadTx): ServiceTotals {
+    this.#measure(tx);
+    return this.#sum;
+  }
+
+  shareOf(tx: ReadTx, id: string): ServiceTotals {
+    this.#measure(tx);
+    return this.#shares.get(id) ?? ZERO_TOTALS;
+  }
+
+  #measure(tx: ReadTx): void {
     for (const [id, spec] of this.#unmeasured) {
       const share = totalsOf(tx, spec);
       this.#shares.set(id, share);
       this.#sum = addTotals(this.#sum, share);
     }
     this.#unmeasured.clear();
-    let sum = this.#sum;
-    for (const id of exceptIds) {
-      const share = this.#shares.get(id);
-      if (share) sum = addTotals(sum, share, -1);
-    }
-    return sum;
   }
 }

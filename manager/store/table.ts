@@ -15,6 +15,7 @@ export class Table<K extends Kind> {
   readonly #objects = new Map<string, ObjectTypes[K]>();
   readonly #index = new Map<string, Bucket>();
   #fileBytes = 0;
+  #writes = 0;
 
   constructor(kind: K) {
     this.#kind = kind;
@@ -22,6 +23,11 @@ export class Table<K extends Kind> {
 
   get size(): number {
     return this.#objects.size;
+  }
+
+  /** Grows with every change, for cache invalidation. */
+  get writes(): number {
+    return this.#writes;
   }
 
   /** The size of all secrets or configs; 0 for other kinds. */
@@ -39,8 +45,9 @@ export class Table<K extends Kind> {
 
   set(object: ObjectTypes[K]): void {
     const old = this.#objects.get(object.id);
+    this.#writes++;
     this.#objects.set(object.id, object);
-    this.#fileBytes += this.#bytesOf(object) - this.#bytesOf(old);
+    this.#fileBytes += this.bytesOf(object) - this.bytesOf(old);
     if (this.#kind === 'service') this.totals.set(object as ObjectTypes['service']);
     this.#reindex(object.id, old, object);
   }
@@ -48,20 +55,22 @@ export class Table<K extends Kind> {
   delete(id: string): void {
     const old = this.#objects.get(id);
     if (!old) return;
+    this.#writes++;
     this.#objects.delete(id);
-    this.#fileBytes -= this.#bytesOf(old);
+    this.#fileBytes -= this.bytesOf(old);
     if (this.#kind === 'service') this.totals.delete(id);
     this.#reindex(id, old, undefined);
   }
 
   clear(): void {
+    this.#writes++;
     this.#objects.clear();
     this.#index.clear();
     this.totals.clear();
     this.#fileBytes = 0;
   }
 
-  #bytesOf(object: AnyObject | undefined): number {
+  bytesOf(object: AnyObject | undefined): number {
     const isFile = this.#kind === 'secret' || this.#kind === 'config';
     return isFile ? fileBytes((object as ObjectTypes[FileKind] | undefined)?.spec) : 0;
   }

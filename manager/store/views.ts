@@ -1,7 +1,7 @@
 import type { AnyObject } from './kinds.ts';
 import type { Overlay } from './overlay.ts';
 import { addTotals } from './service-totals.ts';
-import { fileBytes } from './sizes.ts';
+import { Shadowed } from './shadowed.ts';
 import { type Tables, tableOf } from './table.ts';
 import type { FileKind, Kind, ObjectTypes, ReadTx, Selector, ServiceTotals } from './types.ts';
 
@@ -42,6 +42,7 @@ export class CommittedView implements ReadTx {
 export class ProposedView implements ReadTx {
   readonly #tables: Tables;
   readonly #overlay: Overlay;
+  readonly #cache = new Map<Kind, { generation: number; shadowed: Shadowed }>();
 
   constructor(tables: Tables, overlay: Overlay) {
     this.#tables = tables;
@@ -69,29 +70,28 @@ export class ProposedView implements ReadTx {
   }
 
   count(kind: Kind): number {
-    let count = this.#tables[kind].size;
-    for (const [id, { object }] of this.#overlay.entries(kind)) {
-      const exists = this.#tables[kind].get(id) !== undefined;
-      if (object && !exists) count += 1;
-      if (!object && exists) count -= 1;
-    }
-    return count;
+    return this.#tables[kind].size - this.#shadowed(kind).count + this.#overlay.table(kind).size;
   }
 
   fileBytes(kind: FileKind): number {
-    const committed = this.#tables[kind];
-    let bytes = committed.fileBytes + this.#overlay.table(kind).fileBytes;
-    for (const id of this.#overlay.entries(kind).keys())
-      bytes -= fileBytes(committed.get(id)?.spec);
-    return bytes;
+    const unchanged = this.#tables[kind].fileBytes - this.#shadowed(kind).fileBytes;
+    return unchanged + this.#overlay.table(kind).fileBytes;
   }
 
   serviceTotals(): ServiceTotals {
-    const committed = this.#tables.service.totals.sum(
-      this,
-      this.#overlay.entries('service').keys(),
-    );
-    return addTotals(committed, this.#overlay.table('service').totals.sum(this));
+    const committed = this.#tables.service.totals.sum(this);
+    const unchanged = addTotals(committed, this.#shadowed('service').serviceTotals(this), -1);
+    return addTotals(unchanged, this.#overlay.table('service').totals.sum(this));
+  }
+
+  #shadowed(kind: Kind): Shadowed {
+    const committed = tableOf(this.#tables, kind);
+    const generation = committed.writes + this.#overlay.drops;
+    const cached = this.#cache.get(kind);
+    if (cached?.generation === generation) return cached.shadowed;
+    const shadowed = new Shadowed(committed, this.#overlay.entries(kind));
+    this.#cache.set(kind, { generation, shadowed });
+    return shadowed;
   }
 
   *#unchanged<T extends AnyObject>(kind: Kind, objects: Iterable<T>): Iterable<T> {

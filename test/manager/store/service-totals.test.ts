@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { randomInt } from '../../../common/random.ts';
 import { totalsOverLimits } from '../../../manager/control/service-limits.ts';
 import { addTotals, totalsOf } from '../../../manager/store/service-totals.ts';
+import { Table } from '../../../manager/store/table.ts';
 import type { ReadTx, WriteTx } from '../../../manager/store/types.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -51,4 +52,28 @@ test('checking the limits of one service visits no other', () => {
     tx.all = () => assert.fail('all services were visited');
     assert.deepEqual([...totalsOverLimits(tx, 'a', ServiceSpec.fromPartial({}))], []);
   });
+});
+
+test("a draft's totals cost the same however many writes it has", async (t) => {
+  const { store } = localStore();
+  const ids = Array.from({ length: 200 }, (_, index) => `s${index}`);
+  const serviceOf = (id: string) =>
+    Service.fromPartial({ id, spec: { annotations: { name: id } } });
+  await store.batch(ids, (tx, id) => tx.create('service', serviceOf(id)));
+  const draft = store.draft();
+  const lookups = t.mock.method(Table.prototype, 'get');
+  for (const [index, id] of ids.entries()) {
+    draft.remove('service', id);
+    assert.equal(draft.count('service'), ids.length - index - 1);
+    draft.serviceTotals();
+  }
+  const count = lookups.mock.callCount();
+  assert.ok(count < 10 * ids.length, `${count} lookups`);
+  // A draft outlives commits, which may remove what it shadows.
+  await store.update((tx) => {
+    tx.remove('service', 's0');
+    tx.create('service', serviceOf('later'));
+  });
+  assert.equal(draft.count('service'), 1);
+  assertTotals(draft);
 });
