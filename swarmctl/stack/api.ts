@@ -1,4 +1,8 @@
-import { STACK_LABEL, type StackObject } from '../../common/docker/api-stack.ts';
+import {
+  STACK_LABEL,
+  type StackObject,
+  type StackRevision,
+} from '../../common/docker/api-stack.ts';
 import type { ServiceObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError, filtersQuery } from '../client.ts';
@@ -22,6 +26,10 @@ export async function findStack(context: Context, name: string): Promise<StackOb
     if (isNotFound(error)) return undefined;
     throw error;
   }
+}
+
+export function revisionsOf(context: Context, name: string): Promise<StackRevision[]> {
+  return context.api.get<StackRevision[]>(stackPath(name, 'revisions'));
 }
 
 export function stackServices(context: Context, name: string): Promise<ServiceObject[]> {

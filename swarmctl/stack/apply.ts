@@ -3,14 +3,13 @@ import type {
   StackApplyOptions,
   StackObject,
   StackPlan,
-  StackRevision,
 } from '../../common/docker/api-stack.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { stackPath } from './api.ts';
+import { revisionsOf } from './api.ts';
 import { examine, type Failure, failureLines } from './failure-report.ts';
 import { planLines } from './plan-lines.ts';
 import { progressLines } from './progress-lines.ts';
@@ -97,7 +96,7 @@ async function waitUntilHealthy(
       context.err.write(`\n${(await failureLines(context, await failure)).join('\n')}\n`);
     }
     if (failures.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
-    throw new CliError(`\n${escapeLine(verdict(stack, revision))}`);
+    throw new CliError(`\n${escapeLine(await verdict(context, stack, revision))}`);
   }
 }
 
@@ -108,7 +107,7 @@ async function endedWell(
   revision: number,
   followed: number,
 ): Promise<boolean> {
-  const revisions = await context.api.get<StackRevision[]>(stackPath(stack.Name, 'revisions'));
+  const revisions = await revisionsOf(context, stack.Name);
   const find = (number: number) => revisions.find(({ Revision }) => Revision === number);
   const ours = find(revision);
   if (ours?.State === 'deployed') return true;
@@ -122,11 +121,17 @@ async function endedWell(
   );
 }
 
-function verdict({ Message, Name, Revision, State }: StackObject, revision: number): string {
+async function verdict(
+  context: Context,
+  { Message, Name, Revision, State }: StackObject,
+  revision: number,
+): Promise<string> {
   const failed = `Revision ${revision} of stack ${Name} failed`;
   if (State === 'rolled-back') return `${failed}, and was rolled back.`;
   if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
-  const remedy = revision > 1 ? `, or run "swarmctl stack rollback ${Name}"` : '';
+  const revisions = await revisionsOf(context, Name).catch(() => []);
+  const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');
+  const remedy = canRollBack ? `, or run "swarmctl stack rollback ${Name}"` : '';
   return `${failed}. Fix the cause and deploy again${remedy}.`;
 }
 

@@ -9,7 +9,7 @@ import { type Context, print } from '../../context.ts';
 import { parseCount } from '../../options/parse.ts';
 import { ago, ellipsis } from '../../output/human.ts';
 import { type Column, type ListOptions, printList } from '../../output/list.ts';
-import { stackPath } from '../../stack/api.ts';
+import { revisionsOf, stackPath } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { planLines } from '../../stack/plan-lines.ts';
 
@@ -64,7 +64,7 @@ async function history(
   wanted: number | undefined,
   flags: ListOptions,
 ): Promise<void> {
-  const all = await context.api.get<StackRevision[]>(stackPath(name, 'revisions'));
+  const all = await revisionsOf(context, name);
   const shown = all.filter(({ Revision }) => wanted === undefined || Revision === wanted);
   if (wanted !== undefined && shown.length === 0) {
     const kept = all.map(({ Revision }) => Revision).join(', ') || 'none';

@@ -223,3 +223,22 @@ test('progress fits the screen, and shows the active services', () => {
     '  2 of 4 services are ready',
   ]);
 });
+
+test('a failed deploy suggests a rollback only if an earlier revision succeeded', async () => {
+  for (const State of ['deployed', 'failed']) {
+    serveWatches([jsonLines(status('failed', 2))], {
+      'POST /stacks/app/deploy': { json: { ...PLAN, Revision: 2 } },
+      'GET /stacks/app/revisions': {
+        json: [
+          { Revision: 1, State },
+          { Revision: 2, State: 'failed' },
+        ],
+      },
+    });
+    assert.equal(
+      (await deploy()).stderr.includes('stack rollback app'),
+      State === 'deployed',
+      State,
+    );
+  }
+});
