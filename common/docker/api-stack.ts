@@ -80,6 +80,8 @@ export interface StackDeployRequest extends StackApplyOptions {
   readonly Only?: readonly string[];
   /** Remove the stack's services and networks that `Spec` lacks, after everything else succeeded. */
   readonly Prune?: boolean;
+  /** Names of services that `Spec` lacks and `Prune` spares, such as those of inactive profiles. */
+  readonly Keep?: readonly string[];
   readonly RollbackOnFailure?: boolean;
   /** Supersede a deploy or rollback that is under way, instead of failing with 409. */
   readonly Force?: boolean;

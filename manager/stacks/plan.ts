@@ -48,7 +48,7 @@ export interface StackPlan {
 /** `previous`: the content of the stack's current revision. */
 export function* planDeploy(
   context: PlanContext,
-  { model, only, prune }: DeployStackRequest,
+  { model, only, prune, keep }: DeployStackRequest,
   previous: StackContent | undefined,
 ): Steps<StackPlan> {
   const { tx, stack } = context;
@@ -78,11 +78,12 @@ export function* planDeploy(
   const warnings = yield* planObjects(context, content);
   const listed = new Set([
     ...all.services.map(({ spec }) => fileKey('service', nameOf(spec))),
+    ...keep.map((name) => fileKey('service', name)),
     ...all.networks.map((spec) => fileKey('network', nameOf(spec))),
   ]);
   const keeps = (kind: string, name: string) => !prune || listed.has(fileKey(kind, name));
   for (const name of yield* planOthers(context, content, previous, keeps)) {
-    if (only.length > 0) continue;
+    if (only.length > 0 || listed.has(fileKey('service', name))) continue;
     warnings.push(`service ${name} is no longer in the file: deploy with --prune to remove it`);
   }
   return { content, fileWrites: versions.writes, warnings };

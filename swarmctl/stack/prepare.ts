@@ -11,6 +11,7 @@ import {
   upToDateImage,
 } from './built-images.ts';
 import { convertProject, diskFiles } from './convert/index.ts';
+import { serviceName } from './convert/scope.ts';
 import { ImagePins, imageName, imageOf, type PinOptions } from './image-pins.ts';
 
 export interface PrepareOptions extends PinOptions {
@@ -25,6 +26,7 @@ export interface PrepareOptions extends PinOptions {
 export interface PreparedStack {
   readonly Spec: StackSpec;
   readonly Only?: readonly string[];
+  readonly Keep: readonly string[];
 }
 
 /**
@@ -44,6 +46,10 @@ export async function prepareStack(
   const keys = selectedKeys(spec.Services, options.service, deployed);
   const selected = spec.Services.filter(({ Key }) => keys.has(Key));
   const names = new Map(spec.Services.map(({ Key, Spec }) => [Key, Spec.Name]));
+  // As in Compose, the services of inactive profiles are not orphans.
+  const Keep = Object.keys(loaded.disabledServices)
+    .map((key) => serviceName(loaded.project.name, key))
+    .filter((name) => deployed.has(name));
   const planned: PlannedBuild[] = [];
   for (const build of builds.filter(({ key }) => keys.has(key))) {
     const current = imageOf(deployed.get(names.get(build.key) ?? ''));
@@ -74,7 +80,11 @@ export async function prepareStack(
       }),
     );
     const Services = [...pinned, ...spec.Services.filter(({ Key }) => !keys.has(Key))];
-    return { Spec: { ...spec, Services }, ...(options.service.length > 0 && { Only: [...keys] }) };
+    return {
+      Spec: { ...spec, Services },
+      Keep,
+      ...(options.service.length > 0 && { Only: [...keys] }),
+    };
   };
 
   const draft = await assemble();

@@ -25,9 +25,13 @@ export interface ServiceScope {
 }
 
 export function serviceScope(stack: StackScope, key: string, service: Service): ServiceScope {
-  const name = dnsName(`${stack.project.name}_${key}`);
+  const name = serviceName(stack.project.name, key);
   const report = stack.report.at('services', key);
   return { stack, key, name, service, report, deployed: stack.deployed?.get(name) };
+}
+
+export function serviceName(stack: string, key: string): string {
+  return dnsName(`${stack}_${key}`);
 }
 
 /** Compose allows dots in names. Swarm services and networks do not. */

@@ -55,6 +55,7 @@ export function* deployRequestFromApi(
       configs: yield* each(spec.objects('Configs'), configSpecFromApi),
     },
     only: json.strings('Only'),
+    keep: json.strings('Keep'),
     prune: json.boolean('Prune'),
     rollbackOnFailure: json.boolean('RollbackOnFailure'),
     force: json.boolean('Force'),

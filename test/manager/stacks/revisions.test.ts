@@ -148,3 +148,16 @@ test('a rollback takes a port back from a service that it removes, and a deploy 
   assert.match(await bench.state(), /^rolled-back 3: service app_proxy/);
   assert.equal(bench.service('web')?.endpoint?.ports[0]?.publishedPort, 80);
 });
+
+test('a service that the request keeps is neither pruned nor called a leftover', async (t) => {
+  const bench = await StackBench.start(t);
+  await bench.deploy([service('web'), service('debug'), service('old')]);
+  const keep = ['app_debug'];
+  const { warnings } = await bench.submit([service('web')], { keep, options: { dryRun: true } });
+  assert.deepEqual(
+    warnings.map((text) => text.split(' ')[1]),
+    ['app_old'],
+  );
+  assert.deepEqual(await bench.deploy([service('web')], { keep, prune: true }), ['remove app_old']);
+  assert.deepEqual(bench.names('service'), ['app_debug', 'app_web']);
+});
