@@ -3,6 +3,7 @@ import type { FindingKind } from '../../common/findings.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../orchestrator/facts.ts';
+import { stackOf } from '../store/index-keys.ts';
 import { splitRemedy } from './describe.ts';
 
 /** Why a task ended by itself. */
@@ -76,8 +77,11 @@ export function failureCause(task: Task, service: string): FailureCause {
       kind: 'task-failed',
       text: 'exited with code 0',
       details: [],
-      advice:
-        "A service's command must stay in the foreground. For work that ends, use --mode replicated-job.",
+      advice: `A service's command must stay in the foreground. For work that ends, ${
+        stackOf('task', task)
+          ? 'set restart: "no" in the Compose file'
+          : 'use --mode replicated-job'
+      }.`,
     };
   }
   return error.includes('non-zero exit') ? exitCause(task, service) : startCause(error);

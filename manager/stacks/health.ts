@@ -53,7 +53,8 @@ export interface HealthOptions {
 }
 
 export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): Health {
-  if (service.cronStatus) return { state: 'ready', upToDate: 0, desired: 0, hasCompleted: true };
+  if (service.cronStatus)
+    return { state: 'ready', message: 'scheduled', upToDate: 0, desired: 0, hasCompleted: true };
   const tasks = tx.find('task', { serviceId: service.id }).toSorted(byAge);
   return isJob(service)
     ? jobHealth(tx, service, tasks, options)
@@ -66,7 +67,8 @@ function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: Heal
     (task) => iterationOf(task) === (job.jobStatus?.jobIteration?.index ?? 0),
   );
   const counts = { upToDate: completed, desired: wanted, hasStarted: tasks.some(hasStarted) };
-  if (state === 'succeeded') return { ...counts, state: 'ready', hasCompleted: true };
+  if (state === 'succeeded')
+    return { ...counts, state: 'ready', message: 'completed', hasCompleted: true };
   if (state === 'failed') {
     return { ...counts, state, message: error, failedTask: failedTask?.id, isExhausted: true };
   }
@@ -96,7 +98,11 @@ function serviceHealth(
   const completed = slots.filter(
     (slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) === TaskState.COMPLETE,
   );
-  const counts = { upToDate: running.length, desired, hasStarted: current.some(hasStarted) };
+  const counts = {
+    upToDate: running.length + completed.length,
+    desired,
+    hasStarted: current.some(hasStarted),
+  };
   const { state, message } = service.updateStatus ?? {};
   const updateFailure = () => {
     const task = tasks.findLast(endedByItself);
@@ -110,7 +116,9 @@ function serviceHealth(
   const isUp = running.length + completed.length >= desired && !hasOldTasks && !isUpdating(service);
   const changesAt = stableAt(service, running, options.now);
   if (isUp && changesAt === undefined) {
-    return { ...counts, state: 'ready', hasCompleted: running.length === 0 };
+    const hasCompleted = running.length === 0;
+    const message = hasCompleted && completed.length > 0 ? 'completed' : undefined;
+    return { ...counts, state: 'ready', message, hasCompleted };
   }
   if (isUp)
     return { ...counts, state: 'updating', message: 'verifying that it keeps running', changesAt };

@@ -1,5 +1,6 @@
 import type { Placement, ServiceSpec } from '../../common/docker/api-service-spec.ts';
-import { type Context, describeError } from '../context.ts';
+import { errorMessage } from '../../common/errors.ts';
+import type { Context } from '../context.ts';
 import { registryAuth } from '../images/registry-auth.ts';
 
 interface Distribution {
@@ -53,8 +54,8 @@ export async function resolveImage(
 
 export function warnOfUnresolved(context: Context, image: string, error: unknown): void {
   context.err.write(
-    `image ${image} could not be accessed on a registry to record its digest: ` +
-      `each node will use the image it has or can pull (${describeError(error)})\n`,
+    `WARNING: image ${image} could not be accessed on a registry to record its digest: ` +
+      `each node will use the image it has or can pull (${errorMessage(error)})\n`,
   );
 }
 

@@ -2,7 +2,8 @@ import { Semaphore } from '../../common/async/semaphore.ts';
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import type { StackService } from '../../common/docker/api-stack.ts';
 import { canonicalName, splitReference } from '../../common/docker/image-reference.ts';
-import { type Context, describeError } from '../context.ts';
+import { errorMessage } from '../../common/errors.ts';
+import type { Context } from '../context.ts';
 import { parseImage } from '../images/reference.ts';
 import { registryAuth } from '../images/registry-auth.ts';
 import {
@@ -85,7 +86,7 @@ export class ImagePins {
         .catch((error: unknown) => {
           if (current && digestOf(current)) {
             const problem = `cannot check the registry for a newer ${image}, so its digest stays`;
-            this.#context.err.write(`WARNING: ${problem} (${describeError(error)})\n`);
+            this.#context.err.write(`WARNING: ${problem} (${errorMessage(error)})\n`);
           } else warnOfUnresolved(this.#context, image, error);
           return undefined;
         });

@@ -1,7 +1,7 @@
 import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
 
-/** Task states that last milliseconds, and would each add a line to a log. */
-const BRIEF_STATES = new Set(['new', 'pending', 'assigned', 'accepted']);
+/** Task states that are brief, and would each add a line to a log. A task's `ready` is not its service's. */
+const BRIEF_STATES = new Set(['new', 'pending', 'assigned', 'accepted', 'ready']);
 
 /** A line per service. Beyond `maxLines`, the ready and the waiting ones are only counted. */
 export function progressLines(

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../../proto/gen/swarm/specs.ts';
 import {
   TaskState,
@@ -171,4 +172,14 @@ test('a name outranks an ID prefix, and a name of two types is refused', async (
   assert.equal((await world.why('task')).object.type, 'service');
   assert.throws(() => world.why('a'), /a is a service and a node/);
   assert.throws(() => world.why('web.3'), /no such service, task or node: web.3/);
+});
+
+test("the advice for a stack's task that exits with 0 names Compose keys", async () => {
+  const world = await webWorld();
+  await world.failed('web', '', {
+    serviceAnnotations: { labels: { [STACK_LABEL]: 'app' } },
+    status: { state: TaskState.COMPLETE },
+  });
+  await world.task('web');
+  assert.match((await world.why('web')).findings[0]?.advice ?? '', /restart: "no"/);
 });

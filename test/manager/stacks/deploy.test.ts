@@ -274,3 +274,18 @@ test('a task that exits with 0 in place of a running one fails the deploy', asyn
   await bench.deploy([neverRestarted('done')]);
   assert.match(await bench.state(), /^failed 2: .*rolled back/);
 });
+
+test('the status tells that a one-shot service has completed, and that a cron job is scheduled', async (t) => {
+  const bench = await StackBench.start(t);
+  const annotations = { name: 'app_tick', labels: { [CRON_LABELS.schedule]: '@daily' } };
+  await bench.deploy([
+    neverRestarted('done'),
+    service('tick', { isJob: true, spec: { annotations } }),
+  ]);
+  assert.deepEqual(
+    (await bench.status())?.Services.map(
+      ({ UpToDate, Desired, Message }) => `${UpToDate}/${Desired} ${Message}`,
+    ),
+    ['1/1 completed', '0/0 scheduled'],
+  );
+});

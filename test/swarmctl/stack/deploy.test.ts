@@ -242,3 +242,28 @@ test('a failed deploy suggests a rollback only if an earlier revision succeeded'
     );
   }
 });
+
+test('the services of inactive profiles are kept', async () => {
+  project.compose({
+    services: { a: { image: 'nginx' }, 'b.c': { image: 'nginx', profiles: ['debug'] } },
+  });
+  serve({}, { 'b-c': 'nginx' });
+  await deployedImages('--prune');
+  assert.deepEqual(lastRequest().Keep, ['app_b-c']);
+});
+
+test('an image that cannot be resolved is a warning of one line', async () => {
+  serve({
+    'GET /distribution/nginx:latest/json': { status: 404, json: { message: 'no manifest' } },
+  });
+  assert.match(
+    (await deploy('--detach')).stderr,
+    /^WARNING: image nginx:latest .*\(no manifest\)\n$/,
+  );
+});
+
+test('progress does not call a task that waits for its start ready', () => {
+  const service = { Key: 'a', Name: 'app_a', UpToDate: 0, Desired: 1 };
+  const Services = [{ ...service, State: 'updating', Message: 'ready' } as const];
+  assert.deepEqual(progressLines({ ...status('deploying'), Services }), ['  a  updating   0/1']);
+});
