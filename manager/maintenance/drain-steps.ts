@@ -14,7 +14,12 @@ import {
   isUnplaced,
   moveIn,
 } from '../orchestrator/facts.ts';
-import { canStartFirst, hasLocalData, staysForVolumes } from '../orchestrator/mobility.ts';
+import {
+  asReplacement,
+  canStartFirst,
+  hasLocalData,
+  staysForVolumes,
+} from '../orchestrator/mobility.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
@@ -124,7 +129,7 @@ function budgetObstacle(tx: ReadTx, service: Service): Progress | undefined {
 
 function previewMove(tx: ReadTx, service: Service, task: Task, { nodes }: DrainPreview): Progress {
   const context = filterContext((read) => read(tx));
-  const { assigned, explanation } = schedule(nodes, [task], context, 0);
+  const { assigned, explanation } = schedule(nodes, [asReplacement(service, task)], context, 0);
   const [assignment] = assigned;
   if (!assignment) return noPlace(explanation?.summary ?? '');
   const data = hasLocalData(service, task) ? ', without its local data' : '';

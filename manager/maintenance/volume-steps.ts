@@ -1,6 +1,7 @@
 import type { DrainStep } from '../../common/docker/api-maintenance.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { type Node, Task, type VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import { asReplacement } from '../orchestrator/mobility.ts';
 import { filterContext } from '../scheduler/context.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
@@ -95,7 +96,9 @@ export function volumeTarget(
 
 /** A task of the service without mounts, so that its claims do not tie it to the source. */
 function probeOf({ claim, service, task }: RemainingVolume): Task {
-  const probe = task ?? { ...Task.fromPartial({ id: claim.id }), ...firstTask(service) };
+  const probe = task
+    ? asReplacement(service, task)
+    : { ...Task.fromPartial({ id: claim.id }), ...firstTask(service) };
   const { spec } = probe;
   if (spec?.runtime?.$case !== 'container') return probe;
   const container = { ...spec.runtime.container, mounts: [] };

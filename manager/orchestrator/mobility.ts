@@ -34,3 +34,8 @@ function writableMounts({ spec }: Task): Mount[] {
   if (spec?.runtime?.$case !== 'container') return [];
   return spec.runtime.container.mounts.filter(({ source, readonly }) => source !== '' && !readonly);
 }
+
+/** The task with the spec that its replacement would get: a change of constraints leaves it running. */
+export function asReplacement({ spec, specVersion }: Service, task: Task): Task {
+  return { ...task, spec: spec?.task, specVersion };
+}

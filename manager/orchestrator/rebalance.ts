@@ -8,7 +8,7 @@ import { schedule } from '../scheduler/schedule.ts';
 import { isUpdating } from './budget.ts';
 import { isDirty } from './dirty.ts';
 import { isActive, isRunnable, isRunning, moveIn } from './facts.ts';
-import { canStartFirst, hasLocalData } from './mobility.ts';
+import { asReplacement, canStartFirst, hasLocalData } from './mobility.ts';
 import { loadNodes, type View } from './placement.ts';
 import type { Steps } from './plan.ts';
 import { Spread } from './spread.ts';
@@ -133,7 +133,8 @@ function* subjectOf(
     if (hasLocalData(service, task)) reason = 'its tasks have local data';
     else {
       const generic = task.assignedGenericResources;
-      push(subject, info, { task, startsFirst: canStartFirst(service, task), generic });
+      const startsFirst = canStartFirst(service, task);
+      push(subject, info, { task: asReplacement(service, task), startsFirst, generic });
     }
   }
   return { subject, reason };

@@ -164,3 +164,35 @@ test('a preview accounts for the capacity that earlier moves take', async (t) =>
   );
   assert.equal(steps[0]?.Message, 'to n2');
 });
+
+/** Creates a service on n1 and then drops its constraint, which restarts no task. */
+async function createAndUnconstrain(swarm: Swarm, name: string, replicas: number, task = {}) {
+  const placement = { constraints: ['node.id==n1'] };
+  await swarm.create(name, spec(replicas, {}, { ...task, placement }));
+  await swarm.update(name, (old) => ({
+    ...old,
+    task: old.task && { ...old.task, placement: undefined },
+  }));
+  await swarm.plane.run(3_000);
+}
+
+test("a drain plans with the service's constraints, not those that a task started with", async (t) => {
+  const swarm = await Swarm.start(t, 2);
+  await createAndUnconstrain(swarm, 'web', 1);
+  await createAndUnconstrain(swarm, 'db', 1, PINNED);
+  const { store } = swarm.plane;
+  const nodes = finish(loadNodes((read) => store.view(read))).value.slice(1);
+  const steps = store.view((tx) => drainSteps(tx, swarm.node('n1'), { moveVolumes: true, nodes }));
+  assert.deepEqual(
+    steps.map(({ Message }) => Message),
+    ['to n2', 'to n2'],
+  );
+});
+
+test("a rebalance plans with the service's constraints too", async (t) => {
+  const swarm = await Swarm.start(t, 2);
+  await createAndUnconstrain(swarm, 'web', 2);
+  await swarm.rebalance();
+  await swarm.plane.run(10_000);
+  assert.deepEqual(swarm.spread('web'), [1, 1]);
+});
