@@ -258,7 +258,7 @@ function stackRoute(fixtures: Fixtures): Route {
   const DependsOn = [{ Key: 'absent', Condition: 'healthy', Optional: true }];
   const RegistryAuth = Buffer.from(JSON.stringify(REGISTRY_AUTH)).toString('base64url');
   const bodies = [
-    { Only: [SUBJECT], BaseRevision: 0, Timeout: 60 },
+    { Only: [SUBJECT], Keep: [SUBJECT], BaseRevision: 0, Timeout: 60 },
     service({ DependsOn, RegistryAuth }),
     ...specs.map((spec) => service({ Spec: spec })),
     ...specs.map(({ TaskTemplate }) => service({ PreStart: [TaskTemplate.ContainerSpec] })),
