@@ -1,0 +1,328 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { after, before, test } from 'node:test';
+import type { Browser } from 'puppeteer-core';
+import { DASHBOARD_PATHS, SOCKET_PROTOCOL } from '../../../common/dashboard.ts';
+import type { ServiceObject } from '../../../common/docker/api-types.ts';
+import { converges, image, Lab, noLab } from '../lab.ts';
+import { launch, noChromium, Tab } from './dashboard/browser.ts';
+import { Tunnel } from './dashboard/tunnel.ts';
+
+const skip = noLab ?? noChromium;
+const SECTIONS = ['Overview', 'Nodes', 'Stacks', 'Services', 'Jobs', 'Networks', 'Volumes'];
+const CANARY = '<b id=canary>bold</b>';
+const SERVE = 'i=0; while :; do i=$((i+1)); echo "GET /orders/$i 200"; sleep 1; done';
+const CRASH = 'echo "api 2.0 starting"; echo "fatal: DATABASE_URL is not set" >&2; exit 3';
+const SESSION_KEY = `localStorage.getItem('swarm-session')`;
+
+let lab: Lab;
+let browser: Browser;
+let tunnel: Tunnel;
+let tab: Tab;
+/** Collected from every page that the tests visit, and asserted by the last one. */
+const faults: string[] = [];
+
+before(async () => {
+  if (skip) return;
+  lab = await Lab.up({ managers: 1, workers: 2 });
+  browser = await launch();
+  tunnel = await Tunnel.open(lab, 'admin');
+});
+after(async () => {
+  tunnel?.close();
+  await browser?.close();
+  await lab?.down();
+});
+
+const swarmctl = (line: string, ...rest: string[]) =>
+  lab.swarmctl(lab.manager, ...line.split(' '), ...rest);
+const inspect = async (name: string) => void faults.push(...(await tab.inspect(name)));
+
+async function inspectService(name: string): Promise<ServiceObject> {
+  return JSON.parse(await swarmctl(`service inspect ${name}`))[0];
+}
+
+async function deployShop(webReplicas: number, apiScript = SERVE): Promise<void> {
+  const shell = (script: string) => ({
+    image: image('busybox'),
+    init: true,
+    command: ['sh', '-c', script.replaceAll('$', '$$$$')],
+  });
+  const onManager = { placement: { constraints: ['node.role==manager'] } };
+  const services = {
+    web: { image: image('whoami'), ports: ['8080:80'], deploy: { replicas: webReplicas } },
+    api: { ...shell(apiScript), deploy: { replicas: 2, update_config: { monitor: '1s' } } },
+    db: { ...shell('exec sleep 1d'), volumes: ['data:/data'], deploy: onManager },
+  };
+  const file = JSON.stringify({ services, volumes: { data: {} } });
+  const deploy = ['swarmctl', 'stack', 'deploy', '-d', '-f', '-', 'shop'];
+  const { code, stderr } = await lab.tryExecWith(file, lab.manager, ...deploy);
+  assert.equal(code, 0, stderr);
+}
+
+async function inspectSections(state: string): Promise<void> {
+  for (const section of [...SECTIONS, 'Audit']) {
+    await tab.go(section);
+    await inspect(`${state}-${section.toLowerCase()}`);
+  }
+}
+
+test('a one-time link logs in', { skip }, async () => {
+  tab = await Tab.open(browser, tunnel.link.href);
+  await tab.shows('main', 'No problems', 'Nothing is deployed yet', 'worker-2');
+  await inspectSections('empty');
+
+  const late = await Tab.open(browser, tunnel.link.href);
+  await late.shows('h1', 'Log in');
+  await late.shows('.error', /link/);
+  faults.push(...(await late.inspect('login')), ...late.violations);
+  await late.page.close();
+});
+
+test('a stack appears with its revisions, without a reload', { skip }, async () => {
+  await tab.go('Stacks');
+  await deployShop(2);
+  await tab.shows('tbody', /shop\s+deployed\s+5\/5/);
+  await deployShop(3);
+  await tab.go('Stacks', 'shop');
+  await tab.shows('.revision', /Revision 2\s*deployed/, '− 2', '+ 3');
+  await inspect('healthy-stack');
+});
+
+test('a job runs now', { skip }, async () => {
+  await swarmctl(
+    'service create -d --name backup --mode cron --schedule @yearly',
+    image('busybox'),
+    'true',
+  );
+  await tab.go('Jobs', 'backup');
+  await tab.begin('Run now');
+  await tab.confirm('Run now');
+  await tab.shows('tbody', /succeeded.*manual/s);
+  await inspect('healthy-job');
+  await inspectSections('healthy');
+  await tab.go('Nodes', 'manager');
+  await tab.shows('main', 'shop_db.1', /\d CPU\s+Last/);
+  await inspect('healthy-node');
+});
+
+test('doctor and trace are drawn on the network', { skip }, async () => {
+  const drawn = async (pattern: RegExp) =>
+    assert.match(await tab.evaluate(`document.querySelector('.diagram').textContent`), pattern);
+  await tab.go('Networks', 'ingress');
+  await tab.press('Run doctor');
+  await tab.shows('main', 'The doctor found no problems');
+  await drawn(/8080→80\/tcp.*VIP 10\..*paths ok.*\d ms/s);
+  await inspect('healthy-network');
+
+  await tab.go('Networks', 'shop_default');
+  await tab.type('[name=from]', 'shop_db.1');
+  await tab.type('[name=to]', 'shop_web:81\n');
+  await tab.shows('main', 'not listening on 81/tcp');
+  await drawn(/shop_web\.\d failed/);
+  await inspect('broken-network-trace');
+});
+
+test('the overview explains a crash loop, and rolls it back', { skip }, async () => {
+  await tab.go('Overview');
+  const update = 'service update -d --update-failure-action continue --update-parallelism 0';
+  await swarmctl(`${update} --restart-delay 2s shop_api --args`, `sh -c '${CRASH}'`);
+  await tab.shows('.finding', 'shop_api', 'crash loop', 'exited with code 3');
+  await tab.shows('.finding pre', 'fatal: DATABASE_URL is not set');
+  await inspect('broken-crash-loop');
+  await tab.go('Services', 'shop_api');
+  await inspect('broken-service');
+
+  await tab.go('Overview');
+  await tab.begin('Roll back', '.finding');
+  await tab.shows('dialog', /− .*DATABASE_URL/, /\+ .*orders/);
+  await inspect('broken-rollback');
+  await tab.confirm('Roll back');
+  await converges(async () => {
+    assert.equal((await inspectService('shop_api')).UpdateStatus?.State, 'rollback_completed');
+  });
+  await tab.shows('.tiles', /Tasks running\s+6 \/ 6/);
+});
+
+test('logs follow all replicas, and a terminal opens in a task', { skip }, async () => {
+  await tab.go('Services', 'shop_api');
+  await tab.shows('main', /\d MiB\s+Last|\d KiB\s+Last/);
+  await inspect('healthy-service');
+  await tab.press('Logs');
+  await tab.shows('[role=log]', /shop_api\.1\s+GET/, /shop_api\.2\s+GET/);
+  const { length } = await tab.texts('.log-line');
+  await converges(async () =>
+    assert.ok((await tab.texts('.log-line')).length > length, 'no new line'),
+  );
+  await inspect('healthy-logs');
+
+  await tab.press('Terminal');
+  await tab.press('Open terminal');
+  await tab.shows('main', 'Connected');
+  await tab.type('.exec-screen textarea', 'echo $((6 * 7))nd\n');
+  await tab.shows('.exec-screen', '42nd');
+  await inspect('healthy-terminal');
+});
+
+test('scale, restart and drain take effect; a refusal shows in the dialog', { skip }, async () => {
+  await tab.go('Services', 'shop_web');
+  await tab.begin('Scale');
+  await tab.type('[name=replicas]', '99999999999\n');
+  await tab.shows('dialog .error', /replicas/i);
+  await tab.type('[name=replicas]', '4');
+  await tab.confirm('Scale');
+  await tab.shows('.facts', '4/4');
+
+  await tab.go('Services', 'shop_db');
+  await tab.begin('Restart');
+  await tab.confirm('Restart');
+  await tab.shows('tbody', /running.*shutdown/s);
+
+  await tab.go('Nodes', 'worker-1');
+  await tab.begin('Drain');
+  await tab.shows('dialog', 'shop_web');
+  await inspect('healthy-drain');
+  await tab.confirm('Drain');
+  await tab.shows('.page-header', 'drained');
+  await tab.begin('Activate');
+  await tab.confirm('Activate');
+  await tab.shows('.page-header', 'ready');
+});
+
+test('markup stays text', { skip }, async () => {
+  const showsCanary = async (selector: string) => {
+    await tab.shows(selector, CANARY);
+    assert.deepEqual(await tab.texts('#canary'), []);
+  };
+  const create = 'service create -d --restart-delay 1h --constraint node.role==manager';
+  await swarmctl(`${create} --name mailer --label`, `note=${CANARY}`, image('busybox'), CANARY);
+  await swarmctl(
+    `${create} --name importer`,
+    image('busybox'),
+    'sh',
+    '-c',
+    `echo '${CANARY}'; exit 1`,
+  );
+  await swarmctl('node update manager --label-add', `note=${CANARY}`);
+  await lab.trySwarmctl(lab.manager, 'service', 'rm', CANARY);
+
+  await tab.go('Overview');
+  await showsCanary('.finding pre');
+  await tab.go('Services', 'mailer');
+  await showsCanary('tbody');
+  await tab.shows('.facts', `note=${CANARY}`);
+  await tab.go('Services', 'importer');
+  await tab.press('Logs');
+  await showsCanary('[role=log]');
+  await tab.go('Nodes', 'manager');
+  await showsCanary('.facts');
+  await tab.go('Audit');
+  await showsCanary('tbody');
+});
+
+test('a viewer is offered no action, and the API refuses them', { skip }, async (t) => {
+  const viewerTunnel = await Tunnel.open(lab, 'viewer');
+  t.after(() => viewerTunnel.close());
+  const viewer = await Tab.open(browser, viewerTunnel.link.href);
+  t.after(() => viewer.page.close());
+  await viewer.shows('.finding', 'importer');
+  assert.doesNotMatch((await viewer.texts('.sidebar nav')).join(), /Audit/);
+  const pages = [
+    ['Overview'],
+    ['Services', 'shop_api'],
+    ['Jobs'],
+    ['Jobs', 'backup'],
+    ['Nodes', 'worker-1'],
+    ['Stacks', 'shop'],
+  ] as const;
+  for (const [section, name] of pages) {
+    await viewer.go(section, name);
+    assert.deepEqual(await viewer.texts('main :is([aria-haspopup], .button, .tabs, pre)'), []);
+  }
+
+  const { ID, Spec, Version } = await inspectService('shop_api');
+  const update = `/services/${ID}/update?version=${Version.Index}`;
+  const requests: readonly (readonly [string, string, object?])[] = [
+    ['POST', update, { ...Spec, Mode: { Replicated: { Replicas: 1 } } }],
+    ['POST', `${update}&rollback=previous`, Spec],
+    ['POST', '/stacks/shop/rollback', {}],
+    ['POST', '/jobs/backup/run'],
+    ['POST', '/nodes/worker-1/drain'],
+    ['GET', `/services/${ID}/logs?stdout=1`],
+    ['GET', '/audit'],
+  ];
+  const headers = { authorization: `Bearer ${await viewer.evaluate(SESSION_KEY)}` };
+  for (const [method, path, body] of requests) {
+    const init = JSON.stringify({ method, headers, body: JSON.stringify(body) });
+    const status = await viewer.evaluate(
+      `fetch('${DASHBOARD_PATHS.api}${path}', ${init}).then((r) => r.status)`,
+    );
+    assert.equal(status, 403, `${method} ${path}`);
+  }
+  faults.push(...viewer.violations);
+});
+
+test("another origin's page is refused, even with the session's key", { skip }, async (t) => {
+  const site = createServer((_request, response) => response.end('another site'));
+  await once(site.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => site.close());
+  const other = await Tab.open(
+    browser,
+    `http://127.0.0.1:${(site.address() as AddressInfo).port}/`,
+  );
+  t.after(() => other.page.close());
+  const key = await tab.evaluate<string>(SESSION_KEY);
+  const openStream = `new Promise((resolve) => {
+    const socket = new WebSocket('ws://${tunnel.link.host}${DASHBOARD_PATHS.state}', ['${SOCKET_PROTOCOL}', '${key}']);
+    socket.onopen = () => (resolve('open'), socket.close());
+    socket.onerror = () => resolve('refused');
+  })`;
+  const request = (init: object) =>
+    `fetch('${tunnel.link.origin}${DASHBOARD_PATHS.api}/jobs/backup/run', ${JSON.stringify({ method: 'POST', ...init })})
+      .then((response) => response.status, () => 'refused')`;
+  const authorized = request({ headers: { authorization: `Bearer ${key}` } });
+  assert.equal(await other.evaluate(openStream), 'refused');
+  assert.equal(await other.evaluate(authorized), 'refused');
+  assert.equal(await other.evaluate(request({ mode: 'no-cors' })), 'refused');
+
+  // The same scripts work from the dashboard's origin, and only that run is added.
+  assert.equal(await tab.evaluate(openStream), 'open');
+  assert.equal(await tab.evaluate(authorized), 201);
+  await tab.go('Jobs', 'backup');
+  await converges(async () =>
+    assert.equal((await tab.texts('[aria-label="Table of runs"] tbody tr')).length, 2),
+  );
+});
+
+test('a lost stream shows, reconnects and catches up', { skip }, async () => {
+  await tab.go('Services');
+  await tab.shows('tbody', 'mailer');
+  tunnel.cut();
+  await tab.shows('.banner', 'Connection lost');
+  await swarmctl('service rm mailer');
+  tunnel.restore();
+  await converges(async () =>
+    assert.doesNotMatch((await tab.texts('main')).join(), /Connection lost|mailer/),
+  );
+});
+
+test('an unreachable node is marked, and every page still opens', { skip }, async () => {
+  await lab.verb('freeze', 'worker-2');
+  await tab.go('Nodes');
+  await tab.shows('tbody', /worker-2\s+down/);
+  await inspectSections('broken');
+  await tab.go('Nodes', 'worker-2');
+  await tab.shows('.finding', 'node down');
+  await inspect('broken-node');
+  await lab.verb('thaw', 'worker-2');
+});
+
+test('no page has a serious accessibility fault, a CSP violation or a foreign request', {
+  skip,
+}, async () => {
+  await tab.press('Log out', '.account');
+  await tab.shows('h1', 'Log in');
+  assert.deepEqual([...faults, ...tab.violations], []);
+});
