@@ -9,7 +9,7 @@ export const COLUMNS = {
   bus: { x: 386, width: 12 },
   nodes: { x: 430, width: 310 },
 } as const;
-export const DIAGRAM_WIDTH = 900;
+export const DIAGRAM_WIDTH = 950;
 export const LINE_HEIGHT = 19;
 /** The y of the first boxes, below the column titles. */
 export const TOP = 44;
@@ -20,7 +20,7 @@ export const DRAWN = { boxes: 24, endpoints: 6, ports: 3, arcs: 6 } as const;
 
 const GAP = 12;
 const PADDING = 17;
-const ARC_BULGE = { least: 40, most: 130 } as const;
+const ARC_BULGE = { least: 32, step: 110, most: 160 } as const;
 
 export interface Box<T> {
   readonly item: T;
@@ -73,7 +73,7 @@ function arcsOf(paths: readonly Path[], nodes: Layout['nodes']): Arc[] {
   const x = COLUMNS.nodes.x + COLUMNS.nodes.width;
   return drawn.slice(0, DRAWN.boxes).map((path) => {
     const [a, b] = [anchors.get(path.from)!, anchors.get(path.to)!];
-    const bulge = Math.min(ARC_BULGE.most, ARC_BULGE.least * (2 * Math.abs(a.row - b.row) - 1));
+    const bulge = Math.min(ARC_BULGE.most, ARC_BULGE.least + ARC_BULGE.step * (Math.abs(a.row - b.row) - 1));
     const d = `M${x},${a.y}C${x + bulge},${a.y} ${x + bulge},${b.y} ${x},${b.y}`;
     // The apex of this Bézier curve is at three quarters of its control points' offset.
     return { ...path, d, labelX: x + bulge * 0.75 + 5, labelY: (a.y + b.y) / 2 };

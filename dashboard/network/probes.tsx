@@ -4,6 +4,7 @@ import type { NetworkRow } from '../../common/dashboard.ts';
 import { get } from '../api.ts';
 import type { Status } from '../state/status.ts';
 import { Badge, Banner, Card, ErrorMessage } from '../ui/basics.tsx';
+import { useAllowed } from '../ui/context.ts';
 import { useRequest } from '../ui/requests.ts';
 import {
   type Annotations,
@@ -31,6 +32,7 @@ const SUGGESTIONS_MAX = 100;
 
 export function Probes({ network, topology, onResult }: ProbesProps) {
   const { value, error, isPending, start } = useRequest<ComponentChildren>();
+  const mayTrace = useAllowed('operate');
   const runDoctor = () =>
     start(async (signal) => {
       onResult(NO_ANNOTATIONS);
@@ -54,7 +56,7 @@ export function Probes({ network, topology, onResult }: ProbesProps) {
   return (
     <Card title="Diagnostics">
       <div class="padded stack">
-        <form class="toolbar" onSubmit={runTrace}>
+        <div class="toolbar">{mayTrace && (<form class="toolbar" onSubmit={runTrace}>
           <label>
             From <input name="from" list="sources" required placeholder="task, node or outside" />
           </label>
@@ -68,12 +70,13 @@ export function Probes({ network, topology, onResult }: ProbesProps) {
           <button type="submit" disabled={isPending}>
             Trace
           </button>
+          <Suggestions id="sources" values={['outside', ...new Set(tasks)]} />
+          <Suggestions id="targets" values={topology.services.map(({ name }) => name)} />
+        </form>)}
           <button type="button" class="push" disabled={isPending} onClick={runDoctor}>
             Run doctor
           </button>
-          <Suggestions id="sources" values={['outside', ...new Set(tasks)]} />
-          <Suggestions id="targets" values={topology.services.map(({ name }) => name)} />
-        </form>
+</div>
         <ErrorMessage error={error} />
         <div class="stack" aria-live="polite" aria-busy={isPending}>
           {isPending ? (

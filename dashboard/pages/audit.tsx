@@ -13,7 +13,7 @@ export function Audit() {
   const [refreshes, setRefreshes] = useState(0);
   const query = new URLSearchParams({ limit: `${RECORDS_PER_REQUEST}` });
   if (outcome) query.set('filters', JSON.stringify({ outcome: [outcome] }));
-  if (until) query.set('until', `${Date.parse(until) / 1000}`);
+  if (until) query.set('until', until);
   const { value, error } = useResource<AuditPage>(`/audit?${query}`, refreshes);
   const showNewest = () => {
     setUntil('');

@@ -6,7 +6,7 @@ import { Probes } from '../network/probes.tsx';
 import { topologyOf } from '../network/topology.ts';
 import { href, type Route } from '../state/route.ts';
 import { Card, Empty, NotFound, PageHeader } from '../ui/basics.tsx';
-import { useAllowed, useSwarm } from '../ui/context.ts';
+import { useSwarm } from '../ui/context.ts';
 import { NodeLink, StackLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
 
@@ -22,7 +22,7 @@ export function Networks() {
       <PageHeader title="Networks" />
       <List
         noun="networks"
-        rows={networks.sorted()}
+        rows={networks.sorted().filter((one) => one.driver === 'overlay' || serviceCount(one) > 0)}
         keyOf={({ id }) => id}
         textOf={(network) => [network.name, kindOf(network), ...network.subnets].join(' ')}
         columns={[
@@ -46,7 +46,6 @@ export function Networks() {
 export function NetworkPage({ id }: Route) {
   const swarm = useSwarm();
   const [annotations, setAnnotations] = useState<Annotations>(NO_ANNOTATIONS);
-  const mayProbe = useAllowed('admin');
   const network = swarm.tables.networks.get(id);
   if (!network) return <NotFound noun="network" section="networks" />;
   const topology = topologyOf(swarm, network);
@@ -72,7 +71,7 @@ export function NetworkPage({ id }: Route) {
           </Empty>
         )}
       </Card>
-      {mayProbe && network.driver === 'overlay' && (
+      {network.driver === 'overlay' && (
         <Probes network={network} topology={topology} onResult={setAnnotations} />
       )}
       <List

@@ -104,7 +104,7 @@ export function NodePage({ id }: Route) {
       {error ? (
         <Banner tone="warn">No usage data: {error}</Banner>
       ) : (
-        <UsageCharts series={swarm.usage.ofNode(id)} />
+        <UsageCharts series={swarm.usage.ofNode(id)} nodes={[node]} />
       )}
       <TaskList of="nodeId" id={id} />
       <Card title="Details">

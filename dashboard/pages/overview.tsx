@@ -55,7 +55,7 @@ function Summary() {
         />
         <Tile
           section="services"
-          label="Services at scale"
+          label="Services fully up"
           count={services.filter(({ running, desired }) => running >= desired).length}
           of={services.length}
         />
@@ -65,13 +65,13 @@ function Summary() {
         <Card>
           <Empty
             title="Nothing is deployed yet"
-            command="swarmctl stack deploy -c compose.yaml NAME"
+            command="swarmctl stack deploy -f compose.yaml NAME"
           >
             Deploy a Compose file, and its services appear here.
           </Empty>
         </Card>
       )}
-      <UsageCharts series={swarm.usage.total} />
+      <UsageCharts series={swarm.usage.total} nodes={nodes.filter(({ state }) => state === 'ready')} />
       <NodeList title="Nodes" />
     </>
   );

@@ -99,7 +99,7 @@ function Summary({ service }: Props) {
           <Facts
             facts={{
               Replicas: !job && <Replicas service={service} />,
-              Rollout: update?.message,
+              Rollout: !job && update?.message,
               Schedule: job && scheduleText(job),
               'Next run': job?.Cron?.NextRun && <Time at={job.Cron.NextRun} />,
               Mode: mode,
@@ -127,7 +127,7 @@ function Summary({ service }: Props) {
         )}
       </div>
       {job && <RunList job={job} />}
-      {(!job || service.running > 0) && <UsageCharts series={usage.service} />}
+      {(usage.service.cpu.length > 0 || service.running > 0) && <UsageCharts series={usage.service} />}
       <TaskList of="serviceId" id={id} />
     </>
   );

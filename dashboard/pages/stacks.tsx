@@ -50,7 +50,7 @@ export function Stacks() {
           { title: 'Updated', isWideOnly: true, cell: ({ UpdatedAt }) => <Time at={UpdatedAt} /> },
         ]}
         empty={
-          <Empty title="No stacks" command="swarmctl stack deploy -c compose.yaml NAME">
+          <Empty title="No stacks" command="swarmctl stack deploy -f compose.yaml NAME">
             A stack is a Compose file, deployed with revisions that you can compare and roll back.
           </Empty>
         }
@@ -123,7 +123,7 @@ function Revisions({ stack }: { stack: StackObject }) {
     <Card title="Revisions">
       <ErrorMessage error={error} />
       {!isManaged && (
-        <Empty title="No revisions" command={`swarmctl stack deploy -c compose.yaml ${stack.Name}`}>
+        <Empty title="No revisions" command={`swarmctl stack deploy -f compose.yaml ${stack.Name}`}>
           This stack was deployed with Docker's CLI, which records none. To start recording:
         </Empty>
       )}

@@ -48,7 +48,7 @@ export function portText({ PublishedPort, TargetPort, Protocol }: EndpointPort):
 }
 
 export function cpuText(cpus: number): string {
-  return `${cpus.toFixed(2)} CPU`;
+  return `${Number(cpus.toFixed(2))} CPU`;
 }
 
 /** One `key=value` per line. */

@@ -1,9 +1,12 @@
 // The differences between two service specs, field by field.
 import type { FieldChange } from '../../common/docker/api-stack.ts';
+import { formatDuration } from '../../common/docker/duration.ts';
 
 const HIDDEN = '(hidden)';
 /** Their values often hold credentials, and a dashboard is often on a shared screen. */
 const SENSITIVE = /\.(Env|Options)\./;
+/** The API has these in nanoseconds. */
+const DURATION = /(Delay|Monitor|Window|Period|Interval|Timeout)$/;
 
 export function specDiff(from: object, to: object): FieldChange[] {
   const [before, after] = [new Map(leavesOf(from, '')), new Map(leavesOf(to, ''))];
@@ -22,6 +25,7 @@ export function specDiff(from: object, to: object): FieldChange[] {
 
 function leavesOf(value: unknown, path: string): [string, string][] {
   if (value === null || value === undefined) return [];
+  if (typeof value === 'number' && DURATION.test(path)) return [[path, formatDuration(value / 1e6)]];
   if (typeof value !== 'object') return [[path, String(value)]];
   if (Array.isArray(value) && value.every((item) => typeof item === 'string')) {
     if (path.endsWith('.Env'))
@@ -33,5 +37,6 @@ function leavesOf(value: unknown, path: string): [string, string][] {
 
 /** Quotes the words whose boundaries would be unclear. */
 export function commandLine(words: readonly string[]): string {
-  return words.map((word) => (/^[^\s"]+$/.test(word) ? word : JSON.stringify(word))).join(' ');
+  const quoted = (word: string) => (word.includes("'") ? JSON.stringify(word) : `'${word}'`);
+  return words.map((word) => (/^[^\s"']+$/.test(word) ? word : quoted(word))).join(' ');
 }

@@ -18,7 +18,7 @@ export const SEVERITY_TONES: Readonly<Record<Severity, Tone>> = {
 /** The API's states of tasks, stacks, job runs, volumes, drains and audit records. Others are transient. */
 const STATES: Readonly<Record<Exclude<Tone, 'busy'>, readonly string[]>> = {
   ok: ['running', 'deployed', 'ready', 'succeeded', 'completed', 'owned', 'ok'],
-  warn: ['pending', 'rolled-back', 'skipped', 'stale', 'orphaned', 'refused'],
+  warn: ['pending', 'rolled-back', 'skipped', 'stale', 'orphaned', 'refused', 'unknown'],
   bad: ['failed', 'rejected', 'timed out', 'missing', 'unreachable', 'node removed', 'blocked'],
   idle: [
     'complete',

@@ -98,7 +98,7 @@ export class Swarm {
         this.#applyRows(message.table, message.rows);
         break;
       case 'usage':
-        this.usage.add(message, (taskId) => this.tables.tasks.get(taskId)?.serviceId);
+        this.usage.add(message, (taskId) => this.tables.tasks.get(taskId));
         break;
       case 'synced':
         for (const table of Object.values(this.tables)) table.endSnapshot();

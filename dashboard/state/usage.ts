@@ -1,5 +1,5 @@
 // Recent CPU and memory usage, accumulated from the stream's samples.
-import type { UsageMessage, UsageSample } from '../../common/dashboard.ts';
+import type { TaskRow, UsageMessage, UsageSample } from '../../common/dashboard.ts';
 import type { Point } from './chart-path.ts';
 
 export const HISTORY_MS = 10 * 60_000;
@@ -42,23 +42,25 @@ export class UsageHistory {
     return this.#nodes.get(id) ?? new Series();
   }
 
-  add(message: UsageMessage, serviceOf: (taskId: string) => string | undefined): void {
+  add(message: UsageMessage, taskOf: (id: string) => TaskRow | undefined): void {
     const { nodeId, at, node } = message;
-    this.#latest.set(nodeId, message);
+    // The first sample after a pause has no rate; counting it as zero would make the total dip.
+    const cpu = node?.cpu ?? this.#latest.get(nodeId)?.node?.cpu;
+    this.#latest.set(nodeId, { ...message, node: node && { ...node, cpu } });
     const series = this.ofNode(nodeId);
     this.#nodes.set(nodeId, series);
     series.record(at, node ? [node] : []);
 
     const latest = [...this.#latest.values()];
-    this.total.record(
-      at,
-      latest.flatMap((one) => one.node ?? []),
-    );
-    if (this.#serviceId === undefined) return;
-    // Samples of the previously watched service may still arrive.
+    // While a service is watched, only the nodes that run its tasks are sampled.
+    if (this.#serviceId === undefined) {
+      this.total.record(at, latest.flatMap((one) => one.node ?? []));
+      return;
+    }
+    // A node's latest sample may be of a task that has ended, or of the previously watched service.
     const tasks = latest
       .flatMap((one) => Object.entries(one.tasks))
-      .filter(([id]) => serviceOf(id) === this.#serviceId);
+      .filter(([id]) => taskOf(id)?.serviceId === this.#serviceId && taskOf(id)?.state === 'running');
     this.service.record(
       at,
       tasks.map(([, sample]) => sample),

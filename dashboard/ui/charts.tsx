@@ -1,5 +1,6 @@
 // Meters and time series. Geometry is in SVG attributes, because the CSP forbids inline styles.
 
+import type { NodeRow } from '../../common/dashboard.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import { CHART_HEIGHT, CHART_WIDTH, chartPaths, type Point } from '../state/chart-path.ts';
 import { cpuText, shortDuration } from '../state/format.ts';
@@ -21,11 +22,13 @@ export function Meter({ fraction, tone, label }: { fraction: number; tone: Tone;
   );
 }
 
-export function UsageCharts({ series }: { series: Series }) {
+/** With `nodes`, the y axes span their capacity. */
+export function UsageCharts({ series, nodes = [] }: { series: Series; nodes?: readonly NodeRow[] }) {
+  const total = (field: 'cpus' | 'memoryBytes') => nodes.reduce((sum, node) => sum + node[field], 0);
   return (
     <div class="columns">
-      <Chart title="CPU" points={series.cpu} format={cpuText} minimumTop={0.1} />
-      <Chart title="Memory" points={series.memory} format={spacedBinarySize} minimumTop={2 ** 20} />
+      <Chart title="CPU" points={series.cpu} format={cpuText} capacity={total('cpus')} minimumTop={0.1} />
+      <Chart title="Memory" points={series.memory} format={spacedBinarySize} capacity={total('memoryBytes')} minimumTop={2 ** 20} />
     </div>
   );
 }
@@ -34,19 +37,22 @@ interface ChartProps {
   readonly title: string;
   readonly points: readonly Point[];
   readonly format: (value: number) => string;
+  /** 0 if there is none. */
+  readonly capacity: number;
   /** The least extent of the y axis, so that noise near zero looks flat. */
   readonly minimumTop: number;
 }
 
-function Chart({ title, points, format, minimumTop }: ChartProps) {
+function Chart({ title, points, format, capacity, minimumTop }: ChartProps) {
   const [first, last] = [points[0], points.at(-1)];
-  const { line, area } = chartPaths(points, minimumTop);
+  const { line, area } = chartPaths(points, capacity || minimumTop);
   const peak = Math.max(...points.map(({ value }) => value));
   return (
     <figure class="card padded chart">
       <figcaption class="toolbar">
         <span class="muted">{title}</span>
         <strong class="push">{last ? format(last.value) : '–'}</strong>
+{capacity > 0 && <span class="muted">of {format(capacity)}</span>}
       </figcaption>
       <svg
         viewBox={`0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`}

@@ -19,7 +19,7 @@ export function ThemeSelect() {
       value={storedTheme()}
       onChange={(event) => choose(event.currentTarget.value)}
     >
-      <option value="system">System</option>
+      <option value="system">Auto</option>
       <option value="light">Light</option>
       <option value="dark">Dark</option>
     </select>

@@ -75,7 +75,7 @@ test('total usage has one point per round, without nodes that failed or left', (
   assert.deepEqual(cpu(), [[HISTORY_MS + 4, 2]]);
 });
 
-test("a service's usage excludes late samples of the previously watched one", () => {
+test("a service's usage excludes ended tasks, and those of the previously watched one", () => {
   const swarm = new Swarm();
   swarm.apply(upsert('tasks', taskRow('w'), taskRow('d', { serviceId: 'db' })));
   swarm.usage.watchService('web');
@@ -83,6 +83,9 @@ test("a service's usage excludes late samples of the previously watched one", ()
   swarm.usage.watchService('db');
   swarm.apply(usage('b', 2, 0, { d: { memoryBytes: 7 } }));
   assert.deepEqual(swarm.usage.service.memory, [{ atMs: 2, value: 7 }]);
+  swarm.apply(upsert('tasks', taskRow('d', { serviceId: 'db', state: 'failed' }), taskRow('e', { serviceId: 'db' })));
+  swarm.apply(usage('a', 3, 0, { e: { memoryBytes: 4 } }));
+  assert.equal(swarm.usage.service.memory.at(-1)?.value, 4);
 });
 
 test('a crash loop and a lost node override what the tasks report', () => {
@@ -115,9 +118,19 @@ test('a spec diff lists changed fields, and hides environment values', () => {
     [
       { Path: 'Image', From: 'app:1', To: 'app:2' },
       { Path: 'Env.B', From: '(hidden)', To: '(hidden)' },
-      { Path: 'Args', From: undefined, To: '-c "a b"' },
+      { Path: 'Args', From: undefined, To: "-c 'a b'" },
     ],
   );
+});
+
+test('a spec diff shows durations with their unit', () => {
+  assert.deepEqual(specDiff({}, { UpdateConfig: { Delay: 2e9 } }), [{ Path: 'UpdateConfig.Delay', From: undefined, To: '2s' }]);
+});
+
+test('total CPU does not dip when a sample has no rate', () => {
+  const swarm = new Swarm();
+  for (const message of [usage('a', 1, 1), usage('b', 1, 2), usage('a', 2, 1), usage('b', 2)]) swarm.apply(message);
+  assert.deepEqual(swarm.usage.total.cpu.at(-1), { atMs: 2, value: 3 });
 });
 
 test('a filter needs every word, and a page beyond the end is the last', () => {
