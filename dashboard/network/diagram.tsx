@@ -33,7 +33,13 @@ export function Diagram({ network, topology, annotations }: DiagramProps) {
   return (
     <>
       <Scroller label="Network diagram">
-        <svg class="diagram" width={DIAGRAM_WIDTH} viewBox={`0 0 ${DIAGRAM_WIDTH} ${height}`} role="img" aria-label={summary}>
+        <svg
+          class="diagram"
+          width={DIAGRAM_WIDTH}
+          viewBox={`0 0 ${DIAGRAM_WIDTH} ${height}`}
+          role="img"
+          aria-label={summary}
+        >
           <text class="box-title" x={BUS.x + BUS.width / 2} y={TOP / 2} text-anchor="middle">
             {network.subnets.join(', ')}
           </text>
@@ -58,7 +64,7 @@ export function Diagram({ network, topology, annotations }: DiagramProps) {
         {summary}
         {isPartial && `; at most ${DRAWN.boxes} of each are drawn`}. Left: published ports and VIPs.
         Right: the nodes that have this network now, with their endpoints.
-<span class="narrow-only"> Scroll sideways to see them.</span>
+        <span class="narrow-only"> Scroll sideways to see them.</span>
       </p>
     </>
   );

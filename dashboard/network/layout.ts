@@ -73,7 +73,10 @@ function arcsOf(paths: readonly Path[], nodes: Layout['nodes']): Arc[] {
   const x = COLUMNS.nodes.x + COLUMNS.nodes.width;
   return drawn.slice(0, DRAWN.boxes).map((path) => {
     const [a, b] = [anchors.get(path.from)!, anchors.get(path.to)!];
-    const bulge = Math.min(ARC_BULGE.most, ARC_BULGE.least + ARC_BULGE.step * (Math.abs(a.row - b.row) - 1));
+    const bulge = Math.min(
+      ARC_BULGE.most,
+      ARC_BULGE.least + ARC_BULGE.step * (Math.abs(a.row - b.row) - 1),
+    );
     const d = `M${x},${a.y}C${x + bulge},${a.y} ${x + bulge},${b.y} ${x},${b.y}`;
     // The apex of this Bézier curve is at three quarters of its control points' offset.
     return { ...path, d, labelX: x + bulge * 0.75 + 5, labelY: (a.y + b.y) / 2 };

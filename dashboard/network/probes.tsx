@@ -56,27 +56,31 @@ export function Probes({ network, topology, onResult }: ProbesProps) {
   return (
     <Card title="Diagnostics">
       <div class="padded stack">
-        <div class="toolbar">{mayTrace && (<form class="toolbar" onSubmit={runTrace}>
-          <label>
-            From <input name="from" list="sources" required placeholder="task, node or outside" />
-          </label>
-          <label>
-            To <input name="to" list="targets" required placeholder="service:port" />
-          </label>
-          <select name="protocol" aria-label="Protocol">
-            <option value="tcp">TCP</option>
-            <option value="udp">UDP</option>
-          </select>
-          <button type="submit" disabled={isPending}>
-            Trace
-          </button>
-          <Suggestions id="sources" values={['outside', ...new Set(tasks)]} />
-          <Suggestions id="targets" values={topology.services.map(({ name }) => name)} />
-        </form>)}
+        <div class="toolbar">
+          {mayTrace && (
+            <form class="toolbar" onSubmit={runTrace}>
+              <label>
+                From{' '}
+                <input name="from" list="sources" required placeholder="task, node or outside" />
+              </label>
+              <label>
+                To <input name="to" list="targets" required placeholder="service:port" />
+              </label>
+              <select name="protocol" aria-label="Protocol">
+                <option value="tcp">TCP</option>
+                <option value="udp">UDP</option>
+              </select>
+              <button type="submit" disabled={isPending}>
+                Trace
+              </button>
+              <Suggestions id="sources" values={['outside', ...new Set(tasks)]} />
+              <Suggestions id="targets" values={topology.services.map(({ name }) => name)} />
+            </form>
+          )}
           <button type="button" class="push" disabled={isPending} onClick={runDoctor}>
             Run doctor
           </button>
-</div>
+        </div>
         <ErrorMessage error={error} />
         <div class="stack" aria-live="polite" aria-busy={isPending}>
           {isPending ? (

@@ -71,7 +71,10 @@ function Summary() {
           </Empty>
         </Card>
       )}
-      <UsageCharts series={swarm.usage.total} nodes={nodes.filter(({ state }) => state === 'ready')} />
+      <UsageCharts
+        series={swarm.usage.total}
+        nodes={nodes.filter(({ state }) => state === 'ready')}
+      />
       <NodeList title="Nodes" />
     </>
   );

@@ -127,7 +127,9 @@ function Summary({ service }: Props) {
         )}
       </div>
       {job && <RunList job={job} />}
-      {(usage.service.cpu.length > 0 || service.running > 0) && <UsageCharts series={usage.service} />}
+      {(usage.service.cpu.length > 0 || service.running > 0) && (
+        <UsageCharts series={usage.service} />
+      )}
       <TaskList of="serviceId" id={id} />
     </>
   );

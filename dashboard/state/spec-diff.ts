@@ -25,7 +25,8 @@ export function specDiff(from: object, to: object): FieldChange[] {
 
 function leavesOf(value: unknown, path: string): [string, string][] {
   if (value === null || value === undefined) return [];
-  if (typeof value === 'number' && DURATION.test(path)) return [[path, formatDuration(value / 1e6)]];
+  if (typeof value === 'number' && DURATION.test(path))
+    return [[path, formatDuration(value / 1e6)]];
   if (typeof value !== 'object') return [[path, String(value)]];
   if (Array.isArray(value) && value.every((item) => typeof item === 'string')) {
     if (path.endsWith('.Env'))

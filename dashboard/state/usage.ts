@@ -54,13 +54,18 @@ export class UsageHistory {
     const latest = [...this.#latest.values()];
     // While a service is watched, only the nodes that run its tasks are sampled.
     if (this.#serviceId === undefined) {
-      this.total.record(at, latest.flatMap((one) => one.node ?? []));
+      this.total.record(
+        at,
+        latest.flatMap((one) => one.node ?? []),
+      );
       return;
     }
     // A node's latest sample may be of a task that has ended, or of the previously watched service.
     const tasks = latest
       .flatMap((one) => Object.entries(one.tasks))
-      .filter(([id]) => taskOf(id)?.serviceId === this.#serviceId && taskOf(id)?.state === 'running');
+      .filter(
+        ([id]) => taskOf(id)?.serviceId === this.#serviceId && taskOf(id)?.state === 'running',
+      );
     this.service.record(
       at,
       tasks.map(([, sample]) => sample),

@@ -23,12 +23,31 @@ export function Meter({ fraction, tone, label }: { fraction: number; tone: Tone;
 }
 
 /** With `nodes`, the y axes span their capacity. */
-export function UsageCharts({ series, nodes = [] }: { series: Series; nodes?: readonly NodeRow[] }) {
-  const total = (field: 'cpus' | 'memoryBytes') => nodes.reduce((sum, node) => sum + node[field], 0);
+export function UsageCharts({
+  series,
+  nodes = [],
+}: {
+  series: Series;
+  nodes?: readonly NodeRow[];
+}) {
+  const total = (field: 'cpus' | 'memoryBytes') =>
+    nodes.reduce((sum, node) => sum + node[field], 0);
   return (
     <div class="columns">
-      <Chart title="CPU" points={series.cpu} format={cpuText} capacity={total('cpus')} minimumTop={0.1} />
-      <Chart title="Memory" points={series.memory} format={spacedBinarySize} capacity={total('memoryBytes')} minimumTop={2 ** 20} />
+      <Chart
+        title="CPU"
+        points={series.cpu}
+        format={cpuText}
+        capacity={total('cpus')}
+        minimumTop={0.1}
+      />
+      <Chart
+        title="Memory"
+        points={series.memory}
+        format={spacedBinarySize}
+        capacity={total('memoryBytes')}
+        minimumTop={2 ** 20}
+      />
     </div>
   );
 }
@@ -52,7 +71,7 @@ function Chart({ title, points, format, capacity, minimumTop }: ChartProps) {
       <figcaption class="toolbar">
         <span class="muted">{title}</span>
         <strong class="push">{last ? format(last.value) : '–'}</strong>
-{capacity > 0 && <span class="muted">of {format(capacity)}</span>}
+        {capacity > 0 && <span class="muted">of {format(capacity)}</span>}
       </figcaption>
       <svg
         viewBox={`0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`}

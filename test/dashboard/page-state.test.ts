@@ -83,7 +83,13 @@ test("a service's usage excludes ended tasks, and those of the previously watche
   swarm.usage.watchService('db');
   swarm.apply(usage('b', 2, 0, { d: { memoryBytes: 7 } }));
   assert.deepEqual(swarm.usage.service.memory, [{ atMs: 2, value: 7 }]);
-  swarm.apply(upsert('tasks', taskRow('d', { serviceId: 'db', state: 'failed' }), taskRow('e', { serviceId: 'db' })));
+  swarm.apply(
+    upsert(
+      'tasks',
+      taskRow('d', { serviceId: 'db', state: 'failed' }),
+      taskRow('e', { serviceId: 'db' }),
+    ),
+  );
   swarm.apply(usage('a', 3, 0, { e: { memoryBytes: 4 } }));
   assert.equal(swarm.usage.service.memory.at(-1)?.value, 4);
 });
@@ -124,12 +130,15 @@ test('a spec diff lists changed fields, and hides environment values', () => {
 });
 
 test('a spec diff shows durations with their unit', () => {
-  assert.deepEqual(specDiff({}, { UpdateConfig: { Delay: 2e9 } }), [{ Path: 'UpdateConfig.Delay', From: undefined, To: '2s' }]);
+  assert.deepEqual(specDiff({}, { UpdateConfig: { Delay: 2e9 } }), [
+    { Path: 'UpdateConfig.Delay', From: undefined, To: '2s' },
+  ]);
 });
 
 test('total CPU does not dip when a sample has no rate', () => {
   const swarm = new Swarm();
-  for (const message of [usage('a', 1, 1), usage('b', 1, 2), usage('a', 2, 1), usage('b', 2)]) swarm.apply(message);
+  for (const message of [usage('a', 1, 1), usage('b', 1, 2), usage('a', 2, 1), usage('b', 2)])
+    swarm.apply(message);
   assert.deepEqual(swarm.usage.total.cpu.at(-1), { atMs: 2, value: 3 });
 });
 

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { after, before, test } from 'node:test';
+import { after, before, type TestContext, test } from 'node:test';
 import type { Browser } from 'puppeteer-core';
+import type { Role } from '../../../common/access.ts';
 import { DASHBOARD_PATHS, SOCKET_PROTOCOL } from '../../../common/dashboard.ts';
 import type { ServiceObject } from '../../../common/docker/api-types.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
@@ -14,7 +15,7 @@ const skip = noLab ?? noChromium;
 const SECTIONS = ['Overview', 'Nodes', 'Stacks', 'Services', 'Jobs', 'Networks', 'Volumes'];
 const CANARY = '<b id=canary>bold</b>';
 const SERVE = 'i=0; while :; do i=$((i+1)); echo "GET /orders/$i 200"; sleep 1; done';
-const CRASH = 'echo "api 2.0 starting"; echo "fatal: DATABASE_URL is not set" >&2; exit 3';
+const CRASH = 'echo "api 2.0 starting"; echo "fatal: DATABASE_URL is not set"; exit 3';
 const SESSION_KEY = `localStorage.getItem('swarm-session')`;
 
 let lab: Lab;
@@ -44,7 +45,7 @@ async function inspectService(name: string): Promise<ServiceObject> {
   return JSON.parse(await swarmctl(`service inspect ${name}`))[0];
 }
 
-async function deployShop(webReplicas: number, apiScript = SERVE): Promise<void> {
+async function deployShop(webReplicas: number): Promise<void> {
   const shell = (script: string) => ({
     image: image('busybox'),
     init: true,
@@ -53,13 +54,36 @@ async function deployShop(webReplicas: number, apiScript = SERVE): Promise<void>
   const onManager = { placement: { constraints: ['node.role==manager'] } };
   const services = {
     web: { image: image('whoami'), ports: ['8080:80'], deploy: { replicas: webReplicas } },
-    api: { ...shell(apiScript), deploy: { replicas: 2, update_config: { monitor: '1s' } } },
-    db: { ...shell('exec sleep 1d'), volumes: ['data:/data'], deploy: onManager },
+    api: {
+      ...shell(SERVE),
+      deploy: {
+        replicas: 2,
+        update_config: { monitor: '1s', parallelism: 0, failure_action: 'continue' },
+        restart_policy: { delay: '2s' },
+      },
+    },
+    db: {
+      ...shell('exec sleep 1d'),
+      environment: { PASSWORD: 'canary' },
+      volumes: ['data:/data'],
+      deploy: onManager,
+    },
   };
   const file = JSON.stringify({ services, volumes: { data: {} } });
   const deploy = ['swarmctl', 'stack', 'deploy', '-d', '-f', '-', 'shop'];
   const { code, stderr } = await lab.tryExecWith(file, lab.manager, ...deploy);
   assert.equal(code, 0, stderr);
+}
+
+async function logInAs(t: TestContext, role: Role): Promise<Tab> {
+  const own = await Tunnel.open(lab, role);
+  t.after(() => own.close());
+  const opened = await Tab.open(browser, own.link.href);
+  t.after(async () => {
+    faults.push(...opened.violations);
+    await opened.page.close();
+  });
+  return opened;
 }
 
 async function inspectSections(state: string): Promise<void> {
@@ -81,7 +105,7 @@ test('a one-time link logs in', { skip }, async () => {
   await late.page.close();
 });
 
-test('a stack appears with its revisions, without a reload', { skip }, async () => {
+test('a stack appears with its revisions, and rolls back', { skip }, async () => {
   await tab.go('Stacks');
   await deployShop(2);
   await tab.shows('tbody', /shop\s+deployed\s+5\/5/);
@@ -89,6 +113,12 @@ test('a stack appears with its revisions, without a reload', { skip }, async () 
   await tab.go('Stacks', 'shop');
   await tab.shows('.revision', /Revision 2\s*deployed/, '− 2', '+ 3');
   await inspect('healthy-stack');
+
+  await tab.begin('Roll back', '.page-header');
+  await tab.shows('dialog', '− 3', '+ 2');
+  await tab.confirm('Roll back');
+  await tab.shows('.revision', /Revision 3\s*deployed\s*restores revision 1/);
+  await tab.shows('tbody', /shop_web\s+healthy\s+2\/2/);
 });
 
 test('a job runs now', { skip }, async () => {
@@ -127,8 +157,7 @@ test('doctor and trace are drawn on the network', { skip }, async () => {
 
 test('the overview explains a crash loop, and rolls it back', { skip }, async () => {
   await tab.go('Overview');
-  const update = 'service update -d --update-failure-action continue --update-parallelism 0';
-  await swarmctl(`${update} --restart-delay 2s shop_api --args`, `sh -c '${CRASH}'`);
+  await swarmctl('service update -d shop_api --args', `sh -c '${CRASH}'`);
   await tab.shows('.finding', 'shop_api', 'crash loop', 'exited with code 3');
   await tab.shows('.finding pre', 'fatal: DATABASE_URL is not set');
   await inspect('broken-crash-loop');
@@ -143,7 +172,7 @@ test('the overview explains a crash loop, and rolls it back', { skip }, async ()
   await converges(async () => {
     assert.equal((await inspectService('shop_api')).UpdateStatus?.State, 'rollback_completed');
   });
-  await tab.shows('.tiles', /Tasks running\s+6 \/ 6/);
+  await tab.shows('.tiles', /Tasks running\s+5 \/ 5/);
 });
 
 test('logs follow all replicas, and a terminal opens in a task', { skip }, async () => {
@@ -166,7 +195,7 @@ test('logs follow all replicas, and a terminal opens in a task', { skip }, async
   await inspect('healthy-terminal');
 });
 
-test('scale, restart and drain take effect; a refusal shows in the dialog', { skip }, async () => {
+test('scale and drain take effect; a refusal shows in the dialog', { skip }, async () => {
   await tab.go('Services', 'shop_web');
   await tab.begin('Scale');
   await tab.type('[name=replicas]', '99999999999\n');
@@ -175,20 +204,28 @@ test('scale, restart and drain take effect; a refusal shows in the dialog', { sk
   await tab.confirm('Scale');
   await tab.shows('.facts', '4/4');
 
-  await tab.go('Services', 'shop_db');
-  await tab.begin('Restart');
-  await tab.confirm('Restart');
-  await tab.shows('tbody', /running.*shutdown/s);
-
   await tab.go('Nodes', 'worker-1');
   await tab.begin('Drain');
-  await tab.shows('dialog', 'shop_web');
+  await tab.shows('dialog', /shop_\w+\.\d to /);
   await inspect('healthy-drain');
   await tab.confirm('Drain');
   await tab.shows('.page-header', 'drained');
   await tab.begin('Activate');
   await tab.confirm('Activate');
   await tab.shows('.page-header', 'ready');
+});
+
+test('an operator restarts a service, which keeps the values that it cannot read', {
+  skip,
+}, async (t) => {
+  const operator = await logInAs(t, 'operator');
+  await operator.go('Services', 'shop_db');
+  assert.deepEqual(await operator.texts('.tabs a'), ['Summary', 'Logs']);
+  await operator.begin('Restart');
+  await operator.confirm('Restart');
+  await operator.shows('tbody', /running.*shutdown/s);
+  const { Spec } = await inspectService('shop_db');
+  assert.deepEqual(Spec.TaskTemplate.ContainerSpec?.Env, ['PASSWORD=canary']);
 });
 
 test('markup stays text', { skip }, async () => {
@@ -223,10 +260,7 @@ test('markup stays text', { skip }, async () => {
 });
 
 test('a viewer is offered no action, and the API refuses them', { skip }, async (t) => {
-  const viewerTunnel = await Tunnel.open(lab, 'viewer');
-  t.after(() => viewerTunnel.close());
-  const viewer = await Tab.open(browser, viewerTunnel.link.href);
-  t.after(() => viewer.page.close());
+  const viewer = await logInAs(t, 'viewer');
   await viewer.shows('.finding', 'importer');
   assert.doesNotMatch((await viewer.texts('.sidebar nav')).join(), /Audit/);
   const pages = [
@@ -261,7 +295,6 @@ test('a viewer is offered no action, and the API refuses them', { skip }, async 
     );
     assert.equal(status, 403, `${method} ${path}`);
   }
-  faults.push(...viewer.violations);
 });
 
 test("another origin's page is refused, even with the session's key", { skip }, async (t) => {
