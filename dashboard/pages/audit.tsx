@@ -63,10 +63,11 @@ function Records({ records }: { records: readonly AuditRecord[] }) {
         { title: 'Time', cell: (record) => <Time at={record.Time} /> },
         { title: 'User', cell: ({ User }) => User || <span class="muted">unknown</span> },
         { title: 'Action', cell: ({ Action }) => <code>{Action}</code> },
-        { title: 'Object', cell: (record) => <span class="wrap">{record.Object}</span> },
         { title: 'Outcome', cell: ({ Outcome }) => <Badge {...stateStatus(Outcome)} /> },
+        { title: 'Object', cell: (record) => <span class="wrap">{record.Object}</span> },
         {
           title: 'Detail',
+          isWideOnly: true,
           cell: (record) => (
             <span class="wrap">{[record.Detail, record.Error].filter(Boolean).join(' · ')}</span>
           ),
