@@ -32,6 +32,18 @@
 # additional DNS name or IP address in that certificate; new Docker contexts connect to the first
 #user-api-san: [swarm.example.com]
 
+# while this node is a manager, serve the dashboard on this address, over TLS
+#dashboard-addr: 0.0.0.0:8443
+
+# DNS name of the dashboard, for its links and certificate (default: the node's address)
+#dashboard-name: swarm.example.com
+
+# certificate chain of the dashboard (default: issued by the swarm's CA)
+#dashboard-cert: /etc/swarm/dashboard-cert.pem
+
+# private key of that certificate
+#dashboard-key: /etc/swarm/dashboard-key.pem
+
 # socket of an existing containerd (default: start a private one)
 #containerd: /run/containerd/containerd.sock
 

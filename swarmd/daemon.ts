@@ -50,6 +50,7 @@ import {
   metricsAddress,
   socketPaths,
 } from './options/api-addresses.ts';
+import { dashboardEndpoint } from './options/dashboard-options.ts';
 import { imageGcPolicy } from './options/image-gc.ts';
 import { logDefaults } from './options/log-defaults.ts';
 import type { DaemonOptions } from './options/options.ts';
@@ -162,12 +163,16 @@ export class Daemon implements Startable {
     const forwarder = new Forwarder({ ...base, dialer: () => node.managerDialer });
     engine.serveApiSockets((taskId, connection) => void forwarder.forward(taskId, connection));
     const staleMounts = new StaleMounts(engine);
-    const dashboard = new Dashboard({
-      ...base,
-      node,
-      audit: this.audit,
-      clusterApi: () => this.#clusterApi,
-    });
+    const dashboard = new Dashboard(
+      {
+        ...base,
+        logger: log('dashboard'),
+        node,
+        audit: this.audit,
+        clusterApi: () => this.#clusterApi,
+      },
+      { endpoint: dashboardEndpoint(this.#options) },
+    );
     this.#dashboard = dashboard;
     const extend = (app: FastifyInstance) => {
       metricsRoute(this.#metrics, this.#watch)(app);
@@ -220,6 +225,7 @@ export class Daemon implements Startable {
       this.#clusterApi = clusterApi;
     }
     await this.#serveUsers(node, (this.#clusterApi ?? api).route);
+    await dashboard.start();
     this.#imageCopies = new ImageCopies({
       ...base,
       logger: log('image-copies'),
@@ -305,6 +311,7 @@ export class Daemon implements Startable {
     if (this.#api) this.#engine?.images.collector.configure(imageGcPolicy(running));
     this.#systemInfo = await systemInfoWith(running);
     this.#node?.refreshDescription();
+    this.#dashboard?.reload();
     this.#logger.info({ changed: taken.join(', ') || 'nothing' }, 'configuration reloaded');
     if (waiting.length > 0) this.#logger.warn(`${waiting.join(', ')}: requires a restart`);
   }

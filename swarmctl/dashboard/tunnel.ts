@@ -18,7 +18,10 @@ export interface Tunnel {
  * Forwards a loopback port to the daemon's dashboard. Only the dashboard's login gives a connection
  * any rights, so other local users gain nothing from the port.
  */
-export async function openTunnel({ api, err }: Context, port: number): Promise<Tunnel> {
+export async function openTunnel(
+  { api, err }: Pick<Context, 'api' | 'err'>,
+  port: number,
+): Promise<Tunnel> {
   const sockets = new Set<Socket>();
   const forward = async (socket: Socket) => {
     const remote = await api.hijack('/dashboard/tunnel');

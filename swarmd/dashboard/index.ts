@@ -1,18 +1,24 @@
+import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { FastifyInstance } from 'fastify';
+import type { Startable } from '../../common/async/startable.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { AuditRecorder } from '../../common/audit.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
 import { requireManager } from '../api/guards.ts';
 import type { RequestListener, SwarmNodeApi } from '../api/index.ts';
 import { UserAuthenticator } from '../api/users/authenticator.ts';
 import type { NodeApiClient } from '../node-rpc/client.ts';
+import type { DashboardEndpoint } from '../options/dashboard-options.ts';
 import { userGrant } from './grants.ts';
 import { dashboardRoutes } from './routes.ts';
 import type { DashboardServer } from './server.ts';
+import type { TlsPort } from './tls-port.ts';
 
 export interface DashboardComponents extends Pacing {
   readonly node: SwarmNodeApi;
+  readonly logger: Logger;
   readonly audit: AuditRecorder;
   /** Undefined while the cluster API is starting, or disabled. */
   readonly clusterApi: () =>
@@ -21,28 +27,54 @@ export interface DashboardComponents extends Pacing {
 }
 
 export interface DashboardInit {
+  readonly endpoint?: DashboardEndpoint | undefined;
   /** The page's files. Default: where the packages have them, beside the daemon's bundle. */
   readonly directory?: string;
 }
 
 /** The dashboard's entry points. Its server and files are loaded on first use. */
-export class Dashboard {
+export class Dashboard implements Startable {
   readonly #components: DashboardComponents;
   readonly #directory: string;
   readonly #users: UserAuthenticator;
+  readonly #endpoint: DashboardEndpoint | undefined;
+  #port: TlsPort | undefined;
   #server: Promise<DashboardServer> | undefined;
 
   constructor(components: DashboardComponents, init: DashboardInit = {}) {
     this.#components = components;
     this.#directory = init.directory ?? fileURLToPath(new URL('dashboard', import.meta.url));
+    this.#endpoint = init.endpoint;
     this.#users = new UserAuthenticator(components);
   }
 
   addRoutes(app: FastifyInstance): void {
-    dashboardRoutes(app, { users: this.#users, server: () => this.#load(), url: () => undefined });
+    dashboardRoutes(app, {
+      users: this.#users,
+      server: () => this.#load(),
+      url: () => this.#port?.url,
+    });
+  }
+
+  async start(): Promise<void> {
+    if (!this.#endpoint) return;
+    const { TlsPort } = await import('./tls-port.ts');
+    const accept = async (socket: Duplex) => (await this.#load()).accept(socket, 'https');
+    this.#port = new TlsPort({ ...this.#components, accept }, this.#endpoint);
+    await this.#port.start();
+  }
+
+  /** Picks up a renewed `--dashboard-cert`. */
+  reload(): void {
+    try {
+      this.#port?.readCertificate();
+    } catch (error) {
+      this.#components.logger.error(errorMessage(error));
+    }
   }
 
   async stop(): Promise<void> {
+    await this.#port?.stop();
     (await this.#server?.catch(() => undefined))?.stop();
   }
 

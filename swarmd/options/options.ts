@@ -6,13 +6,19 @@ import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
+import { type DashboardOptions, dashboardOptions } from './dashboard-options.ts';
 import { type DnsOptions, dnsOptions } from './dns-options.ts';
 import { checkPercent, type ImageGcOptions, minAgeMs } from './image-gc.ts';
 import { type RegistryOptions, registryOptions } from './registry-options.ts';
 import { type UserApiOptions, userApiOptions } from './user-api-options.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
-export interface DaemonOptions extends DnsOptions, ImageGcOptions, RegistryOptions, UserApiOptions {
+export interface DaemonOptions
+  extends DashboardOptions,
+    DnsOptions,
+    ImageGcOptions,
+    RegistryOptions,
+    UserApiOptions {
   readonly stateDir: string;
   readonly runDir: string;
   /** unix:///path, tcp://host:port or fd://; the first is for `swarmctl`. */
@@ -92,6 +98,7 @@ export const daemonOptions: readonly DaemonOption[] = [
     example: '/etc/swarm/key.pem',
   }),
   ...userApiOptions,
+  ...dashboardOptions,
   new DaemonOption(
     '--containerd <socket>',
     'socket of an existing containerd (default: start a private one)',

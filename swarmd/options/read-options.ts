@@ -4,6 +4,7 @@ import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { readTextFile, YAML } from '../../common/text-file.ts';
 import { ConfigFile } from './config-file.ts';
+import { dashboardEndpoint } from './dashboard-options.ts';
 import { logDefaults } from './log-defaults.ts';
 import { createDaemonCommand, type DaemonOptions, DEFAULT_FILE, daemonOptions } from './options.ts';
 
@@ -26,6 +27,7 @@ export function readOptions(argv: readonly string[], defaultFile = DEFAULT_FILE)
   const empty = Object.fromEntries(lists.map((option) => [option.attributeName(), []]));
   const options = { ...empty, ...command.opts<DaemonOptions>() };
   logDefaults(options);
+  dashboardEndpoint(options);
   return options;
 }
 

@@ -29,8 +29,11 @@ export async function selfSigned(
 }
 
 /** The same as ca.pem, cert.pem and key.pem in `dir`. */
-export async function tlsFiles(dir: string): Promise<{ ca: string; cert: string; key: string }> {
-  const pem = await selfSigned();
+export async function tlsFiles(
+  dir: string,
+  address?: string,
+): Promise<{ ca: string; cert: string; key: string }> {
+  const pem = await selfSigned(address);
   for (const name of ['ca', 'cert', 'key'] as const) {
     await writeFile(join(dir, `${name}.pem`), pem[name], { mode: 0o600 });
   }
