@@ -58,7 +58,7 @@ test('what runs a script at installation was decided, and for the run time has a
 });
 
 test('every package of the run time is imported by the product', () => {
-  const product = /^(common|manager|netdriver|proto|swarmctl|swarmd|worker)\/.*\.ts$/;
+  const product = /^(common|dashboard|manager|netdriver|proto|swarmctl|swarmd|worker)\/.*\.tsx?$/;
   const generated = 'proto/gen/swarm/objects.ts';
   const imported = importsOf([...files.filter((path) => product.test(path)), generated]);
   assert.deepEqual(
