@@ -276,7 +276,7 @@ export class Lab {
   }
 }
 
-function inUrl(address: string): string {
+export function inUrl(address: string): string {
   return isIPv6(address) ? `[${address}]` : address;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Fills the state directory of a manager that does not run, by transactions of the leader on its own log:
  *
- *   node --import tsx test/bench/support/fill.ts STATE_DIR OBJECTS
+ *   node --import tsx test/bench/support/fill.ts STATE_DIR OBJECTS [SERVICES]
  *
  * What it makes is a cluster at rest: allocated networks, services with their tasks running on nodes that
  * nobody waits for, what ended before them, secrets and configs.
@@ -37,8 +37,9 @@ const SNAPSHOT_INTERVAL = 1_000;
 const LABEL = 'bench';
 
 const random = systemRandom;
-const [, , stateDir = '', wanted = '100000'] = process.argv;
+const [, , stateDir = '', wanted = '100000', services] = process.argv;
 const total = Number(wanted);
+if (services) MIX.service = Number(services) / total;
 
 const swarmDir = join(stateDir, 'swarm');
 const identity = await SecurityConfig.peek(swarmDir);
