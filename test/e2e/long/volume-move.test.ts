@@ -80,7 +80,9 @@ async function finishMove(): Promise<void> {
   [source, target] = [to, from];
   const old = logOn(from);
   assert.match(old, /stopped\n$/);
-  await converges(async () => assert.ok(logOn(to).startsWith(`${old}started ${to}`), 'lost writes'));
+  await converges(async () =>
+    assert.ok(logOn(to).startsWith(`${old}started ${to}`), 'lost writes'),
+  );
   assert.equal(await checksumOn(to), checksum);
   assert.equal(await lab.swarmctl(from, 'ps', '-q'), '');
   assert.match(await swarmctl('volume', 'move', 'data', '--to', to), /is already on/);

@@ -3,23 +3,23 @@ services:
   web:
     image: example/web:1
     entrypoint: /bin/run --fast
-    command: [serve, --port, '80']
-    hostname: 'web-{{.Task.Slot}}'
+    command: [serve, --port, "80"]
+    hostname: "web-{{.Task.Slot}}"
     working_dir: /srv
-    user: '1000:1000'
+    user: "1000:1000"
     init: true
     tty: true
     stdin_open: true
     read_only: true
     stop_signal: SIGQUIT
     stop_grace_period: 1m30s
-    environment: { ZED: last, A1: digit, A: '', NODE: '{{.Node.Hostname}}', UNSET_IN_TEST: null }
+    environment: { ZED: last, A1: digit, A: "", NODE: "{{.Node.Hostname}}", UNSET_IN_TEST: null }
     labels: [tier=front]
     cap_add: [net_admin, CAP_CHOWN, NET_ADMIN]
     cap_drop: [SYS_TIME, chown, MKNOD]
     dns: [192.0.2.53]
     dns_search: [b.example, a.example]
-    extra_hosts: ['alpha:192.0.2.2', 'zulu:192.0.2.1']
+    extra_hosts: ["alpha:192.0.2.2", "zulu:192.0.2.1"]
     sysctls: { net.core.somaxconn: 1024 }
     ulimits: { nproc: 512, nofile: { soft: 100, hard: 200 } }
     logging: { driver: json-file, options: { max-size: 1m } }
@@ -31,10 +31,10 @@ services:
       start_period: 10s
       start_interval: 1s
     ports:
-      - '8443:443'
-      - '8080-8081:80-81'
-      - '53:53/udp'
-      - '9000'
+      - "8443:443"
+      - "8080-8081:80-81"
+      - "53:53/udp"
+      - "9000"
       - { target: 22, published: 2222, mode: host }
     networks:
       front: { aliases: [www, app] }
@@ -42,7 +42,7 @@ services:
       outside:
     secrets:
       - token
-      - { source: key, target: tls.key, uid: '10', gid: '20', mode: 0400 }
+      - { source: key, target: tls.key, uid: "10", gid: "20", mode: 0400 }
       - shared
     configs:
       - { source: site, target: /etc/site.conf }
@@ -50,7 +50,14 @@ services:
     deploy:
       replicas: 3
       labels: { team: shop }
-      update_config: { delay: 2s, order: start-first, failure_action: rollback, monitor: 3s, max_failure_ratio: 0.1 }
+      update_config:
+        {
+          delay: 2s,
+          order: start-first,
+          failure_action: rollback,
+          monitor: 3s,
+          max_failure_ratio: 0.1,
+        }
       rollback_config: { parallelism: 0 }
       restart_policy: { condition: on-failure, delay: 1s, max_attempts: 3, window: 1m }
       placement:
@@ -58,9 +65,9 @@ services:
         preferences: [{ spread: node.labels.zone }]
         max_replicas_per_node: 2
       resources:
-        limits: { cpus: '0.3', memory: 64M, pids: 50 }
+        limits: { cpus: "0.3", memory: 64M, pids: 50 }
         reservations:
-          cpus: '0.1'
+          cpus: "0.1"
           memory: 16M
           generic_resources: [{ discrete_resource_spec: { kind: seat, value: 1 } }]
   db:
@@ -90,7 +97,7 @@ services:
   # The resolved model loses how these are written, so they match only with the deployed spec.
   spelling:
     image: example/spelling
-    extra_hosts: ['zulu:192.0.2.1', 'alpha:192.0.2.2']
+    extra_hosts: ["zulu:192.0.2.1", "alpha:192.0.2.2"]
     secrets: [{ source: token, target: /run/secrets/token }]
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock
@@ -101,7 +108,7 @@ networks:
   front:
     attachable: true
     labels: { zone: dmz }
-    driver_opts: { encrypted: '' }
+    driver_opts: { encrypted: "" }
   back:
     name: backend
     internal: true
@@ -112,7 +119,7 @@ volumes:
   data: { labels: { backup: daily } }
   archive:
     driver: local
-    driver_opts: { type: nfs, device: ':/archive', o: addr=192.0.2.9 }
+    driver_opts: { type: nfs, device: ":/archive", o: addr=192.0.2.9 }
   named: { name: fixed }
   legacy: { external: true }
 secrets:
