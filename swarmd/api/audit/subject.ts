@@ -94,7 +94,7 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
         privileged(at(body, 'HostConfig', 'Privileged')),
       ];
     case 'container.exec': {
-      const command = [at(body, 'Cmd') ?? []].flat().map(String);
+      const command = [at(body, 'Cmd') ?? []].flat().filter((word) => typeof word === 'string');
       return [
         command.length > 0 && maskedCommand(command),
         labelled('user', at(body, 'User')),

@@ -35,12 +35,15 @@ test('a manager shows the changes and execs of all nodes, without secrets', { sk
 
   await swarmctl(`run -d --init --name box ${busybox} sleep 3600`, WORKER);
   await swarmctl(`${CLUSTER} exec -e C=canary box echo canary /etc`);
-  assert.deepEqual(await audit('-f', 'object=box'), [
+  assert.deepEqual(await audit('-f', 'object=box', '-f', 'outcome=ok'), [
     `worker-1 root container.create box ok image ${busybox}`,
     'worker-1 root container.start box ok',
     'manager root container.exec worker-1/box ok echo *** /etc',
     'manager root exec.start worker-1/box ok echo *** /etc',
   ]);
+  const until = new Date(Date.now() + 2_000).toISOString();
+  const followed = await swarmctl(`audit --follow -n 1 --until ${until}`);
+  assert.match(followed, /^\S+Z +manager +root +exec.start +worker-1\/box +ok +echo/);
   t.diagnostic(`\n${await swarmctl('audit')}`);
   const files = await lab.exec(MANAGER, 'sh', '-c', 'cat /var/lib/swarm/audit/*');
   assert.match(files, /"From":"uid=0"/);

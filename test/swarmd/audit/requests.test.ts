@@ -96,7 +96,13 @@ test('every changing route of both APIs leaves exactly one record', async (t) =>
   for (const [socket, walked] of walks) {
     for (const [method, path] of walked) {
       const before = own.logged.length;
-      const body = { Data: CANARY, Env: CANARY, Password: CANARY, TaskTemplate: CANARY };
+      const body = {
+        Cmd: [{ toString: 1 }],
+        Data: CANARY,
+        Env: CANARY,
+        Password: CANARY,
+        TaskTemplate: CANARY,
+      };
       await call(
         socket,
         method,
