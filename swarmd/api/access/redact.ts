@@ -8,7 +8,7 @@ import { stackOf } from '../../../manager/index.ts';
 import { HIDDEN } from '../convert/stack-changes.ts';
 import type { ResponseFilter } from '../http/response-filter.ts';
 import type { Access } from './access.ts';
-import { taskOfContainer } from './targets.ts';
+import { taskOfContainer } from './container-task.ts';
 
 type Edit = (value: unknown) => unknown;
 type Labelled = { readonly Labels?: Readonly<Record<string, string>> | null };

@@ -1,12 +1,12 @@
 // Finds the object of a request, and with it the stack in which the caller needs its right.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { type ReadTx, stackOf, taskName } from '../../../manager/index.ts';
+import { stackOf } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { requireManager } from '../guards.ts';
 import { lookUp } from '../lookup.ts';
 import { findNetwork, knownNetworks } from '../networks/directory.ts';
 import type { Access } from './access.ts';
-import type { ContainerIdentity } from './engines.ts';
+import { taskOfContainer } from './container-task.ts';
 import type { Operation } from './operation.ts';
 
 export interface Target {
@@ -19,7 +19,6 @@ export interface Target {
   readonly restriction?: string | undefined;
 }
 
-const TASK_ID_LABEL = 'com.docker.swarm.task.id';
 const OUTSIDE_STACKS: Target = { stack: undefined };
 
 /** Throws SWM_NOT_FOUND as the route would. */
@@ -50,15 +49,6 @@ export async function findTarget(access: Access, operation: Operation): Promise<
     default:
       return OUTSIDE_STACKS;
   }
-}
-
-/** A container's own labels prove nothing: its spec and its image can set any. */
-export function taskOfContainer(
-  tx: ReadTx,
-  { name, labels }: Omit<ContainerIdentity, 'id'>,
-): Task | undefined {
-  const task = tx.get('task', labels[TASK_ID_LABEL] ?? '');
-  return task && taskName(task) === name ? task : undefined;
 }
 
 function stored(
