@@ -297,6 +297,22 @@ test('a viewer is offered no action, and the API refuses them', { skip }, async 
   }
 });
 
+test("a deployer's token logs in, and is offered actions only in its stack", {
+  skip,
+}, async (t) => {
+  await swarmctl('user create ci --role deployer --stack shop --no-certificate');
+  const token = await swarmctl('user token create ci');
+  const deployer = await Tab.open(browser, tunnel.link.origin);
+  t.after(() => deployer.page.close());
+  await deployer.type('#token', 'wrong\n');
+  await deployer.shows('.error', 'not valid');
+  await deployer.type('#token', `${token}\n`);
+  await deployer.go('Services', 'shop_web');
+  await deployer.shows('main', 'Scale', 'Terminal');
+  await deployer.go('Services', 'importer');
+  assert.deepEqual(await deployer.texts('main :is([aria-haspopup], .tabs)'), []);
+});
+
 test("another origin's page is refused, even with the session's key", { skip }, async (t) => {
   const site = createServer((_request, response) => response.end('another site'));
   await once(site.listen(0, '127.0.0.1'), 'listening');
