@@ -3,7 +3,7 @@ import { abbreviate } from '../../../common/abbreviate.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import type { ServiceSpec as ApiServiceSpec } from '../../../common/docker/api-types.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { StackChange } from '../../../proto/gen/swarm/stacks.ts';
+import type { StackChange, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
 
 const VALUE_LENGTH = 200;
@@ -28,16 +28,30 @@ export function stackChangeToApi({
     Name: name,
     Action: action as Api.StackChange['Action'],
     ...(restarts ? { Restarts: true } : {}),
-    ...(before && after ? { Fields: fieldChanges(before, after, restarts) } : {}),
+    ...(after ? { Fields: fieldChanges(before, after, restarts) } : {}),
   };
 }
 
+/** Adds the specs of new services, which a dry run shows. A stored plan omits them, for its size. */
+export function withNewSpecs(
+  changes: readonly StackChange[],
+  services: readonly StackService[],
+): StackChange[] {
+  const specs = new Map(services.map(({ spec }) => [spec?.annotations?.name, spec]));
+  return changes.map((change) =>
+    change.kind === 'service' && change.action === 'create'
+      ? { ...change, after: specs.get(change.name) }
+      : change,
+  );
+}
+
 function fieldChanges(
-  before: ServiceSpec,
+  before: ServiceSpec | undefined,
   after: ServiceSpec,
   restarts: boolean,
 ): Api.FieldChange[] {
-  const [from, to] = [fieldsOf(serviceSpecToApi(before)), fieldsOf(serviceSpecToApi(after))];
+  const from = before ? fieldsOf(serviceSpecToApi(before)) : new Map<string, unknown>();
+  const to = fieldsOf(serviceSpecToApi(after));
   const paths = [...new Set([...from.keys(), ...to.keys()])];
   return paths
     .filter((path) => !isDeepStrictEqual(from.get(path), to.get(path)))

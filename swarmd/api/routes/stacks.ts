@@ -10,7 +10,7 @@ import {
 import { restrictedAccess } from '../access/access.ts';
 import { admitStackDeploy, admitStackRollback } from '../access/stack-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
-import { stackChangeToApi } from '../convert/stack-changes.ts';
+import { stackChangeToApi, withNewSpecs } from '../convert/stack-changes.ts';
 import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
 import { requireManager } from '../guards.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
@@ -80,7 +80,9 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const decoded = await slices.run(steps);
     const access = restrictedAccess(request);
     if (access) await admitStackDeploy(access, decoded, slices);
-    return planToApi(components, await control.deployStack(decoded));
+    const plan = await control.deployStack(decoded);
+    const shown = decoded.options?.dryRun ? (decoded.model?.services ?? []) : [];
+    return planToApi(components, { ...plan, changes: withNewSpecs(plan.changes, shown) });
   });
 
   app.post<ByName>('/stacks/:name/rollback', async (request) => {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecFromApi } from '../../../swarmd/api/convert/service-spec.ts';
-import { stackChangeToApi } from '../../../swarmd/api/convert/stack-changes.ts';
+import { stackChangeToApi, withNewSpecs } from '../../../swarmd/api/convert/stack-changes.ts';
 
 function specOf(version: number) {
   const canary = `canary${version}`;
@@ -37,4 +38,13 @@ test('a change names the API fields, marks those that restart, and hides possibl
       'UpdateConfig.Delay 1s 2s',
     ],
   );
+});
+
+test('a dry run lists the fields of a new service, without its credentials', () => {
+  const created = { kind: 'service', name: 'web', action: 'create', restarts: false };
+  const changes = withNewSpecs([created], [StackService.fromPartial({ spec: specOf(1) })]);
+  const fields = changes.flatMap((change) => stackChangeToApi(change).Fields ?? []);
+  const image = fields.find(({ Path }) => Path === 'TaskTemplate.ContainerSpec.Image');
+  assert.deepEqual(image, { Path: 'TaskTemplate.ContainerSpec.Image', To: 'web:1' });
+  assert.doesNotMatch(JSON.stringify(fields), /canary/);
 });
