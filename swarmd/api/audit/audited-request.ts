@@ -18,6 +18,8 @@ const HANDLER_TIMEOUT_MS = 30_000;
 const CREATED_MAX = 1_000;
 /** Their responses are a container's output, which must not pass for an error. */
 const SESSIONS = ['container.attach', 'exec.start'];
+/** Their responses are complete, but stay open until the client ends what they began. */
+const HELD_OPEN = ['dashboard.create-login'];
 
 /** Recently created containers and execs by ID, which is how clients refer to them next. */
 const created = new Map<string, Annotation>();
@@ -64,7 +66,7 @@ export class AuditedRequest {
 
   #closed(response: ServerResponse, lastLine: (() => string) | undefined): void {
     if (this.#isRecorded) return;
-    const isCutOff = !response.writableEnded;
+    const isCutOff = !response.writableEnded && !HELD_OPEN.includes(this.#operation.action);
     const closedBy = response.errored ? 'daemon' : 'client';
     if (isCutOff) this.#closedBy = closedBy;
     if (response.headersSent) {

@@ -3,12 +3,14 @@ import { once } from 'node:events';
 import http from 'node:http';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import fastify from 'fastify';
 import type { Caller } from '../../../common/access.ts';
 import { readJsonLines } from '../../../common/async/json-lines.ts';
 import type { AuditPage, AuditRecord } from '../../../common/audit.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { setCaller } from '../../../swarmd/api/access/caller.ts';
 import { emptyApp, ROUTE_GROUPS } from '../../../swarmd/api/app.ts';
+import { auditRequests } from '../../../swarmd/api/audit/hook.ts';
 import type { ApiComponents } from '../../../swarmd/api/components.ts';
 import { Listener, type RequestListener } from '../../../swarmd/api/index.ts';
 import { ROUTES as CLUSTER_ROUTES } from '../../../swarmd/cluster-api/index.ts';
@@ -228,6 +230,20 @@ test('a client that disconnects does not hide its change', async (t) => {
   };
   request.end();
   assert.equal(summary(await own.nth(2)), 'ann container.pause box ok');
+});
+
+test('a dashboard login that its client ends has succeeded', async (t) => {
+  const { audit, nth } = await testLog(t);
+  const app = fastify();
+  auditRequests(app, { audit, clock: new HurriedClock(), node: {} as ApiComponents['node'] });
+  app.post('/dashboard/logins', (_request, reply) => void reply.hijack().raw.write('{}\n'));
+  const socketPath = join(await tempDir(t), 'api.sock');
+  await app.listen({ path: socketPath });
+  onEnd(t, () => app.close());
+  const request = http.request({ socketPath, method: 'POST', path: '/dashboard/logins' }).end();
+  await once(request, 'response');
+  request.destroy();
+  assert.equal((await nth(1)).Outcome, 'ok');
 });
 
 test("a manager merges the nodes' records, follows them, and names a missing node", async (t) => {
