@@ -5,6 +5,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
+import { callerOf } from '../api/access/caller.ts';
 import { requireManager } from '../api/guards.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import type { NodeApiClient } from './client.ts';
@@ -71,7 +72,7 @@ export class ClusterCall {
     const [own] = nodesNamed(components.node.state().nodeId, this.nodes);
     this.own = own;
     this.isRemoval = request.method === 'DELETE';
-    this.#headers = { [CALLER_HEADER]: callerOf(request.raw) };
+    this.#headers = { [CALLER_HEADER]: describeCaller(request.raw) };
     this.#version = /^\/v\d+\.\d+(?=\/)/.exec(request.originalUrl)?.[0] ?? '';
   }
 
@@ -189,8 +190,11 @@ function parse(text: string): unknown {
   return text === '' ? undefined : JSON.parse(text);
 }
 
-/** Identifies the caller by its certificate's common name, or by the Unix socket. */
-function callerOf({ socket }: IncomingMessage): string {
+/** Root has no name of its own: it goes by its certificate's common name, or by the Unix socket. */
+function describeCaller(request: IncomingMessage): string {
+  const { Name, Via = 'socket' } = callerOf(request) ?? {};
+  if (Via !== 'socket' && Via !== 'tls') return `${Name} (${Via})`;
+  const { socket } = request;
   if (!(socket instanceof TLSSocket)) return 'cluster.sock';
   return `certificate ${socket.getPeerCertificate().subject?.CN ?? 'without a name'}`;
 }

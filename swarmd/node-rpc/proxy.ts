@@ -78,10 +78,12 @@ function send(
   { node, path, body }: Destination,
 ): ClientRequest {
   const text = body === undefined ? bufferedBody(raw) : Buffer.from(JSON.stringify(body));
-  const { upgrade } = raw.headers;
+  const { upgrade, 'transfer-encoding': coding } = raw.headers;
   const upstream = call.request(node, method, path, {
     ...without(raw.headers),
     ...(text ? { 'content-length': String(text.length) } : {}),
+    // Node.js sends the body of a GET unframed, and the engine would run it as root's next request.
+    ...(!text && coding !== undefined ? { 'transfer-encoding': 'chunked' } : {}),
     ...(upgrade ? { connection: 'Upgrade', upgrade } : {}),
   });
   if (text) upstream.end(text);

@@ -7,7 +7,7 @@ import type { SwarmNodeApi } from '../node-api.ts';
 import { type Access, lacksRight, refuseViolations, restrict } from './access.ts';
 import { callerOf } from './caller.ts';
 import type { Engines } from './engines.ts';
-import { operationOf, pinObject } from './operation.ts';
+import { type Operation, operationOf, pinObject } from './operation.ts';
 import { redactor } from './redact.ts';
 import { checkRequest } from './request-checks.ts';
 import { findTarget, type Target } from './targets.ts';
@@ -39,8 +39,7 @@ async function authorize(access: Access): Promise<void> {
   const { action, ref, right, redact } = operation;
   const what = `run ${action}${ref && ` on ${ref}`}`;
   if (!roleHas(caller.Role, right)) throw lacksRight(caller, right, what);
-  // A manager puts the decoded name into the URL that it proxies, where these would select another route.
-  if (/[?#%]/.test(ref)) throw badRequest('a name in the URL contains "?", "#" or "%"');
+  refuseAmbiguousUrl(request.url, operation);
   if (redact) setResponseFilter(request, redactor(redact, access, ref));
   if (right === 'read') return;
 
@@ -52,4 +51,14 @@ async function authorize(access: Access): Promise<void> {
     if (target.id !== undefined) pinObject(request, operation, target.id);
   }
   refuseViolations(caller, what, await checkRequest(access, operation, target));
+}
+
+/** A manager rebuilds the URL that it proxies, and the node must read it as the guard does. */
+function refuseAmbiguousUrl(url: string, { ref, route }: Operation): void {
+  // The router starts the query at a "#", and the proxy at the next "?".
+  if (url.split('?', 1)[0]?.includes('#')) throw badRequest('the path of the URL contains "#"');
+  // In a decoded name, these would select another route.
+  if (/[?#%]/.test(ref)) throw badRequest('a name in the URL contains "?", "#" or "%"');
+  // The image routes would take their names from the query instead.
+  if (ref === '' && route.includes('{id}')) throw badRequest('a name in the URL is empty');
 }
