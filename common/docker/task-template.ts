@@ -35,11 +35,13 @@ export interface TemplateScope {
 
 /**
  * Expands the placeholders of a service spec, e.g. `{{.Node.Hostname}}`. A field that does not exist
- * is an error: SWM_INVALID_ARGUMENT.
+ * is an error: SWM_INVALID_ARGUMENT. It quotes `text`, unless `subject` names it: every role can read
+ * a task's error.
  */
-export function expandTemplate(text: string, scope: TemplateScope): string {
+export function expandTemplate(text: string, scope: TemplateScope, subject?: string): string {
   if (!text.includes('{{')) return text;
-  return withTemplateErrors(text, () => compile(text, scope).render(scope.data, scope.budget));
+  const render = () => compile(text, scope).render(scope.data, scope.budget);
+  return withTemplateErrors(text, render, subject);
 }
 
 /**
@@ -128,13 +130,13 @@ const SHOWN_LENGTH = 80;
  * Reports every error as an invalid template, including a function's error on a wrongly typed
  * value.
  */
-function withTemplateErrors<T>(text: string, action: () => T): T {
+function withTemplateErrors<T>(text: string, action: () => T, subject?: string): T {
   try {
     return action();
   } catch (error) {
     if (error instanceof SwarmError) throw error;
     const shown = text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text;
-    const message = `template "${shown}" cannot be expanded: ${errorMessage(error)}`;
+    const message = `${subject ?? `template "${shown}"`} cannot be expanded: ${errorMessage(error)}`;
     const hint = error instanceof TemplateLimitError ? error.hint : undefined;
     throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
   }

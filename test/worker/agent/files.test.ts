@@ -80,3 +80,12 @@ test('a target may leave its directory, but never the container', () => {
   const paths = files.map(({ path }) => path);
   assert.deepEqual(paths, ['/run/f', '/run/secrets/a/b', '/etc/f', '/f']);
 });
+
+test('a template’s error names the secret and does not quote it', () => {
+  const data = Buffer.from('canary {{.Missing}}');
+  const secret = Secret.fromPartial({ id: 's1', spec: { data, templating: { name: 'golang' } } });
+  const secrets = new Map([['s1', secret]]);
+  assert.throws(() => injectedFiles(spec, { ...dependencies(), secrets }, scope), {
+    message: 'secret pw cannot be expanded: there is no field "Missing" in ".Missing"',
+  });
+});

@@ -66,7 +66,8 @@ function environment(task: Task, spec: ContainerSpec, scope: TemplateScope): str
   const given = spec.env.map((entry) => {
     const equals = entry.indexOf('=');
     if (equals < 0) return entry;
-    return entry.slice(0, equals + 1) + expandTemplate(entry.slice(equals + 1), scope);
+    const name = entry.slice(0, equals);
+    return `${name}=${expandTemplate(entry.slice(equals + 1), scope, `the value of ${name}`)}`;
   });
   return [...given, ...genericResources(task)];
 }

@@ -27,14 +27,19 @@ export function injectedFiles(
   const payloads = { ...scope, functions: payloadFunctions(spec, dependencies) };
   const secrets = spec.secrets.map(({ secretId, secretName, file }) => {
     const secret = require(dependencies, dependencies.secrets.get(secretId), 'secret', secretName);
-    const data = payload(secret.spec?.data, secret.spec?.templating?.name, payloads);
+    const data = payload(
+      `secret ${secretName}`,
+      secret.spec?.data,
+      secret.spec?.templating?.name,
+      payloads,
+    );
     return injected(file, '/run/secrets', secretName, data, true);
   });
   const configs = spec.configs.flatMap(({ configId, configName, target }) => {
     if (target?.$case === 'runtime') return [];
     const config = require(dependencies, dependencies.configs.get(configId), 'config', configName);
     const templating = config.spec?.templating?.name;
-    const data = payload(config.spec?.data, templating, payloads);
+    const data = payload(`config ${configName}`, config.spec?.data, templating, payloads);
     // A config that is filled in may have taken in a secret, and is guarded like one.
     return [injected(target?.file, '/', configName, data, templating === GOLANG)];
   });
@@ -76,12 +81,13 @@ function injected(
 }
 
 function payload(
+  subject: string,
   data: Uint8Array = new Uint8Array(),
   templating: string | undefined,
   scope: TemplateScope,
 ): Uint8Array {
   if (templating !== GOLANG) return data;
-  return Buffer.from(expandTemplate(Buffer.from(data).toString('utf8'), scope));
+  return Buffer.from(expandTemplate(Buffer.from(data).toString('utf8'), scope, subject));
 }
 
 /** `secret`, `config` and `env`, by which a template takes in the task's other values. */

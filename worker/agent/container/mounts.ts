@@ -88,6 +88,9 @@ function expandValues(
   scope: TemplateScope,
 ): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(values).map(([key, value]) => [key, expandTemplate(value, scope)]),
+    Object.entries(values).map(([key, value]) => [
+      key,
+      expandTemplate(value, scope, `the value of ${key}`),
+    ]),
   );
 }
