@@ -1,7 +1,6 @@
 // A pre-start step runs as a job service, which keeps its logs and which no failover starts twice.
 import { createHash } from 'node:crypto';
 import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import {
@@ -14,7 +13,7 @@ import {
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { ReadTx } from '../store/types.ts';
-import { containerOf, findByName, nameOf, withContainer } from './specs.ts';
+import { containerOf, findByName, nameOf, registryOf, withContainer } from './specs.ts';
 
 /** `<service>-pre-start-<n>`, shortened to fit a DNS label. */
 export function preStartName(service: string, step: number): string {
@@ -88,11 +87,6 @@ export function preStartRun(
 ): { readonly job: Service; readonly outcome: JobOutcome } | undefined {
   const job = findByName(tx, 'service', preStartName(nameOf(service?.spec), step));
   return job?.stackStamp?.preStartHash === hash ? { job, outcome: jobOutcome(tx, job) } : undefined;
-}
-
-/** Credentials are for one registry, and must not be sent to another. */
-export function registryOf(image: string): string {
-  return splitDomain(splitReference(image).name).domain;
 }
 
 function union<T>(inherited: readonly T[], own: readonly T[], keyOf: (item: T) => unknown): T[] {

@@ -2,7 +2,7 @@
 // survive the removal and re-creation that a rollback can bring.
 import { isDeepStrictEqual } from 'node:util';
 import { STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
-import { splitReference } from '../../common/docker/image-reference.ts';
+import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
 import {
   type ContainerSpec,
   Placement,
@@ -98,7 +98,7 @@ export function byId(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
 
 /**
  * The spec that a deploy gives a service that has `current` now; both go by name. Keeps what a file
- * does not decide: `ForceUpdate`, a scaled number of replicas and registry credentials.
+ * does not decide: `ForceUpdate`, a scaled number of replicas and the credentials of its registry.
  */
 export function mergedSpec(
   { spec, keepsReplicas }: StackService,
@@ -106,7 +106,9 @@ export function mergedSpec(
 ): ServiceSpec {
   if (!spec?.task || !current?.task) return spec as ServiceSpec;
   const keepsMode = keepsReplicas && current.mode?.$case === spec.mode?.$case;
-  const pullOptions = containerOf(spec)?.pullOptions ?? containerOf(current)?.pullOptions;
+  const [wanted, stored] = [containerOf(spec), containerOf(current)];
+  const isSameRegistry = registryOf(wanted?.image ?? '') === registryOf(stored?.image ?? '');
+  const pullOptions = wanted?.pullOptions ?? (isSameRegistry ? stored?.pullOptions : undefined);
   const task = { ...spec.task, forceUpdate: current.task.forceUpdate };
   const merged = { ...spec, task, mode: keepsMode ? current.mode : spec.mode };
   const withAuth = withContainer(merged, { pullOptions });
@@ -135,6 +137,11 @@ export function withResolvedImage(
     placement: { ...(placement ?? Placement.fromPartial({})), platforms },
   };
   return withContainer({ ...spec, task }, { image });
+}
+
+/** Credentials are for one registry, and must not be sent to another. */
+export function registryOf(image: string): string {
+  return splitDomain(splitReference(image).name).domain;
 }
 
 export function isSameSpec(a: ServiceSpec | undefined, b: ServiceSpec | undefined): boolean {

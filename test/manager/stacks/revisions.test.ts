@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { containerOf } from '../../../manager/stacks/specs.ts';
 import { StackPart } from '../../../proto/gen/swarm/stacks.ts';
 import { StackBench } from './bench.ts';
 import { service } from './models.ts';
@@ -160,4 +161,19 @@ test('a service that the request keeps is neither pruned nor called a leftover',
   );
   assert.deepEqual(await bench.deploy([service('web')], { keep, prune: true }), ['remove app_old']);
   assert.deepEqual(bench.names('service'), ['app_debug', 'app_web']);
+});
+
+test('stored credentials follow an image only within their registry', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const web = (image: string, registryAuth?: string) => {
+    const container = { image, pullOptions: registryAuth ? { registryAuth } : undefined };
+    return [service('web', { replicas: 0, task: { runtime: { $case: 'container', container } } })];
+  };
+  const credentials = () => containerOf(bench.service('web')?.spec)?.pullOptions?.registryAuth;
+  await bench.deploy(web('other.invalid/web'));
+  await bench.deploy(web('private.invalid/web:1', 'canary'));
+  await bench.deploy(web('private.invalid/web:2'));
+  assert.equal(credentials(), 'canary');
+  await bench.rollback(1);
+  assert.deepEqual([bench.image('web'), credentials()], ['other.invalid/web', undefined]);
 });
