@@ -1,6 +1,7 @@
 // Checks of requests that a manager may proxy, and that the guard therefore makes before any handler.
 // Services and stacks are judged on the specs that their handlers store: service-writes.ts, stack-writes.ts.
-import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { type ConfigSpec, type SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { networkSpecFromApi } from '../convert/network.ts';
 import { configSpecFromApi, secretSpecFromApi } from '../convert/secret.ts';
 import { readJson } from '../http/json-body.ts';
@@ -8,6 +9,7 @@ import { Query } from '../http/query.ts';
 import { type Access, scopeFor } from './access.ts';
 import type { Operation } from './operation.ts';
 import { judge, type Subject } from './policy/judge.ts';
+import { fileRemovalViolations } from './stack-writes.ts';
 import type { Target } from './targets.ts';
 
 /** Resolves with the violations. */
@@ -17,7 +19,6 @@ export async function checkRequest(
   target: Target | undefined,
 ): Promise<string[]> {
   const { request } = access;
-  const id = target?.id;
   switch (action) {
     case 'network.create': {
       const json = await readJson(request);
@@ -26,18 +27,14 @@ export async function checkRequest(
     }
     case 'secret.create':
     case 'secret.update':
-      return judged(access, {
-        kind: 'secret',
-        id,
-        spec: secretSpecFromApi(await readJson(request)),
-      });
+      return judgedFile(access, 'secret', secretSpecFromApi(await readJson(request)), target);
     case 'config.create':
     case 'config.update':
-      return judged(access, {
-        kind: 'config',
-        id,
-        spec: configSpecFromApi(await readJson(request)),
-      });
+      return judgedFile(access, 'config', configSpecFromApi(await readJson(request)), target);
+    case 'secret.remove':
+      return fileRemovalViolations(access, 'secret', target?.id ?? '');
+    case 'config.remove':
+      return fileRemovalViolations(access, 'config', target?.id ?? '');
     case 'container.exec':
       if ((await readJson(request)).boolean('Privileged')) return ['the exec is privileged'];
       break;
@@ -46,6 +43,20 @@ export async function checkRequest(
       break;
   }
   return right === 'exec' ? judgedTask(access, target) : [];
+}
+
+async function judgedFile(
+  access: Access,
+  kind: 'secret' | 'config',
+  spec: SecretSpec | ConfigSpec,
+  target: Target | undefined,
+): Promise<string[]> {
+  const id = target?.id;
+  const violations = await judged(access, { kind, id, spec });
+  if (id === undefined || spec.annotations?.labels[STACK_LABEL] === target?.stack)
+    return violations;
+  // It would be removed with its new stack.
+  return [...violations, ...(await fileRemovalViolations(access, kind, id))];
 }
 
 /** A shell in a task has what its spec grants, so the caller must be allowed to deploy that spec. */

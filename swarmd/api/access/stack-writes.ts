@@ -2,8 +2,9 @@
 import type { TimeSlices } from '../../../common/async/time-slices.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import {
-  containerOf,
   contentOf,
+  fileKey,
+  filesOf,
   findStack,
   type ReadTx,
   rollbackTarget,
@@ -52,6 +53,34 @@ export async function admitStackRollback(
   return { ...request, revision };
 }
 
+/**
+ * Why the caller may not remove a secret or config. Revisions refer to it by name, so a rollback would
+ * give its replacement to a service that the caller cannot change.
+ */
+export async function fileRemovalViolations(
+  access: Access,
+  kind: 'secret' | 'config',
+  id: string,
+): Promise<string[]> {
+  const users = await requireManager(access.node).read((tx) => {
+    const name = tx.get(kind, id)?.spec?.annotations?.name.toLowerCase();
+    const usesFile = (service: StackService) =>
+      filesOf(service).some((key) => key.toLowerCase() === fileKey(kind, name ?? ''));
+    return [...tx.all('stack')]
+      .flatMap(({ revisions }) => revisions)
+      .flatMap((revision) => contentOf(tx, revision).entries)
+      .flatMap(({ service }): Subject[] => {
+        if (!service?.spec || !usesFile(service)) return [];
+        // Without its pre-start steps, which a rollback does not run.
+        return [{ kind: 'service', spec: service.spec, stored: service.spec }];
+      });
+  });
+  const scope = await scopeFor(access, users);
+  const user = users.find((subject) => judge(scope, subject).length > 0);
+  const service = user?.spec.annotations?.name;
+  return user ? [`a revision of service ${service}, which the role cannot deploy, uses it`] : [];
+}
+
 async function admit(
   access: Access,
   what: string,
@@ -80,9 +109,7 @@ function* deployWrites(tx: ReadTx, { name, model }: DeployStackRequest): Iterabl
   };
   for (const { spec: sent, preStart } of model?.services ?? []) {
     const spec = labelled(sent as ServiceSpec);
-    const stored = storedSpec(tx, spec);
-    const credentialsFrom = containerOf(spec)?.pullOptions ? undefined : stored;
-    yield [{ kind: 'service', spec, preStart, stored, credentialsFrom }];
+    yield [{ kind: 'service', spec, preStart, stored: storedSpec(tx, spec) }];
   }
   for (const spec of model?.networks ?? []) yield [{ kind: 'network', spec: labelled(spec) }];
   for (const spec of model?.secrets ?? []) yield [{ kind: 'secret', spec: labelled(spec) }];

@@ -138,3 +138,31 @@ test('an admin’s privileged service cannot be entered, changed or restored', a
   await root('/stacks/a/deploy', deploy(serviceSpec('a', 'agent', { Image: 'other' })));
   assert.equal(await status('/stacks/a/rollback', { Revision: 1 }), 403);
 });
+
+test('a config that a revision of a privileged service uses cannot be replaced', async (t) => {
+  const { actAs, manager, root, send } = await world(t);
+  const uses = (ConfigName: string) => ({
+    Configs: [{ ConfigName, File: { Name: 'f', UID: '0', GID: '0' } }],
+  });
+  const deploy = (agent: object, app: object) => {
+    const Services = Object.entries({ agent: { ...BIND, ...agent }, app }).map(([Key, part]) => ({
+      Key,
+      Spec: serviceSpec('a', Key, part),
+    }));
+    return root('/stacks/a/deploy', { Force: true, Spec: { Services } });
+  };
+  await root('/configs/create', { Name: 'a_own', Labels: inStack('a'), Data: btoa('own') });
+  await deploy(uses('a_config'), uses('a_own'));
+  await deploy({}, {});
+  actAs({ ...user('deployer'), Stacks: ['a', 'c'] });
+  const { Version, Spec } = (await manager.call('GET', '/configs/a_config')).json;
+  const relabel = (stack: string) =>
+    send('node', 'POST', `/configs/a_config/update?version=${Version.Index}`, {
+      ...Spec,
+      Labels: inStack(stack),
+    });
+  assert.equal((await send('node', 'DELETE', '/configs/a_config')).status, 403);
+  assert.equal((await relabel('c')).status, 403);
+  assert.equal((await relabel('a')).status, 200);
+  assert.equal((await send('node', 'DELETE', '/configs/a_own')).status, 204);
+});
