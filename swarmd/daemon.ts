@@ -3,10 +3,8 @@ import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
 import { systemClock } from '../common/async/clock.ts';
 import type { Startable } from '../common/async/startable.ts';
-import { SwarmError } from '../common/errors.ts';
 import type { Logger } from '../common/logger.ts';
 import { systemRandom } from '../common/random.ts';
-import { tasksMounting } from '../manager/index.ts';
 import {
   createGossip,
   LinuxKernel,
@@ -42,7 +40,7 @@ import {
   processFacts,
 } from './metrics/index.ts';
 import { SwarmNode } from './node.ts';
-import { NodeVolumeCopier } from './node-rpc/volume-copier.ts';
+import { leaderVolumeCopier } from './node-rpc/leader-volume-copier.ts';
 import {
   apiAddresses,
   clusterAddresses,
@@ -155,7 +153,11 @@ export class Daemon implements Startable {
         tunnels,
         acceptApiTunnel: apiTunnels.accept,
         systemInfo: () => ({ ...(this.#systemInfo as MachineInfo), ...engine.runtimeInfo() }),
-        volumeCopier: this.#volumeCopier(),
+        volumeCopier: leaderVolumeCopier({
+          hasClusterApi,
+          engines: () => this.#clusterApi?.engines,
+          manager: () => this.#node?.manager,
+        }),
         onProposed: (ms) => this.#metrics.proposed(ms),
       },
       { stateDir, gossipPort },
@@ -352,25 +354,6 @@ export class Daemon implements Startable {
     if (!this.#clusterApi)
       throw new Error('this manager cannot call other nodes: cluster-api is disabled');
     await this.#clusterApi.copyImage(nodeId, image, signal);
-  }
-
-  #volumeCopier(): NodeVolumeCopier {
-    return new NodeVolumeCopier({
-      engines: () => {
-        if (this.#clusterApi) return this.#clusterApi.engines;
-        throw this.#options.clusterApi === 'true'
-          ? new SwarmError('SWM_UNAVAILABLE', 'the leader is still starting')
-          : new SwarmError('SWM_FAILED_PRECONDITION', 'cluster-api is disabled on the leader');
-      },
-      imagesOf: ({ fromNodeId: nodeId, volume }) =>
-        (
-          this.#node?.manager?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? []
-        ).flatMap(({ spec }) =>
-          spec?.runtime?.$case === 'container' ? [spec.runtime.container.image] : [],
-        ),
-      nodeName: (id) =>
-        this.#node?.manager?.readLocal((tx) => tx.get('node', id))?.description?.hostname || id,
-    });
   }
 
   async #serveUsers(node: SwarmNode, route: ApiServer['route']): Promise<void> {
