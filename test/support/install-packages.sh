@@ -35,9 +35,10 @@ packages=()
 for pair in "${wanted[@]}"; do has "${pair%:*}" || packages+=("${pair##*:}"); done
 
 # Only one program of these is unpacked, into $TOOLS: docker.io would add a second container engine,
-# and busybox-static would remove the busybox package.
+# prometheus a server, and busybox-static would remove the busybox package.
 programs=()
 [ "$1" != tests ] || has docker || programs+=(./usr/bin/docker:docker.io)
+[ "$1" != tests ] || has promtool || programs+=(./usr/bin/promtool:prometheus)
 has "$TOOLS/busybox" || ! ldd /bin/busybox >/dev/null 2>&1 || programs+=(./bin/busybox:busybox-static)
 
 missing=("${packages[@]}" "${programs[@]##*:}")
