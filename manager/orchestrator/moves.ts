@@ -37,6 +37,8 @@ import { mustWait, type StartTimes, stopTimeoutMs } from './start-times.ts';
 const TARGET_TIMEOUT_MS = 30_000;
 /** The pause after a replacement has failed. */
 const RETRY_MS = 15_000;
+/** A node that has none of the service's tasks does not wake the service when its state changes. */
+const UNKNOWN_POLL_MS = 1_000;
 
 export class MoveMemory {
   /** On the monotonic clock. A new leader retries at once. */
@@ -195,7 +197,7 @@ function* rebalance(
     if (started === budget) return;
     const [from, to] = [plan.nodeOf(task), plan.view.node(task.plannedMove?.nodeId ?? '')];
     // A new leader marks all nodes unknown until they register or time out.
-    if (to?.status?.state === NodeState.UNKNOWN) return;
+    if (to?.status?.state === NodeState.UNKNOWN) return plan.wake(plan.view.now + UNKNOWN_POLL_MS);
     if (!from || !to || !isActive(to) || isDirty(plan.service, task, from)) plan.unplan(task);
     else if (spread.effectOfMove(from, to) <= 0) {
       begin(plan, starts, task, to.id);

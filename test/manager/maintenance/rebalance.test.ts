@@ -25,6 +25,27 @@ test('a rebalance spreads a service without a gap, and a second one moves nothin
   assert.deepEqual(swarm.service('web'), before);
 });
 
+test('a rebalance continues when its target registers late with a new leader', async (t) => {
+  const swarm = await Swarm.start(t, 1);
+  // The monitor period delays the move until after the failover.
+  await swarm.create('web', spec(2, { update: { monitor: { seconds: 5 } } }));
+  const target = await swarm.addNode('n2');
+  await swarm.rebalance();
+  target.cutLine();
+  await swarm.plane.newLeader();
+  await swarm.plane.run(3_000);
+  assert.equal(swarm.node('n2').status?.state, NodeState.UNKNOWN);
+  target.mendLine();
+  await swarm.watch('web', () => swarm.isRebalanced());
+  assert.deepEqual(
+    swarm
+      .running('web')
+      .map(({ nodeId }) => nodeId)
+      .sort(),
+    ['n1', 'n2'],
+  );
+});
+
 test('single replicas even out the nodes, except those with local data', async (t) => {
   const swarm = await Swarm.start(t, 1);
   await swarm.create('db', spec(1, {}, mounting({})));
