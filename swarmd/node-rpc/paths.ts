@@ -1,10 +1,14 @@
 import type { FastifyRequest } from 'fastify';
 import type { Filters } from '../api/http/filters.ts';
 
-export function queryOf({ raw }: FastifyRequest): URLSearchParams {
-  const url = raw.url ?? '';
-  const at = url.indexOf('?');
-  return new URLSearchParams(at < 0 ? '' : url.slice(at + 1));
+/** The query as the router has parsed it. A second parser could find parameters that the guard has not. */
+export function queryOf({ query }: FastifyRequest): URLSearchParams {
+  const entries = Object.entries(query as Record<string, string | string[]>);
+  return new URLSearchParams(
+    entries.flatMap(([key, values]) =>
+      [values].flat().map((value): [string, string] => [key, value]),
+    ),
+  );
 }
 
 /** `path` with the query of a request. */

@@ -55,10 +55,11 @@ async function authorize(access: Access): Promise<void> {
 
 /** A manager rebuilds the URL that it proxies, and the node must read it as the guard does. */
 function refuseAmbiguousUrl(url: string, { ref, route }: Operation): void {
-  // The router starts the query at a "#", and the proxy at the next "?".
+  // The router starts the query at a "#", where other parsers start a fragment.
   if (url.split('?', 1)[0]?.includes('#')) throw badRequest('the path of the URL contains "#"');
   // In a decoded name, these would select another route.
   if (/[?#%]/.test(ref)) throw badRequest('a name in the URL contains "?", "#" or "%"');
-  // The image routes would take their names from the query instead.
-  if (ref === '' && route.includes('{id}')) throw badRequest('a name in the URL is empty');
+  // The image routes would take their names from the query, and `NODE/` would select that node's list.
+  const isEmpty = ref === '' || ref.endsWith('/');
+  if (isEmpty && route.includes('{id}')) throw badRequest('a name in the URL is empty');
 }

@@ -5,7 +5,7 @@ import http from 'node:http';
 import { test } from 'node:test';
 import { CALLER_HEADER } from '../../../../swarmd/node-rpc/protocol.ts';
 import { textOf } from '../served.ts';
-import { user, world } from './world.ts';
+import { CANARY, user, world } from './world.ts';
 
 test('a chunked body stays the body of its proxied request', async (t) => {
   const { actAs, sockets, worker } = await world(t);
@@ -53,4 +53,28 @@ test('a node learns the user of a proxied request, for its log', async (t) => {
   await send('cluster', 'GET', '/volumes');
   const { headers } = requests.mock.calls[0]?.arguments[1] ?? {};
   assert.deepEqual(headers, { [CALLER_HEADER]: 'ann (token)' });
+});
+
+test('a node gets the query as the router has parsed it for the guard', async (t) => {
+  const { actAs, api, objects, send } = await world(t);
+  const requests = t.mock.method(api.engines, 'request');
+  actAs(user('deployer'));
+  const top = `/containers/${objects.a['container']}/top`;
+  for (const url of [`${top}??ps_args=canary`, `http://d?ps_args=canary&${top}`]) {
+    await send('cluster', 'GET', url);
+  }
+  const paths = requests.mock.calls.map((call) => call.arguments[1].path);
+  assert.deepEqual(
+    paths.filter((path) => new URL(path ?? '', 'http://d').searchParams.has('ps_args')),
+    [],
+  );
+});
+
+test('a node without a volume name does not select the list of its volumes', async (t) => {
+  const { actAs, send, worker } = await world(t);
+  await worker.call('POST', '/volumes/create', { Name: 'remote', DriverOpts: { o: CANARY } });
+  actAs(user('viewer'));
+  const { status, text } = await send('cluster', 'GET', '/volumes/host2%2F');
+  assert.doesNotMatch(text, new RegExp(CANARY));
+  assert.equal(status, 400);
 });
