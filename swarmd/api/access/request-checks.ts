@@ -7,15 +7,15 @@ import { configSpecFromApi, secretSpecFromApi } from '../convert/secret.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { type Access, scopeFor } from './access.ts';
+import { fileRemovalViolations, stackRemovalViolations } from './file-removals.ts';
 import type { Operation } from './operation.ts';
 import { judge, type Subject } from './policy/judge.ts';
-import { fileRemovalViolations } from './stack-writes.ts';
 import type { Target } from './targets.ts';
 
 /** Resolves with the violations. */
 export async function checkRequest(
   access: Access,
-  { action, right }: Operation,
+  { action, ref, right }: Operation,
   target: Target | undefined,
 ): Promise<string[]> {
   const { request } = access;
@@ -35,6 +35,8 @@ export async function checkRequest(
       return fileRemovalViolations(access, 'secret', target?.id ?? '');
     case 'config.remove':
       return fileRemovalViolations(access, 'config', target?.id ?? '');
+    case 'stack.remove':
+      return stackRemovalViolations(access, ref);
     case 'container.exec':
       if ((await readJson(request)).boolean('Privileged')) return ['the exec is privileged'];
       break;

@@ -1,14 +1,7 @@
 // What a caller who is not an admin may deploy as a stack, or roll one back to.
 import type { TimeSlices } from '../../../common/async/time-slices.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import {
-  contentOf,
-  fileKey,
-  filesOf,
-  findStack,
-  type ReadTx,
-  rollbackTarget,
-} from '../../../manager/index.ts';
+import { contentOf, findStack, type ReadTx, rollbackTarget } from '../../../manager/index.ts';
 import type { DeployStackRequest, RollbackStackRequest } from '../../../proto/gen/swarm/control.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -51,34 +44,6 @@ export async function admitStackRollback(
   });
   await admit(access, `roll back stack ${request.name}`, writes, slices);
   return { ...request, revision };
-}
-
-/**
- * Why the caller may not remove a secret or config. Revisions refer to it by name, so a rollback would
- * give its replacement to a service that the caller cannot change.
- */
-export async function fileRemovalViolations(
-  access: Access,
-  kind: 'secret' | 'config',
-  id: string,
-): Promise<string[]> {
-  const users = await requireManager(access.node).read((tx) => {
-    const name = tx.get(kind, id)?.spec?.annotations?.name.toLowerCase();
-    const usesFile = (service: StackService) =>
-      filesOf(service).some((key) => key.toLowerCase() === fileKey(kind, name ?? ''));
-    return [...tx.all('stack')]
-      .flatMap(({ revisions }) => revisions)
-      .flatMap((revision) => contentOf(tx, revision).entries)
-      .flatMap(({ service }): Subject[] => {
-        if (!service?.spec || !usesFile(service)) return [];
-        // Without its pre-start steps, which a rollback does not run.
-        return [{ kind: 'service', spec: service.spec, stored: service.spec }];
-      });
-  });
-  const scope = await scopeFor(access, users);
-  const user = users.find((subject) => judge(scope, subject).length > 0);
-  const service = user?.spec.annotations?.name;
-  return user ? [`a revision of service ${service}, which the role cannot deploy, uses it`] : [];
 }
 
 async function admit(

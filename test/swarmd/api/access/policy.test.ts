@@ -166,3 +166,21 @@ test('a config that a revision of a privileged service uses cannot be replaced',
   assert.equal((await relabel('a')).status, 200);
   assert.equal((await send('node', 'DELETE', '/configs/a_own')).status, 204);
 });
+
+test('a stack cannot be removed with a config of another stack’s privileged revision', async (t) => {
+  const { actAs, root, send } = await world(t);
+  const deploy = (stack: string, ConfigName?: string) => {
+    const Configs = ConfigName ? [{ ConfigName, File: { Name: 'f', UID: '0', GID: '0' } }] : [];
+    const Services = [{ Key: 'agent', Spec: serviceSpec(stack, 'agent', { ...BIND, Configs }) }];
+    return root(`/stacks/${stack}/deploy`, { Force: true, Spec: { Services } });
+  };
+  await deploy('a', 'b_config');
+  await deploy('a');
+  await root('/configs/create', { Name: 'c_own', Labels: inStack('c'), Data: btoa('own') });
+  await deploy('c', 'c_own');
+  actAs({ ...user('deployer'), Stacks: ['a', 'b', 'c'] });
+  const refused = await send('node', 'DELETE', '/stacks/b?detach=1');
+  assert.equal(refused.status, 403);
+  assert.match(refused.text, /a_agent.*config b_config/);
+  assert.equal((await send('node', 'DELETE', '/stacks/c?detach=1')).status, 200);
+});
