@@ -84,8 +84,8 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
     footprintOverLimits(tx, spec),
   ];
   for (const violations of rules) {
-    for (const { error } of violations)
-      yield `The stored spec is no longer valid: ${error.message}`;
+    for (const { error, redacted } of violations)
+      yield `The stored spec is no longer valid: ${redacted ?? error.message}`;
   }
   const runtime = spec.task?.runtime;
   if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);

@@ -17,7 +17,7 @@ import { validateCron } from './validate-cron.ts';
 import { negative } from './validate-duration.ts';
 import { invalid, validateDnsName } from './validate-names.ts';
 import { taskViolations } from './validate-task.ts';
-import { validateTemplates } from './validate-templates.ts';
+import { templateViolations } from './validate-templates.ts';
 import { attempt, refuseNew, type Violations, violation } from './violations.ts';
 import { volumePolicyViolations } from './volume-policy.ts';
 
@@ -34,8 +34,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   yield* attempt(() => validateDnsName(spec.annotations));
   yield* taskViolations(spec.task);
   if (spec.task?.runtime?.$case === 'container') {
-    const { container } = spec.task.runtime;
-    yield* attempt(() => validateTemplates(container, spec.annotations));
+    yield* templateViolations(spec.task.runtime.container, spec.annotations);
   }
   if (!spec.mode) {
     yield violation(invalid('the service has no mode: specify replicated, global or a job mode'));

@@ -2,25 +2,33 @@ import { expandTemplate, sampleScope } from '../../common/docker/task-template.t
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { ContainerSpec, Mount } from '../../proto/gen/swarm/specs.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
+import { type Violations, violation } from './violations.ts';
 
-/**
- * Throws SWM_INVALID_ARGUMENT for a placeholder that no node could fill in. It is tried with a task
- * that has a value for everything.
- */
-export function validateTemplates(spec: ContainerSpec, service: Annotations | undefined): void {
+/** Placeholders that no node could expand. They are tried with a task that has a value for everything. */
+export function* templateViolations(
+  spec: ContainerSpec,
+  service: Annotations | undefined,
+): Violations {
   const scope = sampleScope(service ?? { name: '', labels: {} });
-  const expand = (what: string, texts: readonly string[]) => {
+  const fields = {
+    hostname: [spec.hostname],
+    env: spec.env.flatMap(templatesIn),
+    mounts: spec.mounts.flatMap(textsOfMount),
+  };
+  for (const [field, texts] of Object.entries(fields)) {
     try {
       for (const text of texts) expandTemplate(text, scope);
     } catch (error) {
       const hint = isSwarmError(error) ? error.hint : undefined;
-      const message = `expanding ${what} failed: ${errorMessage(error)}`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+      const message = `expanding ${field} failed: ${errorMessage(error)}`;
+      const found = violation(new SwarmError('SWM_INVALID_ARGUMENT', message, { hint }));
+      yield field === 'hostname'
+        ? found
+        : { ...found, redacted: `a template in ${field} cannot be expanded` };
+      // The budget is shared, so later templates could fail only because of this one.
+      return;
     }
-  };
-  expand('hostname', [spec.hostname]);
-  expand('env', spec.env.flatMap(templatesIn));
-  expand('mounts', spec.mounts.flatMap(textsOfMount));
+  }
 }
 
 function templatesIn(entry: string): string[] {

@@ -9,6 +9,8 @@ export interface Violation {
   /** Equal in two specs if the same value breaks the same rule. */
   readonly key: string;
   readonly error: SwarmError;
+  /** Replaces the error's message in warnings, which every role reads, if that quotes a hidden value. */
+  readonly redacted?: string;
   /** Of a count or size: how large it is, and how large an update may leave it. */
   readonly amount?: number;
   readonly ceiling?: number;

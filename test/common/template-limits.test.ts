@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { checkTemplate, expandTemplate, sampleScope } from '../../common/docker/task-template.ts';
 import { Template, TemplateError } from '../../common/go-template/index.ts';
 import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
-import { validateTemplates } from '../../manager/control/validate-templates.ts';
+import { templateViolations } from '../../manager/control/validate-templates.ts';
+import { refuseNew } from '../../manager/control/violations.ts';
 import { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
 
 const service = { name: 'web', labels: { a: '1', b: '2' }, indices: [] };
@@ -36,7 +37,7 @@ for (const [name, [text, message]] of Object.entries(excessive)) {
   test(`a template is refused in a task, a service and a config: ${name}`, () => {
     assert.throws(() => expand(text), refused(message));
     const spec = ContainerSpec.fromPartial({ env: [`A=${text}`] });
-    assert.throws(() => validateTemplates(spec, service), refused(message));
+    assert.throws(() => refuseNew(templateViolations(spec, service)), refused(message));
     // The labels that it loops over are those of a service that does not exist yet.
     if (name !== 'nested loops') assert.throws(() => checkTemplate(text), refused(message));
   });
@@ -54,8 +55,8 @@ test('templates at the limits are expanded', () => {
 test('the templates of one task share a budget', () => {
   const entry = 'A={{printf "%10000d" 1}}';
   const specOf = (count: number) => ContainerSpec.fromPartial({ env: Array(count).fill(entry) });
-  validateTemplates(specOf(100), service);
-  assert.throws(() => validateTemplates(specOf(2_000), service), refused(OUTPUT));
+  refuseNew(templateViolations(specOf(100), service));
+  assert.throws(() => refuseNew(templateViolations(specOf(2_000), service)), refused(OUTPUT));
 });
 
 test('a config is not refused for what only its service can supply', () => {
