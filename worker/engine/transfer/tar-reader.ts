@@ -49,6 +49,8 @@ export class TarReader {
   async *members(): AsyncGenerator<TarMember> {
     let records: Records = new Map();
     let recordBytes = 0;
+    // Global records stay in memory, so they count for every later entry.
+    let globalBytes = 0;
     for (;;) {
       const header = await this.data.exactly(TAR_BLOCK);
       if (isZero(header)) return await this.#readEnd();
@@ -57,6 +59,7 @@ export class TarReader {
       if (['x', 'g', 'L', 'K'].includes(flag)) {
         const size = whole(numberOf(header, 'size'));
         recordBytes += size;
+        if (flag === 'g') globalBytes += size;
         checkLimit(TRANSFER_LIMITS.record, 'archive entry', recordBytes);
         const text = (await this.data.exactly(size + paddingOf(size))).toString('latin1', 0, size);
         const key = LONG_NAMES[flag];
@@ -68,7 +71,7 @@ export class TarReader {
       yield member;
       await this.data.exactly(paddingOf(bytesIn(member.extents)));
       records = new Map();
-      recordBytes = 0;
+      recordBytes = globalBytes;
     }
   }
 
