@@ -1,7 +1,8 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { onAbort, unlessAborted } from '../../common/async/abort.ts';
+import { readAtMost } from '../../common/async/read-at-most.ts';
 import { errorMessage, isErrorCode, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
 import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
 import type { ErrorBody } from '../api/http/errors.ts';
 import type { NodeApiClient } from './client.ts';
@@ -32,8 +33,8 @@ export class NodeVolumeCopier implements VolumeCopier {
 
   check(transfer: Transfer, signal: AbortSignal): Promise<void> {
     return this.#session(transfer, signal, async (call) => {
-      const offer = await text(await call(transfer.fromNodeId, 'offer'));
-      await text(await call(transfer.toNodeId, 'admit', offer));
+      const offer = await readText(await call(transfer.fromNodeId, 'offer'));
+      await readText(await call(transfer.toNodeId, 'admit', offer));
       this.#prefetchImages(transfer);
     });
   }
@@ -48,7 +49,7 @@ export class NodeVolumeCopier implements VolumeCopier {
       const report = await call(toNodeId, 'receive', await changes);
       for await (const line of jsonLines<Partial<CopyProgress> | ErrorBody>(report)) {
         if ('code' in line) throw transferError(this.#components.nodeName(toNodeId), line);
-        progress = { ...progress, ...line };
+        progress = withCounts(progress, line);
         onProgress(progress);
       }
     });
@@ -56,13 +57,13 @@ export class NodeVolumeCopier implements VolumeCopier {
 
   install(transfer: Transfer, signal: AbortSignal): Promise<void> {
     return this.#session(transfer, signal, async (call) => {
-      await text(await call(transfer.toNodeId, 'install'));
+      await readText(await call(transfer.toNodeId, 'install'));
     });
   }
 
   discard(transfer: Transfer, signal: AbortSignal): Promise<void> {
     return this.#session(transfer, signal, async (call) => {
-      await text(await call(transfer.toNodeId, 'discard'));
+      await readText(await call(transfer.toNodeId, 'discard'));
     });
   }
 
@@ -100,7 +101,7 @@ export class NodeVolumeCopier implements VolumeCopier {
         request.once('response', (head) => resolve(head.on('error', onError)));
       });
       if (response.statusCode === 200) return response;
-      throw transferError(this.#components.nodeName(nodeId), JSON.parse(await text(response)));
+      throw transferError(this.#components.nodeName(nodeId), JSON.parse(await readText(response)));
     };
     try {
       await unlessAborted(work(call), failed.signal);
@@ -119,6 +120,26 @@ export class NodeVolumeCopier implements VolumeCopier {
     const message = `no connection to node ${name}: ${cause.message.replaceAll(nodeId, name)}`;
     return new SwarmError('SWM_UNAVAILABLE', message, { cause });
   }
+}
+
+/** Progress is stored, and managers cannot decode a Raft entry with an unsafe integer. */
+function withCounts(progress: CopyProgress, line: Partial<CopyProgress>): CopyProgress {
+  const count = (key: keyof CopyProgress) => {
+    const value = line[key] ?? -1;
+    return Number.isSafeInteger(value) && value >= 0 ? value : progress[key];
+  };
+  return {
+    bytes: count('bytes'),
+    totalBytes: count('totalBytes'),
+    files: count('files'),
+    totalFiles: count('totalFiles'),
+  };
+}
+
+async function readText(response: IncomingMessage): Promise<string> {
+  const { max } = TRANSFER_LIMITS.record;
+  const tooLong = () => new Error(`a node's response is larger than ${max} bytes`);
+  return (await readAtMost(response, max, tooLong)).toString();
 }
 
 /** The error for a failed step on the node `name`. */
