@@ -14,7 +14,11 @@ export const DASHBOARD_LIMITS = {
     hint: 'Close other tabs of the dashboard.',
   },
   connections: { subject: 'connections to --dashboard-addr', max: 1_000 },
-  anonymous: { subject: 'duration of a connection without a session', max: 60, unit: 'seconds' },
+  anonymous: {
+    subject: 'duration of a tunnelled connection without a session',
+    max: 60,
+    unit: 'seconds',
+  },
   loginBytes: { subject: 'a login request', max: 4_096, unit: 'bytes' },
   messageBytes: { subject: 'a WebSocket message from the page', max: 65_536, unit: 'bytes' },
   logLines: { subject: 'lines in a log view; the oldest are dropped', max: 5_000 },

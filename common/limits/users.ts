@@ -3,7 +3,7 @@ import type { LimitTable } from './limit.ts';
 const KIB = 1024;
 const YEAR_S = 365 * 86_400;
 
-/** Users, their credentials, and the port that serves them. */
+/** Users, their credentials, and their port. The limits before authentication also apply to the dashboard's. */
 export const USER_LIMITS = {
   users: { subject: 'users', max: 1_000 },
   stacks: { subject: 'stacks of a user', max: 256 },
@@ -28,6 +28,10 @@ export const USER_LIMITS = {
   anonymousConnections: {
     subject: 'connections that have not authenticated yet; the oldest is closed',
     max: 512,
+  },
+  anonymousPerAddress: {
+    subject: 'connections and logins from one address that have not authenticated yet',
+    max: 250,
   },
   anonymousRate: {
     subject:

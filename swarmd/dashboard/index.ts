@@ -11,6 +11,7 @@ import type { RequestListener, SwarmNodeApi } from '../api/index.ts';
 import { UserAuthenticator } from '../api/users/authenticator.ts';
 import type { NodeApiClient } from '../node-rpc/client.ts';
 import type { DashboardEndpoint } from '../options/dashboard-options.ts';
+import { AnonymousConnections } from '../user-api/anonymous-connections.ts';
 import { userGrant } from './grants.ts';
 import { dashboardRoutes } from './routes.ts';
 import type { DashboardServer } from './server.ts';
@@ -37,6 +38,7 @@ export class Dashboard implements Startable {
   readonly #components: DashboardComponents;
   readonly #directory: string;
   readonly #users: UserAuthenticator;
+  readonly #anonymous: AnonymousConnections;
   readonly #endpoint: DashboardEndpoint | undefined;
   #port: TlsPort | undefined;
   #server: Promise<DashboardServer> | undefined;
@@ -46,6 +48,7 @@ export class Dashboard implements Startable {
     this.#directory = init.directory ?? fileURLToPath(new URL('dashboard', import.meta.url));
     this.#endpoint = init.endpoint;
     this.#users = new UserAuthenticator(components);
+    this.#anonymous = new AnonymousConnections(components.clock);
   }
 
   addRoutes(app: FastifyInstance): void {
@@ -60,7 +63,10 @@ export class Dashboard implements Startable {
     if (!this.#endpoint) return;
     const { TlsPort } = await import('./tls-port.ts');
     const accept = async (socket: Duplex) => (await this.#load()).accept(socket, 'https');
-    this.#port = new TlsPort({ ...this.#components, accept }, this.#endpoint);
+    this.#port = new TlsPort(
+      { ...this.#components, accept, anonymous: this.#anonymous },
+      this.#endpoint,
+    );
     await this.#port.start();
   }
 
@@ -98,7 +104,7 @@ export class Dashboard implements Startable {
     const authenticate = async (token: string) =>
       userGrant(this.#users, await this.#users.byToken(token));
     return DashboardServer.load(
-      { ...this.#components, ...clusterApi, authenticate },
+      { ...this.#components, ...clusterApi, authenticate, anonymous: this.#anonymous },
       this.#directory,
     );
   }

@@ -5,12 +5,14 @@ import type { NewSession, SessionInfo } from '../../common/dashboard.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { badRequest } from '../api/http/errors.ts';
+import type { AnonymousConnections } from '../user-api/anonymous-connections.ts';
 import type { Grant } from './grants.ts';
 import type { Session, Sessions } from './sessions.ts';
 
 export interface LoginComponents {
   readonly sessions: Sessions;
   readonly audit: AuditRecorder;
+  readonly anonymous: AnonymousConnections;
   /** Throws SWM_UNAUTHENTICATED for a token that is not valid. */
   readonly authenticate: (token: string) => Promise<Grant>;
 }
@@ -22,12 +24,19 @@ const REFUSALS = {
 const DETAILS = { code: 'one-time link', token: 'token' };
 
 export async function logIn(
-  { sessions, audit, authenticate }: LoginComponents,
+  { sessions, audit, anonymous, authenticate }: LoginComponents,
   request: IncomingMessage,
 ): Promise<NewSession> {
   const { method, secret } = await readLogin(request);
-  const grant =
-    method === 'code' ? sessions.redeem(secret) : await authenticate(secret).catch(unlessRefused);
+  // Each attempt costs an audit record, and a token also a read from the leader.
+  const leave = anonymous.enter(request.socket);
+  let grant: Grant | undefined;
+  try {
+    grant =
+      method === 'code' ? sessions.redeem(secret) : await authenticate(secret).catch(unlessRefused);
+  } finally {
+    leave();
+  }
   const key = grant && sessions.open(grant);
   const session = key && sessions.find(key);
   const event = {

@@ -152,6 +152,7 @@ export class DashboardServer {
     if (!session)
       throw new SwarmError('SWM_UNAUTHENTICATED', 'the session has ended: log in again');
     this.#connections.get(socket)?.anonymousTimeout.cancel();
+    this.#components.anonymous.authenticated(socket);
     return session;
   }
 }

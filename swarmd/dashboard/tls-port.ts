@@ -11,6 +11,7 @@ import { listenError } from '../../common/net/listen-error.ts';
 import { PEM, readTextFile } from '../../common/text-file.ts';
 import { joinHostPort } from '../machine/addresses.ts';
 import type { DashboardEndpoint } from '../options/dashboard-options.ts';
+import type { AnonymousConnections } from '../user-api/anonymous-connections.ts';
 import {
   ServerCertificate,
   type ServerCertificateComponents,
@@ -22,6 +23,7 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
 const WORLD_READABLE = 0o004;
 
 export interface TlsPortComponents extends ServerCertificateComponents {
+  readonly anonymous: AnonymousConnections;
   /** Rejects if this node cannot serve the dashboard now. */
   readonly accept: (socket: TLSSocket) => Promise<void>;
 }
@@ -46,6 +48,7 @@ export class TlsPort implements Startable {
     this.#server.on('connection', (socket: Socket) => {
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
+      components.anonymous.add(socket);
     });
     // Node.js only reports a handshake timeout.
     this.#server.on('tlsClientError', (_error, socket) => socket.destroy());

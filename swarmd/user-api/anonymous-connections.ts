@@ -3,7 +3,11 @@ import type { Clock, Timer } from '../../common/async/clock.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
 import { AnonymousRateLimit } from '../../manager/index.ts';
 
-const RATE = { burst: 1_000, perSecond: USER_LIMITS.anonymousRate.max, open: 250 };
+const RATE = {
+  burst: 1_000,
+  perSecond: USER_LIMITS.anonymousRate.max,
+  open: USER_LIMITS.anonymousPerAddress.max,
+};
 
 interface Pending {
   readonly socket: Socket;

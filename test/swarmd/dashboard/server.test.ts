@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { get } from 'node:https';
+import { Agent, get } from 'node:https';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import type { DashboardLogin } from '../../../common/dashboard.ts';
 import type { IssuedToken } from '../../../common/docker/api-users.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import { DASHBOARD_LIMITS } from '../../../common/limits/dashboard.ts';
+import { USER_LIMITS } from '../../../common/limits/users.ts';
+import { AnonymousRateLimit } from '../../../manager/index.ts';
 import { dashboardEndpoint } from '../../../swarmd/options/dashboard-options.ts';
-import { tempDir } from '../../support/cleanup.ts';
+import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { freePort, LOOPBACK } from '../../support/loopback.ts';
 import { tlsFiles } from '../../support/tls-files.ts';
 import { dashboardBench, ROOT } from './fixture.ts';
@@ -176,4 +181,38 @@ test("the TLS port uses the administrator's certificate, and reloads it", async 
   const second = await tlsFiles(directory, LOOPBACK);
   dashboard.reload();
   assert.equal(await status(second.ca, URL), 200);
+});
+
+test('the TLS port limits the connections of one address that have no session', async (t) => {
+  const directory = await tempDir(t);
+  const { ca } = await tlsFiles(directory, LOOPBACK);
+  const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
+  const port = await freePort();
+  const { logIn } = await dashboardBench(t, { host: LOOPBACK, port, files });
+  const agent = new Agent({ ca, keepAlive: true });
+  onEnd(t, () => agent.destroy());
+  const headers = { authorization: `Bearer ${await logIn()}` };
+  const session = get(`https://${LOOPBACK}:${port}/session`, { agent, headers });
+  assert.match(await text((await once(session, 'response'))[0]), /root/);
+  const { max } = USER_LIMITS.anonymousPerAddress;
+  const closed: Promise<number>[] = [];
+  for (let i = 0; i <= max; i++) {
+    const socket = connect(port, LOOPBACK).resume();
+    onEnd(t, () => void socket.destroy());
+    closed.push(new Promise((resolve) => socket.once('close', () => resolve(i))));
+    await once(socket, 'connect');
+    socket.on('error', () => {});
+  }
+  assert.equal(await Promise.race(closed), max);
+});
+
+test('a login above the rate limit costs no read from the leader', async (t) => {
+  const { bench, call } = await dashboardBench(t);
+  const reads = t.mock.method(bench.manager, 'read');
+  t.mock.method(AnonymousRateLimit.prototype, 'enter', () => {
+    throw new SwarmError('SWM_UNAVAILABLE', 'too many');
+  });
+  const token = `SWMUSR-1-${'0'.repeat(25)}-${'0'.repeat(64)}`;
+  const { json } = await call('POST', '/session', { body: { token } });
+  assert.deepEqual([json.message, reads.mock.callCount()], ['too many', 0]);
 });
