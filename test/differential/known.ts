@@ -54,6 +54,10 @@ export const reasons: Readonly<Record<string, Reason>> = {
     where: '`POST /containers/create`, `POST /networks/create`',
     reason: 'An option without effect gets a warning. Docker accepts it silently.',
   },
+  unknownAttribute: {
+    where: '`POST /services/create`, `POST /services/{id}/update`, `GET /services/{id}`',
+    reason: 'A constraint on an unknown node attribute gets a warning. Docker accepts it silently.',
+  },
   oneElementList: {
     where: 'any request with a JSON body',
     reason: 'A string is accepted for a one-element list, and unused fields are not type-checked.',
