@@ -18,8 +18,8 @@ import { LocalProposer } from '../support/local-proposer.ts';
 import { localStore } from '../support/local-store.ts';
 import { task } from './store/objects.ts';
 
-/** A slice is five steps of 1 ms, plus its last piece of work: reading a service and its node is two. */
-const STEPS_MAX = 7;
+/** A slice is five steps of 1 ms, plus its last piece of work: reading a service, and its node for restarts and drains. */
+const STEPS_MAX = 8;
 
 /** Time that passes by work alone: a millisecond for each step. */
 class WorkClock {

@@ -97,6 +97,7 @@ test('a node can prove to others what it was assigned, with the keys that all ar
       ],
       ingressPortsOn: [],
       ingressPortsProxied: [],
+      includeUnready: false,
     },
   });
   const own = verifier.open(session.last.node?.attachments[0]?.grant ?? Buffer.alloc(0));
