@@ -15,7 +15,6 @@ const [wanted = ''] = positionals;
 const directory = join(import.meta.dirname, values.long ? 'long' : '');
 /** The longest first, so that none of them is left alone at the end. */
 const LONG = [
-  'network-trace',
   'upgrade',
   'overlay-walkthrough-ipv6',
   'lock',

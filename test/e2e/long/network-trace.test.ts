@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type CommandResult, converges, image, Lab, noLab } from './lab.ts';
+import { type CommandResult, converges, image, Lab, noLab } from '../lab.ts';
 
 /** Breaks the network in many different ways, and checks that `network trace` names each cause. */
 const skip = noLab;
