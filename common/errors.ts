@@ -1,5 +1,22 @@
-import { status as Grpc } from '@grpc/grpc-js';
+import type { status as GrpcStatus } from '@grpc/grpc-js';
 import { abbreviate } from './abbreviate.ts';
+
+/** Copied, and checked by the compiler: importing the values would load grpc-js into swarmctl. */
+const Grpc = {
+  INVALID_ARGUMENT: 3,
+  DEADLINE_EXCEEDED: 4,
+  NOT_FOUND: 5,
+  ALREADY_EXISTS: 6,
+  PERMISSION_DENIED: 7,
+  RESOURCE_EXHAUSTED: 8,
+  FAILED_PRECONDITION: 9,
+  ABORTED: 10,
+  UNIMPLEMENTED: 12,
+  INTERNAL: 13,
+  UNAVAILABLE: 14,
+  DATA_LOSS: 15,
+  UNAUTHENTICATED: 16,
+} as const satisfies Partial<typeof GrpcStatus>;
 
 /**
  * The error catalogue: what a code means to an HTTP client and to a gRPC peer. docs/reference/errors.md has a
@@ -64,7 +81,7 @@ export class SwarmError extends Error {
     return errorCatalogue[this.code].http;
   }
 
-  get grpcStatus(): Grpc {
+  get grpcStatus(): GrpcStatus {
     return errorCatalogue[this.code].grpc;
   }
 }
