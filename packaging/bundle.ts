@@ -1,11 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { build, type Plugin } from 'esbuild';
+import { bundleCli } from './bundle-cli.ts';
+import { INTERPRETER, SHARED } from './bundle-options.ts';
 import { bundleDashboard } from './dashboard.ts';
 import { packagesIn } from './licenses.ts';
-
-/** Where an installation has its own Node.js. */
-const INTERPRETER = '/usr/lib/swarm-ts/node';
 
 /** Packages written before modules were call `require`, which modules lack. */
 const REQUIRE =
@@ -27,28 +26,6 @@ export const nativeBeside: Plugin = {
   },
 };
 
-/** The launcher of `swarmctl` loads the rest of it as one CommonJS module: see `bundle`. */
-const COMMAND_LINE = 'swarmctl.cjs';
-const commandLineBeside: Plugin = {
-  name: 'command-line-beside',
-  setup({ onLoad }) {
-    onLoad({ filter: /\/swarmctl\/run\.ts$/ }, () => ({
-      contents: `require('./${COMMAND_LINE}');`,
-    }));
-  },
-};
-
-const SHARED = {
-  bundle: true,
-  platform: 'node',
-  target: 'node24',
-  // Node keeps the text of what it runs in memory.
-  minifyWhitespace: true,
-  lineLimit: 200,
-  legalComments: 'none',
-  metafile: true,
-  logLevel: 'warning',
-} as const satisfies BuildOptions;
 const MODULE = { ...SHARED, format: 'esm', banner: { js: REQUIRE } } as const;
 
 /**
@@ -56,8 +33,7 @@ const MODULE = { ...SHARED, format: 'esm', banner: { js: REQUIRE } } as const;
  * log can be read without a source map, which would cost memory and time. Resolves with the npm packages
  * that are in it.
  *
- * Parts of the daemon are loaded when they are needed. A command is over before that would pay: one file
- * that Node need not resolve imports for takes half of the time.
+ * Parts of the daemon are loaded when they are needed.
  */
 export async function bundle(root: string, folder: string): Promise<string[]> {
   const builds = [
@@ -76,27 +52,13 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
       external: ['*.node'],
       plugins: [nativeBeside],
     }),
-    await build({
-      ...MODULE,
-      absWorkingDir: root,
-      entryPoints: ['swarmctl/main.ts'],
-      outfile: join(folder, 'swarmctl.mjs'),
-      external: [`./${COMMAND_LINE}`],
-      plugins: [commandLineBeside],
-    }),
-    await build({
-      ...SHARED,
-      absWorkingDir: root,
-      entryPoints: ['swarmctl/run.ts'],
-      outfile: join(folder, COMMAND_LINE),
-      format: 'cjs',
-    }),
   ];
-  for (const program of ['swarmd', 'swarmctl']) {
-    const path = join(folder, `${program}.mjs`);
-    writeFileSync(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${INTERPRETER}`));
-  }
-  const inputs = builds.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const path = join(folder, 'swarmd.mjs');
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${INTERPRETER}`));
+  const inputs = [
+    ...builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
+    ...(await bundleCli(root, folder)),
+  ];
   const packages = [...packagesIn(root, inputs), ...(await bundleDashboard(root, folder))];
   return [...new Set(packages)].sort();
 }
