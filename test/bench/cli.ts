@@ -1,20 +1,21 @@
 /**
- * What a short command takes, of `swarmctl`, `docker` and a Node.js that does nothing: CPU time, which
- * other programs on the machine change little, and memory. They ask an API that answers at once.
- * SWARMCTL=<command> measures another one than the build in `dist`.
+ * CPU time and memory of short commands of `swarmctl`, `docker` and an empty Node.js process, against
+ * an API that answers at once. Arguments: [rounds]
  */
+import { existsSync } from 'node:fs';
 import { FakeEngine } from '../swarmctl/fake-engine.ts';
 import { routes } from '../swarmctl/swarm-fixture.ts';
+import { alternate, type Side } from './support/alternate.ts';
+import { PEER_CLI } from './support/peer.ts';
+import { BASELINE, nodeOf, OURS, swarmctlOf } from './support/programs.ts';
 import { type Figure, print } from './support/report.ts';
-import { run } from './support/shell.ts';
-import type { Usage } from './support/usage.ts';
+import { usageOf } from './support/usage.ts';
 
-const RUNS = process.argv[2] ?? '10';
-const SWARMCTL = process.env['SWARMCTL']?.split(' ') ?? [process.execPath, 'dist/swarmctl/main.js'];
-const API_VERSION = '1.50';
+const ROUNDS = Number(process.argv[2] ?? 21);
+const DOCKER = existsSync(PEER_CLI) ? PEER_CLI : 'docker';
+const API_VERSION = '1.45';
 const COMMANDS = ['node ls', 'service ls', '--version'];
-const TARGETS: Readonly<Record<string, string>> = { 'node ls': '≤ 3 × docker, ≤ 50 MiB' };
-const USAGE = new URL('./support/usage.ts', import.meta.url).pathname;
+const TARGETS: Readonly<Record<string, string>> = { 'node ls': '≤ 3 × docker' };
 
 const engine = await FakeEngine.start();
 try {
@@ -28,26 +29,31 @@ try {
       plain.map(([route, answer]) => [route.replace(' ', ` /v${API_VERSION}`), answer]),
     ),
   });
-  print('Short commands', [
-    { name: 'swarmctl', figures: await measure(SWARMCTL) },
-    { name: 'docker', figures: await measure(['docker']) },
-    { name: 'node -e 0', figures: await measure([process.execPath, '-e', '0', '--']) },
-  ]);
+  const sides = [
+    side(OURS.name, swarmctlOf(OURS)),
+    side('docker', [DOCKER]),
+    ...(BASELINE ? [side(BASELINE.name, swarmctlOf(BASELINE))] : []),
+    side('node -e 0', [nodeOf(OURS), '-e', '0', '--']),
+  ];
+  await alternate(sides, 1); // Fills the page cache.
+  print('Short commands', await alternate(sides, ROUNDS));
 } finally {
   await engine.stop();
 }
 
-async function measure(program: readonly string[]): Promise<Figure[]> {
-  const figures: Figure[] = [];
-  for (const command of COMMANDS) {
-    const line = [...program, '-H', engine.host, ...command.split(' ')];
-    const output = await run(process.execPath, '--import', 'tsx', USAGE, RUNS, ...line);
-    const { cpuMs, peakMiB } = JSON.parse(output) as Usage;
-    const target = TARGETS[command] === undefined ? {} : { target: TARGETS[command] };
-    figures.push(
-      { what: command, unit: 'ms', samples: cpuMs, better: 'lower', ...target },
-      { what: `${command}, most memory`, unit: 'MiB', samples: [peakMiB], better: 'lower' },
-    );
-  }
-  return figures;
+function side(name: string, program: readonly string[]): Side {
+  const round = async (): Promise<Figure[]> => {
+    const figures: Figure[] = [];
+    for (const command of COMMANDS) {
+      const line = [...program, '-H', engine.host, ...command.split(' ')];
+      const { cpuMs, peakMiB } = await usageOf(line);
+      const [better, target] = ['lower' as const, TARGETS[command]];
+      figures.push(
+        { what: `${command}, CPU`, unit: 'ms', samples: [cpuMs], better, target },
+        { what: `${command}, peak RSS`, unit: 'MiB', samples: [peakMiB], better },
+      );
+    }
+    return figures;
+  };
+  return { name, round };
 }

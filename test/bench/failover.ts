@@ -7,7 +7,7 @@ import { compare } from './support/compare.ts';
 import type { Figure } from './support/report.ts';
 import { type SwarmUnderTest, timeUntil } from './support/swarm.ts';
 
-const ROUNDS = Number(process.argv[2] ?? 10);
+const ROUNDS = Number(process.argv[2] ?? 5);
 const TRY_MS = 1_000;
 const PAUSE_MS = 25;
 const DEADLINE_MS = 60_000;
@@ -23,19 +23,19 @@ interface NodeView {
 
 let names = 0;
 
-await compare({ title: 'Leader gone to next write, 3 managers', managers: 3, measure });
+await compare({
+  title: 'Leader gone to next write, 3 managers',
+  managers: 3,
+  rounds: ROUNDS,
+  prepare: async (swarm) => () => measure(swarm),
+});
 
 async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
-  const killed: number[] = [];
-  const cut: number[] = [];
-  for (let i = 0; i < ROUNDS; i++) {
-    killed.push(await round(swarm, kill));
-    cut.push(await round(swarm, cutOff));
-  }
+  const [killed, cut] = [await round(swarm, kill), await round(swarm, cutOff)];
   const target = 'median ≤ 1,200, all ≤ 2,000';
   return [
-    { what: 'leader killed', unit: 'ms', samples: killed, better: 'lower', target },
-    { what: 'leader cut off', unit: 'ms', samples: cut, better: 'lower', target },
+    { what: 'leader killed', unit: 'ms', samples: [killed], better: 'lower', target },
+    { what: 'leader partitioned', unit: 'ms', samples: [cut], better: 'lower', target },
   ];
 }
 

@@ -3,66 +3,62 @@
  * of its containers went on.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Round } from './support/alternate.ts';
 import { compare } from './support/compare.ts';
 import { findProcesses, startedAt } from './support/processes.ts';
-import type { Figure } from './support/report.ts';
-import { runningTasks, type SwarmUnderTest, startService, timeUntil } from './support/swarm.ts';
+import {
+  runningTasks,
+  type SwarmUnderTest,
+  startService,
+  timeUntil,
+  uniqueSleep,
+} from './support/swarm.ts';
 
 const ROUNDS = Number(process.argv[2] ?? 5);
 const TASKS = 5;
-/** Told from every other `sleep` on this machine. */
-const COMMAND = ['sleep', '31536003'];
 /** How long containers are watched after the API answers. */
 const WATCH_MS = 5_000;
 
 await compare({
   title: `Daemon of a worker killed and started, ${TASKS} tasks on it`,
   managers: 1,
-  measure,
+  rounds: ROUNDS,
+  prepare,
 });
 
-async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
+async function prepare(swarm: SwarmUnderTest): Promise<Round> {
   const worker = swarm.hosts[1] as string;
   const hostname = swarm.hostname(worker);
-  const id = await startService(swarm, {
-    name: 'stays',
-    replicas: TASKS,
-    command: COMMAND,
-    hostname,
-  });
-  const answered: number[] = [];
-  const survived: number[] = [];
-  for (let i = 0; i < ROUNDS; i++) {
+  const command = uniqueSleep();
+  const containers = () => findProcesses((args) => args.join(' ') === command.join(' '));
+  const id = await startService(swarm, { name: 'stays', replicas: TASKS, command, hostname });
+  return async () => {
     const before = containers();
-    answered.push(await killAndRestart(swarm, worker));
+    const answered = await killAndRestart(swarm, worker);
     await sleep(WATCH_MS);
     const after = new Set(containers());
-    survived.push(before.filter((pid) => after.has(pid)).length);
+    const survived = before.filter((pid) => after.has(pid)).length;
     await timeUntil('all tasks run again', async () => {
       const api = swarm.api(swarm.hosts[0] as string);
       return (await runningTasks(api, id)).length === TASKS && containers().length === TASKS;
     });
-  }
-  return [
-    {
-      what: 'process start to first answer',
-      unit: 'ms',
-      samples: answered,
-      better: 'lower',
-      target: '≤ 1,500',
-    },
-    {
-      what: 'containers that went on',
-      unit: `of ${TASKS}`,
-      samples: survived,
-      better: 'higher',
-      target: `${TASKS}`,
-    },
-  ];
-}
-
-function containers(): number[] {
-  return findProcesses((args) => args.join(' ') === COMMAND.join(' '));
+    return [
+      {
+        what: 'process start to first response',
+        unit: 'ms',
+        samples: [answered],
+        better: 'lower',
+        target: '≤ 1,500',
+      },
+      {
+        what: 'surviving containers',
+        unit: `of ${TASKS}`,
+        samples: [survived],
+        better: 'higher',
+        target: `${TASKS}`,
+      },
+    ];
+  };
 }
 
 async function killAndRestart(swarm: SwarmUnderTest, host: string): Promise<number> {

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Round } from './support/alternate.ts';
 import { compare } from './support/compare.ts';
 import { type Failure, Load } from './support/load.ts';
 import type { Figure } from './support/report.ts';
@@ -29,7 +30,8 @@ const HEALTHCHECK = {
 await compare({
   title: `Rolling update of ${REPLICAS} tasks under load, ${CLIENTS} clients`,
   managers: 1,
-  measure,
+  rounds: ROUNDS,
+  prepare,
   peerCannot: existsSync('/proc/net/ip_vs')
     ? undefined
     : 'no peer: it balances with IPVS, which this kernel lacks',
@@ -43,28 +45,30 @@ interface Service {
 
 type Order = 'stop-first' | 'start-first';
 
-async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
+async function prepare(swarm: SwarmUnderTest): Promise<Round> {
   const api = swarm.api(swarm.hosts[0] as string);
   const created = await api.call<Service>('POST', '/services/create', body(swarm, 'stop-first', 0));
   const running = async () => (await runningTasks(api, created.ID)).length === REPLICAS;
   await timeUntil('the tasks run', running);
   await sleep(QUIET_MS);
-  const figures: Figure[] = [];
-  for (const order of ['stop-first', 'start-first'] as const) {
-    const failed: number[] = [];
-    const rates: number[] = [];
-    for (let i = 0; i < ROUNDS; i++) {
-      const report = await round(swarm, created.ID, order);
-      failed.push(report.failures.length);
-      for (const failure of report.failures) console.log(`${order}, round ${i}: ${show(failure)}`);
-      rates.push(report.rate);
+  return async (index) => {
+    const figures: Figure[] = [];
+    for (const order of ['stop-first', 'start-first'] as const) {
+      const { failures, rate } = await round(swarm, created.ID, order);
+      for (const failure of failures) console.log(`${order}, round ${index}: ${show(failure)}`);
+      figures.push(
+        {
+          what: `failed, ${order}`,
+          unit: 'requests',
+          samples: [failures.length],
+          better: 'lower',
+          target: '0',
+        },
+        { what: `answered, ${order}`, unit: 'requests/s', samples: [rate], better: 'higher' },
+      );
     }
-    figures.push(
-      { what: `failed, ${order}`, unit: 'requests', samples: failed, better: 'lower', target: '0' },
-      { what: `answered, ${order}`, unit: 'requests/s', samples: rates, better: 'higher' },
-    );
-  }
-  return figures;
+    return figures;
+  };
 }
 
 async function round(swarm: SwarmUnderTest, id: string, order: Order) {

@@ -1,40 +1,32 @@
 /** `stack deploy` of 20 services with each system's own CLI, and how planning grows from 50 to 500 services. */
-import { fileURLToPath } from 'node:url';
 import { ProjectDirectory } from '../support/project-directory.ts';
+import type { Round } from './support/alternate.ts';
 import { compare } from './support/compare.ts';
-import { PEER_CLI } from './support/peer.ts';
-import { type Figure, median } from './support/report.ts';
+import type { Figure } from './support/report.ts';
 import { run } from './support/shell.ts';
 import { noContainers, type SwarmUnderTest, type Task, timeUntil } from './support/swarm.ts';
 
 const ROUNDS = Number(process.argv[2] ?? 5);
 const SERVICES = 20;
 const [FEW, MANY] = [50, 500];
-const SWARMCTL = fileURLToPath(new URL('../../dist/programs/swarmctl.mjs', import.meta.url));
 const project = new ProjectDirectory();
 
 try {
-  await compare({ title: 'Stack deploy, 3 hosts', managers: 1, measure });
+  await compare({ title: 'Stack deploy, 3 hosts', managers: 1, rounds: ROUNDS, prepare });
 } finally {
   project.remove();
 }
 
-async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
-  writeProject(swarm, SERVICES);
-  await round(swarm, 'warm-up'); // The image is pulled, the code compiled.
-  const rounds = [];
-  for (let i = 0; i < ROUNDS; i++) rounds.push(await round(swarm, `round${i}`));
-  return [
-    time(
-      `${SERVICES} services, first deploy to all running`,
-      rounds.map(({ first }) => first),
-    ),
-    time(
-      `${SERVICES} services, unchanged redeploy`,
-      rounds.map(({ again }) => again),
-    ),
-    ...(isOurs(swarm) ? await measurePlanning(swarm) : []),
-  ];
+async function prepare(swarm: SwarmUnderTest): Promise<Round> {
+  await round(swarm, 'warm-up'); // Pulls the image and compiles the code.
+  return async (index) => {
+    const { first, again } = await round(swarm, `round${index}`);
+    return [
+      time(`${SERVICES} services, first deploy to all running`, first),
+      time(`${SERVICES} services, unchanged redeploy`, again),
+      ...(swarm.isDocker ? [] : await measurePlanning(swarm)),
+    ];
+  };
 }
 
 /** Neither CLI waits or asks a registry, so both do the same work and one observer times both. */
@@ -43,6 +35,7 @@ async function round(
   name: string,
 ): Promise<{ first: number; again: number }> {
   const api = swarm.api(swarm.hosts[0] as string);
+  writeProject(swarm, SERVICES);
   const deploy = () =>
     stack(swarm, 'deploy', '-c', project.file, '--resolve-image', 'never', ...detach(swarm), name);
   const filters = encodeURIComponent(
@@ -59,7 +52,7 @@ async function round(
   const again = await timed(deploy);
   // Docker can fail to remove the network while its tasks are stopping; each round has its own.
   await stack(swarm, 'rm', name).catch((error: unknown) => {
-    if (isOurs(swarm)) throw error;
+    if (!swarm.isDocker) throw error;
   });
   await timeUntil('all containers are gone', () => noContainers(swarm));
   return { first, again };
@@ -71,17 +64,15 @@ async function measurePlanning(swarm: SwarmUnderTest): Promise<Figure[]> {
     const dryRun = () =>
       stack(swarm, 'deploy', '-c', project.file, '--resolve-image', 'never', '--dry-run', 'plan');
     await dryRun();
-    const samples = [];
-    for (let i = 0; i < ROUNDS; i++) samples.push(await timed(dryRun));
-    return samples;
+    return timed(dryRun);
   };
   const [one, few, many] = [await plan(1), await plan(FEW), await plan(MANY)];
   // Without the CLI's start, which would hide a quadratic term.
-  const growth = (median(many) - median(one)) / (median(few) - median(one));
+  const growth = (many - one) / (few - one);
   return [
     time(`load and plan ${FEW} services`, few),
     time(`load and plan ${MANY} services`, many),
-    { ...time(`growth from ${FEW} to ${MANY}`, [growth]), unit: '×', target: `≤ ${MANY / FEW}` },
+    { ...time(`growth from ${FEW} to ${MANY}`, growth), unit: '×', target: `≤ ${MANY / FEW}` },
   ];
 }
 
@@ -105,18 +96,13 @@ function writeProject({ image }: SwarmUnderTest, count: number): void {
 
 function stack(swarm: SwarmUnderTest, ...args: string[]): Promise<string> {
   const host = ['-H', `unix://${swarm.api(swarm.hosts[0] as string).socketPath}`];
-  return isOurs(swarm)
-    ? run(process.execPath, SWARMCTL, ...host, 'stack', ...args)
-    : run(PEER_CLI, ...host, 'stack', ...args);
-}
-
-function isOurs({ name }: SwarmUnderTest): boolean {
-  return name === 'swarm-ts';
+  const [program = '', ...first] = swarm.cli;
+  return run(program, ...first, ...host, 'stack', ...args);
 }
 
 /** Docker detaches by default, and its older CLIs lack the flag. */
 function detach(swarm: SwarmUnderTest): string[] {
-  return isOurs(swarm) ? ['--detach'] : [];
+  return swarm.isDocker ? [] : ['--detach'];
 }
 
 async function timed(action: () => Promise<unknown>): Promise<number> {
@@ -125,6 +111,6 @@ async function timed(action: () => Promise<unknown>): Promise<number> {
   return performance.now() - start;
 }
 
-function time(what: string, samples: readonly number[]): Figure {
-  return { what, unit: 'ms', samples, better: 'lower' };
+function time(what: string, ms: number): Figure {
+  return { what, unit: 'ms', samples: [ms], better: 'lower' };
 }

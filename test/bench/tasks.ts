@@ -1,5 +1,10 @@
-/** From `service create` to the last task running: 10 tasks on 3 hosts, then 30 more. */
+/**
+ * From `service create` to the last task running: 10 tasks on 3 hosts, then 30 more, and the CPU time
+ * that each task costs. Arguments: [rounds]
+ */
+import type { Round } from './support/alternate.ts';
 import { compare } from './support/compare.ts';
+import { argumentsOf, childrenOf, cpuMs, machineCpuMs } from './support/processes.ts';
 import type { Figure } from './support/report.ts';
 import {
   noContainers,
@@ -13,48 +18,35 @@ const ROUNDS = Number(process.argv[2] ?? 5);
 const FIRST = 10;
 const ALL = 40;
 const NETWORK = 'bench';
+/** Listing the tasks costs the manager CPU time, which counts against the tasks. */
+const POLL_MS = 50;
 
-await compare({ title: 'Tasks to running, 3 hosts', managers: 1, measure });
+await compare({ title: 'Tasks to running, 3 hosts', managers: 1, rounds: ROUNDS, prepare });
 
-async function measure(swarm: SwarmUnderTest): Promise<Figure[]> {
+async function prepare(swarm: SwarmUnderTest): Promise<Round> {
   const api = swarm.api(swarm.hosts[0] as string);
   await api.call('POST', '/networks/create', { Name: NETWORK, Driver: 'overlay' });
-  return [...(await measureIn(swarm, undefined)), ...(await measureIn(swarm, NETWORK))];
-}
-
-async function measureIn(swarm: SwarmUnderTest, network: string | undefined): Promise<Figure[]> {
-  const where = network ? ', on an overlay' : '';
-  await round(swarm, 'warm-up', network); // The image is pulled, the code compiled.
-  const rounds: { first: number; more: number }[] = [];
-  for (let i = 0; i < ROUNDS; i++) rounds.push(await round(swarm, `round${i}`, network));
-  return [
-    {
-      what: `0 to ${FIRST} tasks${where}`,
-      unit: 'ms',
-      samples: rounds.map(({ first }) => first),
-      better: 'lower',
-      target: '≤ 1,200',
-    },
-    {
-      what: `${FIRST} to ${ALL} tasks${where}`,
-      unit: 'ms',
-      samples: rounds.map(({ more }) => more),
-      better: 'lower',
-      target: '≤ 3,000',
-    },
+  await measure(swarm, 'warm-up', NETWORK); // Pulls the image and compiles the code.
+  return async (index) => [
+    ...(await measure(swarm, `plain${index}`, undefined)),
+    ...(await measure(swarm, `overlay${index}`, NETWORK)),
   ];
 }
 
-async function round(
+async function measure(
   swarm: SwarmUnderTest,
   name: string,
   network: string | undefined,
-): Promise<{ first: number; more: number }> {
+): Promise<Figure[]> {
   const api = swarm.api(swarm.hosts[0] as string);
   const command = ['sleep', '1d'];
   const body = (replicas: number) => serviceBody(swarm.image, { name, replicas, command, network });
   const running = (count: number) =>
-    timeUntil(`${count} tasks run`, async () => (await runningTasks(api, name)).length === count);
+    timeUntil(`${count} tasks run`, async () => (await runningTasks(api, name)).length === count, {
+      pollMs: POLL_MS,
+    });
+  const daemons = swarm.hosts.map((host) => swarm.daemonPid(host));
+  const before = { daemons: daemonsCpuMs(daemons), machine: machineCpuMs() };
 
   const start = performance.now();
   const { ID } = await api.call<{ ID: string }>('POST', '/services/create', body(FIRST));
@@ -67,7 +59,32 @@ async function round(
   await running(ALL);
   const more = performance.now() - restart;
 
+  const figure = (what: string, value: number, target?: string): Figure => {
+    const where = network ? ', on an overlay' : '';
+    return { what: `${what}${where}`, unit: 'ms', samples: [value], better: 'lower', target };
+  };
+  const figures = [
+    figure(`0 to ${FIRST} tasks`, first, '< Docker'),
+    figure(`${FIRST} to ${ALL} tasks`, more, '< Docker'),
+    figure('daemon CPU per task', (daemonsCpuMs(daemons) - before.daemons) / ALL),
+    figure('machine CPU per task', (machineCpuMs() - before.machine) / ALL),
+  ];
   await api.call('DELETE', `/services/${ID}`);
-  await timeUntil('all containers are gone', () => noContainers(swarm));
-  return { first, more };
+  await timeUntil('all containers are gone', () => noContainers(swarm), { pollMs: POLL_MS });
+  return figures;
+}
+
+/** Of the daemons and their helper processes, without containerd. */
+function daemonsCpuMs(daemons: readonly number[]): number {
+  const isHelper = (pid: number) => !argumentsOf(pid)[0]?.endsWith('containerd');
+  const pids = daemons.flatMap((pid) => [pid, ...childrenOf(pid).filter(isHelper)]);
+  return pids.reduce((sum, pid) => sum + cpuMsIfAlive(pid), 0);
+}
+
+function cpuMsIfAlive(pid: number): number {
+  try {
+    return cpuMs(pid);
+  } catch {
+    return 0; // A helper that has exited counts for its parent.
+  }
 }

@@ -2,35 +2,46 @@
  * Writes a second with three managers by clients that each wait for an answer before the next write,
  * at the leader and at a follower: `POST /configs/create` at the managers' sockets. With ETCD=<path of
  * the program>, three members of etcd are measured in the same run, by `Put` of as many bytes.
+ * Arguments: [rounds] [seconds per measurement]
  */
-import { compare } from './support/compare.ts';
+import type { Round } from './support/alternate.ts';
+import { compare, type Reference } from './support/compare.ts';
 import { EtcdCluster, noEtcd, put } from './support/etcd.ts';
-import { type Figure, type Measured, quantile } from './support/report.ts';
+import { type Figure, quantile } from './support/report.ts';
 import type { SwarmUnderTest } from './support/swarm.ts';
 
 type Write = () => Promise<unknown>;
+type Role = 'leader' | 'follower';
 
-const SECONDS = Number(process.argv[2] ?? 3);
-const CLIENTS = [1, 32, 128];
+interface Load {
+  readonly role: Role;
+  readonly clients: number;
+  readonly target?: string;
+}
+
+const ROUNDS = Number(process.argv[2] ?? 5);
+const SECONDS = Number(process.argv[3] ?? 1.5);
 const VALUE = Buffer.alloc(256, 'a');
-const RATES: Record<string, string> = {
-  'leader 1': '≥ 500',
-  'leader 32': '≥ 2,000',
-  'leader 128': '≥ 2,000',
-};
-const P99S: Record<string, string> = { 'leader 128': '≤ 150' };
+const LOADS: readonly Load[] = [
+  { role: 'leader', clients: 1 },
+  { role: 'follower', clients: 1, target: '≥ 0.8 × Docker' },
+  { role: 'leader', clients: 32, target: '> Docker' },
+  { role: 'leader', clients: 128, target: '> Docker' },
+  { role: 'follower', clients: 128 },
+];
 
 let names = 0;
 
+if (noEtcd) console.log(noEtcd);
 await compare({
   title: 'Writes by the API, 3 managers',
   managers: 3,
-  measure: (swarm) => measureWrites(apiWriters(swarm)),
-  others: noEtcd ? [] : [measureEtcd],
+  rounds: ROUNDS,
+  prepare: (swarm) => prepare(apiWriters(swarm)),
+  references: noEtcd ? [] : [upEtcd],
 });
-if (noEtcd) console.log(noEtcd);
 
-function apiWriters({ api, managers }: SwarmUnderTest): Record<string, Write> {
+function apiWriters({ api, managers }: SwarmUnderTest): Record<Role, Write> {
   const [leader = '', follower = ''] = managers;
   const writer = (host: string) => () => {
     const body = { Name: `config-${++names}`, Data: VALUE.toString('base64') };
@@ -39,38 +50,27 @@ function apiWriters({ api, managers }: SwarmUnderTest): Record<string, Write> {
   return { leader: writer(leader), follower: writer(follower) };
 }
 
-async function measureEtcd(): Promise<Measured> {
+async function upEtcd(): Promise<Reference> {
   const cluster = await EtcdCluster.up();
-  const writer = (role: 'leader' | 'follower') => () =>
-    put(cluster[role], `config-${++names}`, VALUE);
-  try {
-    const figures = await measureWrites({ leader: writer('leader'), follower: writer('follower') });
-    return { name: 'etcd', figures };
-  } finally {
-    await cluster.down();
-  }
+  const writer = (role: Role) => () => put(cluster[role], `config-${++names}`, VALUE);
+  const round = await prepare({ leader: writer('leader'), follower: writer('follower') });
+  return { name: 'etcd', round, down: () => cluster.down() };
 }
 
-async function measureWrites(writers: Record<string, Write>): Promise<Figure[]> {
-  const figures: Figure[] = [];
-  await writesPerSecond(writers['leader'] as Write, 32); // Compiles the code.
-  for (const [role, write] of Object.entries(writers)) {
-    for (const clients of CLIENTS) {
-      const { rate, latencies } = await writesPerSecond(write, clients);
-      const of = `${role} ${clients}`;
+async function prepare(writers: Record<Role, Write>): Promise<Round> {
+  for (const write of Object.values(writers)) await writesPerSecond(write, 32); // Compiles the code.
+  return async () => {
+    const figures: Figure[] = [];
+    for (const { role, clients, target } of LOADS) {
+      const { rate, latencies } = await writesPerSecond(writers[role], clients);
       const what = `${role}, ${clients === 1 ? '1 client' : `${clients} clients`}`;
-      const p99 = quantile(latencies, 0.99);
       figures.push(
-        { what, unit: 'writes/s', samples: [rate], better: 'higher', ...target(RATES[of]) },
-        { what: `${what}, p99`, unit: 'ms', samples: [p99], better: 'lower', ...target(P99S[of]) },
+        { what, unit: 'writes/s', samples: [rate], better: 'higher', target },
+        { what: `${what}, p99`, unit: 'ms', samples: [quantile(latencies, 0.99)], better: 'lower' },
       );
     }
-  }
-  return figures;
-}
-
-function target(value: string | undefined): { target?: string } {
-  return value ? { target: value } : {};
+    return figures;
+  };
 }
 
 async function writesPerSecond(

@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import { hostFeatures } from '../../worker/runtime/host.ts';
 import { upOurs } from '../bench/support/ours.ts';
 import { noPeer, upPeer } from '../bench/support/peer.ts';
+import { OURS } from '../bench/support/programs.ts';
 import type { SwarmUnderTest } from '../bench/support/swarm.ts';
 import { compare, type Fact, type Row } from './compare.ts';
 import { examine, type Findings } from './default-container.ts';
@@ -20,7 +21,7 @@ if (noPeer) throw new Error(noPeer);
 const profile = process.env['DOCKER_SECCOMP'];
 const options = profile ? [`seccomp=${readFileSync(profile, 'utf8')}`] : [];
 const theirs = await examineAndLeave(await upPeer(1), options);
-const ours = await examineAndLeave(await upOurs(1, 0), []);
+const ours = await examineAndLeave(await upOurs(OURS, 1, 0), []);
 
 const machine = await hostFeatures();
 const samples = samplesOf(ours.filter, theirs.filter);

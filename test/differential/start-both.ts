@@ -1,6 +1,7 @@
 import type { Api } from '../bench/support/api.ts';
 import { upOurs } from '../bench/support/ours.ts';
 import { noPeer, upPeer } from '../bench/support/peer.ts';
+import { OURS } from '../bench/support/programs.ts';
 
 export interface Both {
   readonly engine: Api;
@@ -12,7 +13,7 @@ export interface Both {
 export async function startBoth(): Promise<Both> {
   if (noPeer) throw new Error(noPeer);
   const theirs = await upPeer(1);
-  const started = await upOurs(1, 1).catch(async (error: unknown) => {
+  const started = await upOurs(OURS, 1, 1).catch(async (error: unknown) => {
     await theirs.down();
     throw error;
   });

@@ -11,7 +11,6 @@ import { tellLogsOfFailures } from './failure-logs.ts';
 export const SCRIPT = fileURLToPath(new URL('../../cluster.sh', import.meta.url));
 /** Labs of different names do not meet. Test files run at the same time, so each has one of its own. */
 export const LAB_NAME = [process.env['SWARM_LAB'] ?? 'e2e', ...testFile()].join('-');
-const LAB_DIR = `/var/tmp/${LAB_NAME}-lab`;
 /** What `cluster.sh` gives a step: more where all is emulated. */
 const STEP_MS = 1000 * Number(process.env['SWARM_LAB_DEADLINE'] ?? 60);
 /** Ends what hangs; no measure of speed, since the machine may be busy. */
@@ -39,6 +38,10 @@ export interface LabOptions {
   readonly registry?: boolean;
   /** A built checkout whose programs the hosts start with, instead of this one's. */
   readonly checkout?: string;
+  /** A directory with an unpacked package, whose programs the hosts run. */
+  readonly package?: string;
+  /** For a second lab in one process. */
+  readonly name?: string;
   /** For `init`. */
   readonly initFlags?: readonly string[];
 }
@@ -50,7 +53,7 @@ export interface CommandResult {
 }
 
 // Storm and chaos are no tests, and a hook would make Node print a report of none.
-if (process.env['NODE_TEST_CONTEXT']) tellLogsOfFailures(`${LAB_DIR}/hosts`);
+if (process.env['NODE_TEST_CONTEXT']) tellLogsOfFailures(`${directoryOf(LAB_NAME)}/hosts`);
 
 /** Why e2e tests cannot run here, or undefined. */
 export const noLab = process.getuid?.() === 0 ? undefined : 'needs root, for network namespaces';
@@ -59,9 +62,16 @@ export const noLab = process.getuid?.() === 0 ? undefined : 'needs root, for net
 export class Lab {
   /** The one that is up: files of tests that run in one process share it. */
   static #present: { readonly options: string; readonly lab: Promise<Lab> } | undefined;
+  readonly name: string;
   readonly hosts: readonly string[];
+  readonly #env: NodeJS.ProcessEnv;
 
-  private constructor(hosts: readonly string[]) {
+  private constructor(hosts: readonly string[], options: LabOptions) {
+    this.name = options.name ?? LAB_NAME;
+    this.#env = {
+      SWARM_LAB: this.name,
+      ...(options.package && { SWARM_PACKAGE: options.package }),
+    };
     this.hosts = hosts;
   }
 
@@ -80,26 +90,26 @@ export class Lab {
       registry = true,
       initFlags = [],
     } = options;
-    await script('down');
     const args = ['up', '--managers', `${managers}`, '--workers', `${workers}`, '--bare'];
     if (disk) args.push('--disk', disk);
     if (options.clocks) args.push('--clocks');
     if (options.checkout) args.push('--checkout', options.checkout);
     if (IS_IPV6) args.push('--ipv6');
     if (!registry) args.push('--no-registry');
-    mustSucceed(await script(...args), args);
     const names = (role: string, count: number) =>
       role === 'manager' && count === 1
         ? ['manager']
         : Array.from({ length: count }, (_, i) => `${role}-${i + 1}`);
-    const lab = new Lab([...names('manager', managers), ...names('worker', workers)]);
+    const lab = new Lab([...names('manager', managers), ...names('worker', workers)], options);
+    await lab.#script(['down']);
+    await lab.verb(...args);
     if (swarm) await lab.makeSwarm(initFlags);
     return lab;
   }
 
   async down(): Promise<void> {
     Lab.#present = undefined;
-    mustSucceed(await script('down'), ['down']);
+    await this.verb('down');
   }
 
   get manager(): string {
@@ -128,7 +138,7 @@ export class Lab {
 
   /** Where this machine has a file of a host, as cluster.sh lays them out. */
   file(host: string, path: string): string {
-    return `${LAB_DIR}/hosts/${host}/${path}`;
+    return `${directoryOf(this.name)}/hosts/${host}/${path}`;
   }
 
   /** The same for one of its state directory. */
@@ -138,7 +148,7 @@ export class Lab {
 
   /** A verb of cluster.sh; throws when it fails. */
   async verb(...args: string[]): Promise<string> {
-    return mustSucceed(await script(...args), args);
+    return mustSucceed(await this.#script(args), args);
   }
 
   /** Runs a command inside a host and returns what it printed; throws when it fails. */
@@ -147,17 +157,17 @@ export class Lab {
   }
 
   tryExec(host: string, ...command: string[]): Promise<CommandResult> {
-    return script('exec', host, ...command);
+    return this.#script(['exec', host, ...command]);
   }
 
   /** With something to read on standard input. */
   tryExecWith(stdin: string, host: string, ...command: string[]): Promise<CommandResult> {
-    return scriptWith(stdin, 'exec', host, ...command);
+    return this.#script(['exec', host, ...command], stdin);
   }
 
   /** Starts a command inside a host that is to be talked with. */
   talk(host: string, ...command: string[]): Conversation {
-    return new Conversation(SCRIPT, ['exec', host, ...command], labEnv());
+    return new Conversation(SCRIPT, ['exec', host, ...command], labEnv(this.#env));
   }
 
   swarmctl(host: string, ...args: string[]): Promise<string> {
@@ -175,12 +185,12 @@ export class Lab {
 
   /** From the machine outside the swarm. */
   client(...command: string[]): Promise<CommandResult> {
-    return script('client', ...command);
+    return this.#script(['client', ...command]);
   }
 
   /** The same for a command that is to be talked with. */
   talkAsClient(...command: string[]): Conversation {
-    return new Conversation(SCRIPT, ['client', ...command], labEnv());
+    return new Conversation(SCRIPT, ['client', ...command], labEnv(this.#env));
   }
 
   /** The body of http://HOST:PORT/ as the client outside gets it. */
@@ -269,6 +279,10 @@ export class Lab {
     }
   }
 
+  #script(args: readonly string[], stdin = ''): Promise<CommandResult> {
+    return run(SCRIPT, args, stdin, this.#env);
+  }
+
   /** What `from` says of each node, e.g. `manager-1 Ready Leader`. */
   async #managerStatus(from: string): Promise<string[]> {
     const format = '{{.Hostname}} {{.Status}} {{.ManagerStatus}}';
@@ -297,7 +311,7 @@ export function converges<T>(check: () => Promise<T>): Promise<T> {
 
 /** Runs a verb of cluster.sh, whatever comes of it. */
 export function script(...args: string[]): Promise<CommandResult> {
-  return scriptWith('', ...args);
+  return run(SCRIPT, args, '');
 }
 
 /** Runs a shell command in the checkout, with this lab's name. */
@@ -305,14 +319,15 @@ export function shell(command: string): Promise<CommandResult> {
   return run('bash', ['-c', `cd "$0" && ${command}`, dirname(SCRIPT)], '');
 }
 
-function scriptWith(stdin: string, ...args: string[]): Promise<CommandResult> {
-  return run(SCRIPT, args, stdin);
-}
-
-function run(file: string, args: readonly string[], stdin: string): Promise<CommandResult> {
+function run(
+  file: string,
+  args: readonly string[],
+  stdin: string,
+  env?: NodeJS.ProcessEnv,
+): Promise<CommandResult> {
   return new Promise((resolve) => {
     const options = {
-      env: labEnv(),
+      env: labEnv(env),
       timeout: COMMAND_TIMEOUT_MS,
       maxBuffer: 64 * 1024 * 1024,
     };
@@ -326,8 +341,12 @@ function run(file: string, args: readonly string[], stdin: string): Promise<Comm
   });
 }
 
-function labEnv(): NodeJS.ProcessEnv {
-  return { ...process.env, SWARM_LAB: LAB_NAME };
+function labEnv(overrides?: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { ...process.env, SWARM_LAB: LAB_NAME, ...overrides };
+}
+
+function directoryOf(lab: string): string {
+  return `/var/tmp/${lab}-lab`;
 }
 
 function mustSucceed(result: CommandResult, args: readonly string[]): string {

@@ -1,47 +1,62 @@
+import { alternate, type Round, type Side } from './alternate.ts';
 import { upOurs } from './ours.ts';
 import { noPeer, upPeer } from './peer.ts';
-import { type Figure, type Measured, print } from './report.ts';
+import { BASELINE, OURS } from './programs.ts';
+import { print } from './report.ts';
 import type { SwarmUnderTest } from './swarm.ts';
+
+/** A side that is not a swarm, such as etcd. */
+export interface Reference extends Side {
+  down(): Promise<void>;
+}
 
 export interface Comparison {
   readonly title: string;
   /** Of three hosts; the others are workers. */
   readonly managers: number;
-  readonly measure: (swarm: SwarmUnderTest) => Promise<Figure[]>;
+  readonly rounds: number;
+  /** Sets up and warms up one swarm, and returns its round. */
+  readonly prepare: (swarm: SwarmUnderTest) => Promise<Round>;
+  /** The order of the rounds; `alternate` by default. */
+  readonly schedule?: typeof alternate;
   /** Why the peer cannot do this here. */
   readonly peerCannot?: string | undefined;
-  /** What else is measured in the same run. */
-  readonly others?: readonly (() => Promise<Measured>)[];
+  readonly references?: readonly (() => Promise<Reference>)[];
 }
 
 const HOSTS = 3;
 
-/** Measures ours and the peer, one after the other on the same machine, and prints both. */
+/** Starts ours, the peer, the baseline and the references on this machine, measures and prints them. */
 export async function compare(comparison: Comparison): Promise<void> {
-  const { title, managers } = comparison;
-  const measured = [await measureOn(() => upOurs(managers, HOSTS - managers), comparison)];
-  const without = noPeer ?? comparison.peerCannot;
-  if (without) console.log(without);
-  else measured.push(await measureOn(() => upPeer(managers), comparison));
-  for (const measure of comparison.others ?? []) measured.push(await measure());
-  print(title, measured);
+  const { title, rounds, prepare, schedule = alternate, references = [] } = comparison;
+  const started: { down(): Promise<void> }[] = [];
+  const down = () => Promise.all(started.splice(0).map((each) => each.down()));
+  const stop = () => void down().finally(() => process.exit(130));
+  process.once('SIGINT', stop).once('SIGTERM', stop);
+  try {
+    const sides: Side[] = [];
+    for (const up of swarmsOf(comparison)) {
+      const swarm = await up();
+      started.push(swarm);
+      sides.push({ name: swarm.name, round: await prepare(swarm) });
+    }
+    for (const up of references) {
+      const reference = await up();
+      started.push(reference);
+      sides.push(reference);
+    }
+    print(title, await schedule(sides, rounds));
+  } finally {
+    process.off('SIGINT', stop).off('SIGTERM', stop);
+    await down();
+  }
 }
 
-async function measureOn(
-  up: () => Promise<SwarmUnderTest>,
-  { measure }: Comparison,
-): Promise<Measured> {
-  const swarm = await up();
-  const stop = () => {
-    void swarm.down().finally(() => process.exit(130));
-  };
-  process.once('SIGINT', stop);
-  process.once('SIGTERM', stop);
-  try {
-    return { name: swarm.name, figures: await measure(swarm) };
-  } finally {
-    process.off('SIGINT', stop);
-    process.off('SIGTERM', stop);
-    await swarm.down();
-  }
+function swarmsOf({ managers, peerCannot }: Comparison): (() => Promise<SwarmUnderTest>)[] {
+  const [ours, ...baseline] = (BASELINE ? [OURS, BASELINE] : [OURS]).map(
+    (build) => () => upOurs(build, managers, HOSTS - managers),
+  );
+  const withoutPeer = noPeer ?? peerCannot;
+  if (withoutPeer) console.log(withoutPeer);
+  return [ours!, ...(withoutPeer ? [] : [() => upPeer(managers)]), ...baseline];
 }

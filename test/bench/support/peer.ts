@@ -51,6 +51,8 @@ async function down(): Promise<void> {
 function swarmOf(managers: number, api: (host: string) => Api): SwarmUnderTest {
   return {
     name: 'Docker Swarm',
+    isDocker: true,
+    cli: [PEER_CLI],
     hosts: HOSTS,
     managers: HOSTS.slice(0, managers),
     image: IMAGE,

@@ -7,7 +7,7 @@ export interface Figure {
   readonly unit: string;
   readonly samples: readonly number[];
   readonly better: 'lower' | 'higher';
-  readonly target?: string;
+  readonly target?: string | undefined;
 }
 
 export interface Measured {
@@ -22,10 +22,10 @@ export function quantile(samples: readonly number[], q: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * q))] ?? Number.NaN;
 }
 
-/** A table with a row per figure and a column for each that was measured, ours first. */
+/** A table with a row per figure and a column per side. Each further side has the ratio of the first to it. */
 export function print(title: string, [ours, ...others]: readonly Measured[]): void {
   if (!ours) return;
-  const head = ['', 'target', ...[ours, ...others].map(({ name }) => name), 'ratio'];
+  const head = ['', 'target', ours.name, ...others.flatMap(({ name }) => [name, 'ratio'])];
   const table = new Table({ head, style: { head: [], border: [] } });
   for (const figure of ours.figures) {
     const theirs = others.map(({ figures }) => figures.find(({ what }) => what === figure.what));
@@ -33,18 +33,18 @@ export function print(title: string, [ours, ...others]: readonly Measured[]): vo
       `${figure.what} (${figure.unit})`,
       figure.target ?? '',
       show(figure),
-      ...theirs.map((other) => (other ? show(other) : '–')),
-      theirs[0] ? ratioOf(figure, theirs[0]) : '',
+      ...theirs.flatMap((other) => (other ? [show(other), ratioOf(figure, other)] : ['–', ''])),
     ]);
   }
   console.log(`\n${title}\n${table}\n${machine()}\n`);
 }
 
-/** How many times better ours is. */
+/** Ours divided by theirs; marked where ours is the worse one. */
 function ratioOf(ours: Figure, theirs: Figure): string {
-  const quotient = median(theirs.samples) / median(ours.samples);
-  const ratio = ours.better === 'lower' ? quotient : 1 / quotient;
-  return Number.isFinite(ratio) ? `× ${ratio.toFixed(1)}` : '';
+  const ratio = median(ours.samples) / median(theirs.samples);
+  if (!Number.isFinite(ratio)) return '';
+  const isWorse = ours.better === 'lower' ? ratio > 1 : ratio < 1;
+  return `${ratio.toFixed(2)}${isWorse ? ' !' : ''}`;
 }
 
 function show({ samples }: Figure): string {
@@ -60,5 +60,5 @@ function format(value: number): string {
 function machine(): string {
   const [cpu] = cpus();
   const load = loadavg()[0]?.toFixed(1);
-  return `median (lowest–highest); ${cpus().length} × ${cpu?.model.trim()}, Linux ${release()}, Node ${process.version}, load ${load}`;
+  return `median (lowest–highest); ratio: first column ÷ this one, ! if worse\n${cpus().length} × ${cpu?.model.trim()}, Linux ${release()}, Node ${process.version}, load ${load}`;
 }

@@ -3,6 +3,9 @@ import type { Api } from './api.ts';
 /** A swarm that is measured, ours or another: what the benches need of either. */
 export interface SwarmUnderTest {
   readonly name: string;
+  readonly isDocker: boolean;
+  /** The command line that starts its own CLI. */
+  readonly cli: readonly string[];
   /** Managers first; the first one leads after `up`. */
   readonly hosts: readonly string[];
   readonly managers: readonly string[];
@@ -42,6 +45,13 @@ export interface ServiceRequest {
   readonly command: readonly string[];
   readonly network?: string | undefined;
   readonly hostname?: string;
+}
+
+let sleeps = 0;
+
+/** A command by which its containers can be found among the processes of this machine. */
+export function uniqueSleep(): string[] {
+  return ['sleep', `${31_536_000 + ++sleeps}`];
 }
 
 /** The body of a service that starts at once and ends at once. */
