@@ -37,6 +37,11 @@ export const RESPONSE_LIMITS = {
     max: 32 * MIB,
     unit: 'bytes',
   },
+  nodeResponse: {
+    subject: "one node's part of a list or other JSON response that a manager collects",
+    max: 32 * MIB,
+    unit: 'bytes',
+  },
   errorMessage: {
     subject: 'an error message; the middle of a longer one is omitted',
     max: MESSAGE_LENGTH_MAX,

@@ -1,6 +1,5 @@
 import { request as httpRequest } from 'node:http';
 import { type Duplex, duplexPair } from 'node:stream';
-import { json } from 'node:stream/consumers';
 import type { WebSocket } from 'ws';
 import type { Caller } from '../../common/access.ts';
 import { onAbort } from '../../common/async/abort.ts';
@@ -8,6 +7,7 @@ import { Trigger } from '../../common/async/trigger.ts';
 import { setCaller } from '../api/access/caller.ts';
 import { badRequest, type ErrorBody } from '../api/http/errors.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
+import { responseText } from '../node-rpc/response-text.ts';
 import { send } from './web-sockets.ts';
 
 /** A browser's WebSocket has no backpressure. Without a window, Ctrl+C would wait behind a flood of output. */
@@ -70,7 +70,9 @@ function startExec(
     httpRequest({ method: 'POST', path, headers, createConnection: () => client })
       .on('error', reject)
       .once('response', (response) => {
-        json(response).then((body) => reject(new Error((body as ErrorBody).message)), reject);
+        responseText(response)
+          .then((text) => reject(new Error((JSON.parse(text) as ErrorBody).message)))
+          .catch(reject);
       })
       .once('upgrade', (_response, stream, head) => {
         if (head.length > 0) stream.unshift(head);

@@ -12,6 +12,7 @@ import type { NodeApiClient } from './client.ts';
 import { nodesNamed } from './names.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from './nodes.ts';
 import { CALLER_HEADER } from './protocol.ts';
+import { responseText } from './response-text.ts';
 
 /** A node that has not responded by then is reported as unreachable. */
 const RESPONSE_TIMEOUT_MS = 2_000;
@@ -164,9 +165,9 @@ export class ClusterCall {
       signal.addEventListener('abort', () => request.destroy(), { once: true });
       request.once('error', (error) => reject(new NodeUnreachableError(node, errorMessage(error))));
       request.once('response', (response) => {
-        const read = readAll(response).then((bytes) => {
+        const read = responseText(response).then((content) => {
           const status = response.statusCode ?? 500;
-          return { node, status, json: parse(bytes.toString()) };
+          return { node, status, json: parse(content) };
         });
         read.then(resolve, reject);
       });
@@ -178,12 +179,6 @@ export class ClusterCall {
 /** Throws `NodeUnreachableError` for a node that is marked down. */
 export function requireUp(node: ClusterNode): void {
   if (!node.isUp) throw new NodeUnreachableError(node, `node ${node.name} is down`);
-}
-
-async function readAll(stream: AsyncIterable<Buffer>): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stream) chunks.push(chunk);
-  return Buffer.concat(chunks);
 }
 
 function parse(text: string): unknown {

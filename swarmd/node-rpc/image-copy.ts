@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
 import type { NodeApiClient } from './client.ts';
 import { COPY_PATH, type WantedImage } from './protocol.ts';
+import { responseText } from './response-text.ts';
 
 /** Resolves once the node has stored the image; rejects with the node's error otherwise. */
 export async function requestCopy(
@@ -18,7 +18,7 @@ export async function requestCopy(
   try {
     request.end();
     const [response] = (await once(request, 'response')) as [IncomingMessage];
-    const answer = await text(response);
+    const answer = await responseText(response);
     if (response.statusCode !== 200)
       throw new Error(`node ${nodeId} failed to replicate the image: ${answer}`);
   } finally {

@@ -1,6 +1,5 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { onAbort, unlessAborted } from '../../common/async/abort.ts';
-import { readAtMost } from '../../common/async/read-at-most.ts';
 import { errorMessage, isErrorCode, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
 import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
@@ -8,6 +7,7 @@ import type { ErrorBody } from '../api/http/errors.ts';
 import type { NodeApiClient } from './client.ts';
 import { jsonLines } from './json-lines.ts';
 import { COPY_PATH, TRANSFER_PATH, type TransferStep } from './protocol.ts';
+import { responseText } from './response-text.ts';
 
 export interface NodeVolumeCopierComponents {
   /** Throws if this node cannot call other nodes. */
@@ -136,10 +136,8 @@ function withCounts(progress: CopyProgress, line: Partial<CopyProgress>): CopyPr
   };
 }
 
-async function readText(response: IncomingMessage): Promise<string> {
-  const { max } = TRANSFER_LIMITS.record;
-  const tooLong = () => new Error(`a node's response is larger than ${max} bytes`);
-  return (await readAtMost(response, max, tooLong)).toString();
+function readText(response: IncomingMessage): Promise<string> {
+  return responseText(response, TRANSFER_LIMITS.record.max);
 }
 
 /** The error for a failed step on the node `name`. */

@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { onAbort } from '../../../common/async/abort.ts';
 import { deadline } from '../../../common/async/deadline.ts';
@@ -16,6 +15,7 @@ import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { readReference } from '../../node-rpc/names.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { TRANSFER_PATH, type TransferStep } from '../../node-rpc/protocol.ts';
+import { responseText } from '../../node-rpc/response-text.ts';
 import { transferError } from '../../node-rpc/volume-copier.ts';
 import { findVolume } from './volumes.ts';
 
@@ -120,7 +120,7 @@ class ArchiveCall {
     step: TransferStep,
     { body, signal = this.#signal }: { body?: IncomingMessage; signal?: AbortSignal } = {},
   ): Promise<void> {
-    await text(await this.open(step, signal, body));
+    await responseText(await this.open(step, signal, body));
   }
 
   async open(
@@ -148,7 +148,7 @@ class ArchiveCall {
     });
     const { statusCode: status = 500 } = response;
     if (status === 200) return response;
-    const failure = await text(response);
+    const failure = await responseText(response);
     body?.unpipe(request);
     request.destroy();
     throw transferError(node.name, JSON.parse(failure));

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { onAbort } from '../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
@@ -13,6 +12,7 @@ import type { NodeApiClient } from '../../node-rpc/client.ts';
 import { requireUp } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { USAGE_PATH } from '../../node-rpc/protocol.ts';
+import { responseText } from '../../node-rpc/response-text.ts';
 
 /** Also the timeout of a sample, so that a node never has two requests in flight. */
 const INTERVAL_MS = 2_000;
@@ -104,7 +104,7 @@ export function usageReader(engines: Pick<NodeApiClient, 'request'>): ReadUsage 
     // After the response has begun, its stream reports the errors.
     request.on('error', () => {});
     const [response] = (await once(request.end(), 'response')) as [IncomingMessage];
-    const body = await json(response);
+    const body: unknown = JSON.parse(await responseText(response));
     if (response.statusCode === 200) return body as NodeUsage;
     throw new Error(`node ${nodeId}: ${(body as { message?: string }).message}`);
   };

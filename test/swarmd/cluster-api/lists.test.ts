@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import type { Writable } from 'node:stream';
 import { test } from 'node:test';
 import type { FastifyRequest } from 'fastify';
+import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { Filters } from '../../../swarmd/api/http/filters.ts';
 import { EVENT_FILTERS } from '../../../swarmd/api/routes/events.ts';
 import { eventFilters } from '../../../swarmd/cluster-api/merge/events.ts';
@@ -117,4 +119,17 @@ test('events are filtered by the names that lists show', () => {
   const filters = new Filters(request as FastifyRequest, EVENT_FILTERS);
   const expected = { container: ['db', 'b/db'], image: ['a/app'] };
   assert.deepEqual(eventFilters(filters, { name: 'a' }), expected);
+});
+
+test("a node's oversized response is left out of a list", async (t) => {
+  const cluster = await testCluster(t);
+  const volume = JSON.stringify({ Volumes: [{ Name: 'canary' }] });
+  const padded = volume.padEnd(RESPONSE_LIMITS.nodeResponse.max + 1);
+  t.mock.method(
+    cluster.worker.app,
+    'routing',
+    (_: unknown, response: Writable) => void response.end(padded),
+  );
+  const { json } = await call(cluster, 'GET', '/volumes');
+  assert.deepEqual(json.Volumes, []);
 });
