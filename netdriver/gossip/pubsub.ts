@@ -10,6 +10,7 @@ import {
 import type { Connection, PeerId, StreamHandler, Topology } from '@libp2p/interface';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { type Clock, sleep } from '../../common/async/clock.ts';
+import { Heartbeat } from './heartbeat.ts';
 import { libp2pKey } from './libp2p-key.ts';
 import { incoming, outgoing, SILENT } from './pubsub-streams.ts';
 import { TokenBuckets } from './token-bucket.ts';
@@ -21,6 +22,8 @@ import { TokenBuckets } from './token-bucket.ts';
 const PUBLISHED = { burst: 1_000, perSecond: 150 };
 /** Messages and requests by who passes them on. Each costs up to a millisecond, so more would be too much. */
 const PASSED_ON = { burst: 2_000, perSecond: 300 };
+
+const SIGNATURE_BYTES = 64;
 
 interface Rpc {
   readonly messages?: readonly unknown[];
@@ -34,6 +37,11 @@ interface Router extends GossipSub {
   stop(): Promise<void>;
   /** Called for all that is read from a peer. */
   handleReceivedRpc: HandleRpc;
+  /** Runs `heartbeat` and schedules itself again. */
+  runHeartbeat: () => void;
+  heartbeat(): Promise<void>;
+  /** `start` sets an interval for `background`, which decays the scores. */
+  readonly score: { start: () => void; background(): void };
 }
 
 export interface PubsubInit {
@@ -51,6 +59,7 @@ export interface PubsubInit {
  */
 export class Pubsub {
   readonly #router: Router;
+  readonly #heartbeat: Heartbeat;
   readonly #stopped = new AbortController();
   readonly #publishLimit: ReturnType<typeof publishLimit>;
   #onStream: StreamHandler | undefined;
@@ -78,6 +87,9 @@ export class Pubsub {
       tagMeshPeers: false,
       // Without it peers are read from as fast as they send.
       awaitRpcHandler: true,
+      // Without it, each copy of a message from each mesh peer is verified. Only valid ones are cached.
+      fastMsgIdFn: ({ signature = new Uint8Array() }) =>
+        Buffer.from(signature.subarray(0, SIGNATURE_BYTES)).toString('base64'),
       // More than ten peers behind one address would be taken for a Sybil attack.
       scoreParams: { IPColocationFactorWeight: 0 },
     });
@@ -89,8 +101,19 @@ export class Pubsub {
       logger: SILENT,
     };
     const router = create(parts as unknown as GossipSubComponents) as Router;
+    // One timer of ours replaces the router's two, which would fire every second at rest.
+    router.runHeartbeat = () => undefined;
+    router.score.start = () => undefined;
+    this.#heartbeat = new Heartbeat(clock, () => {
+      router.score.background();
+      router.heartbeat().catch(() => undefined);
+    });
     const handle = router.handleReceivedRpc.bind(router);
-    router.handleReceivedRpc = paced(handle, clock, this.#stopped.signal);
+    const handleRpc: HandleRpc = (from, rpc) => {
+      this.#heartbeat.noteActivity();
+      return handle(from, rpc);
+    };
+    router.handleReceivedRpc = paced(handleRpc, clock, this.#stopped.signal);
     router.addEventListener('message', ({ detail }) => {
       if (detail.type === 'signed') init.message(detail.topic, detail.from.toString(), detail.data);
     });
@@ -100,16 +123,19 @@ export class Pubsub {
 
   async start(): Promise<void> {
     await this.#router.start();
+    this.#heartbeat.start();
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort(new Error('gossip stopped'));
+    this.#heartbeat.stop();
     await this.#router.stop();
   }
 
   subscribe(topic: string): void {
     this.#router.topicValidators.set(topic, this.#publishLimit);
     this.#router.subscribe(topic);
+    this.#heartbeat.noteActivity();
   }
 
   unsubscribe(topic: string): void {
@@ -118,6 +144,7 @@ export class Pubsub {
   }
 
   async publish(topic: string, data: Uint8Array): Promise<void> {
+    this.#heartbeat.noteActivity();
     await this.#router.publish(topic, data);
   }
 
@@ -138,6 +165,7 @@ export class Pubsub {
   /** Ends what goes to the peer, and what comes from it. */
   forget(peerId: string): void {
     this.#topology?.onDisconnect?.(peerIdFromString(peerId));
+    this.#heartbeat.noteActivity();
   }
 }
 

@@ -16,6 +16,7 @@ import {
   isLinkProtocol,
   type LinkProtocol,
   MemberSockets,
+  type MemberSocketsInit,
   type Purpose,
 } from './member-sockets.ts';
 import { peersToDial } from './peers-to-dial.ts';
@@ -56,12 +57,16 @@ interface Peer {
   readonly tunnelling: RetrySchedule<void>;
 }
 
+export type Sockets = Pick<MemberSockets, 'close' | 'dial' | 'listen'>;
+
 export interface TlsTransportComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly links: MemberLinks;
   readonly tunnels?: ManagerTunnels | undefined;
+  /** TLS over TCP by default. */
+  readonly sockets?: (init: MemberSocketsInit) => Sockets;
 }
 
 /**
@@ -71,7 +76,7 @@ export interface TlsTransportComponents {
 export class TlsTransport implements GossipTransport, LinkDialer {
   readonly #components: TlsTransportComponents;
   readonly #identity: SwarmIdentity;
-  readonly #sockets: MemberSockets;
+  readonly #sockets: Sockets;
   readonly #pubsub: Pubsub;
   readonly #frames: TokenBuckets;
   readonly #peers = new Map<string, Peer>(); // by node id
@@ -86,7 +91,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     this.#identity = init.identity;
     this.#frames = new TokenBuckets(components.clock, FRAMES);
     const rejectedPeers = new RejectedPeerLog(components);
-    this.#sockets = new MemberSockets({
+    const { sockets = (options) => new MemberSockets(options) } = components;
+    this.#sockets = sockets({
       gossipKey,
       listen,
       admits: (peerId, purpose) => this.#admits(peerId, purpose),
