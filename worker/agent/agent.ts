@@ -107,7 +107,7 @@ export class Agent implements AgentApi {
     const { random, clock, db, logger, engine } = components;
     const onChange = init.onPeers ?? (() => undefined);
     this.#remotes = new Remotes({ random, onChange }, { peers: init.peers });
-    this.#reporter = new Reporter(components);
+    this.#reporter = new Reporter({ ...components, isStarting: () => this.#worker.isStarting });
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
     this.#devices = new ReservedDevices(engine);
     this.#removedVolumes = new RemovedVolumes(components);

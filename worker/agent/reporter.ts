@@ -8,6 +8,8 @@ import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 export interface ReporterComponents {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Whether any task of this node is STARTING. */
+  readonly isStarting: () => boolean;
 }
 
 /** Statuses sent in one request. */
@@ -16,6 +18,8 @@ const BATCH_MAX = 1_000;
 const COALESCE_MS = 5;
 /** Each report is a write for the managers, and states before RUNNING are mostly over by then. */
 const PASSING_MS = 500;
+/** While other tasks are starting, RUNNING waits this long to share a write with them. */
+const BURST_MS = 250;
 const RETRY_MS = 500;
 
 /**
@@ -28,6 +32,7 @@ export class Reporter {
   readonly #due = new Trigger();
   readonly #sent = new Trigger();
   #passing: Timer | undefined;
+  #burst: Timer | undefined;
 
   constructor(components: ReporterComponents) {
     this.#components = components;
@@ -37,8 +42,14 @@ export class Reporter {
     const pending = this.#pending.get(taskId);
     if (pending && pending.state > status.state) return;
     this.#pending.set(taskId, status);
-    if (status.state >= TaskState.RUNNING) this.#due.fire();
-    else this.#passing ??= this.#components.clock.setTimer(PASSING_MS, () => this.#due.fire());
+    const { clock, isStarting } = this.#components;
+    if (status.state < TaskState.RUNNING) {
+      this.#passing ??= clock.setTimer(PASSING_MS, () => this.#due.fire());
+    } else if (status.state === TaskState.RUNNING && isStarting()) {
+      this.#burst ??= clock.setTimer(BURST_MS, () => this.#due.fire());
+    } else {
+      this.#due.fire();
+    }
   }
 
   /** The task is gone. */
@@ -64,7 +75,8 @@ export class Reporter {
       if (!failed || this.#pending.size === 0) await this.#due.wait(signal);
       await sleep(clock, failed ? RETRY_MS : COALESCE_MS, signal);
       this.#passing?.cancel();
-      this.#passing = undefined;
+      this.#burst?.cancel();
+      this.#passing = this.#burst = undefined;
       const batch = [...this.#pending].slice(0, BATCH_MAX);
       if (batch.length < this.#pending.size) this.#due.fire();
       if (batch.length === 0) continue;

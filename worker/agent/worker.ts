@@ -94,6 +94,14 @@ export class Worker {
       .map(({ task }) => task);
   }
 
+  /** Whether any task is STARTING. */
+  get isStarting(): boolean {
+    for (const { status } of this.#managers.values()) {
+      if (status.state === TaskState.STARTING) return true;
+    }
+    return false;
+  }
+
   statuses(): ReadonlyMap<string, TaskStatus> {
     return new Map([...this.#managers].map(([taskId, { status }]) => [taskId, status]));
   }

@@ -7,7 +7,9 @@ import { VirtualClock } from '../../support/virtual-clock.ts';
 
 async function setUp(t: TestContext, { failures = 0 } = {}) {
   const clock = new VirtualClock();
-  const reporter = new Reporter({ clock, logger: silentLogger });
+  const states = new Map<string, TaskState>();
+  const isStarting = () => [...states.values()].includes(TaskState.STARTING);
+  const reporter = new Reporter({ clock, logger: silentLogger, isStarting });
   const sent: (TaskState | undefined)[][] = [];
   const session = new AbortController();
   const running = reporter.run(async (updates) => {
@@ -19,7 +21,10 @@ async function setUp(t: TestContext, { failures = 0 } = {}) {
     return assert.rejects(running);
   });
   await clock.advance(10);
-  const add = (id: string, state: TaskState) => reporter.add(id, TaskStatus.fromPartial({ state }));
+  const add = (id: string, state: TaskState) => {
+    states.set(id, state);
+    reporter.add(id, TaskStatus.fromPartial({ state }));
+  };
   return { add, clock, sent };
 }
 
@@ -30,6 +35,28 @@ test('a task that starts quickly is one report, sent at once', async (t) => {
     await clock.advance(20);
   }
   assert.deepEqual(sent, [[TaskState.RUNNING]]);
+});
+
+test('tasks that start together share a report, sent as soon as the last one runs', async (t) => {
+  const { add, clock, sent } = await setUp(t);
+  for (const state of [TaskState.STARTING, TaskState.RUNNING]) {
+    for (const id of ['a', 'b', 'c']) {
+      add(id, state);
+      await clock.advance(20);
+    }
+  }
+  assert.deepEqual(sent, [[TaskState.RUNNING, TaskState.RUNNING, TaskState.RUNNING]]);
+});
+
+test('a slow start delays RUNNING briefly, and a failure not at all', async (t) => {
+  const { add, clock, sent } = await setUp(t);
+  add('slow', TaskState.STARTING);
+  await clock.advance(600);
+  add('a', TaskState.RUNNING);
+  await clock.advance(260);
+  add('a', TaskState.FAILED);
+  await clock.advance(10);
+  assert.deepEqual(sent, [[TaskState.STARTING], [TaskState.RUNNING], [TaskState.FAILED]]);
 });
 
 test('each state that lasts is reported, also after a failure', async (t) => {
