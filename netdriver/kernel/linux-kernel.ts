@@ -22,7 +22,7 @@ import { acceptedConnections, connectionsTo, listeners } from './sockets/listene
 import { nextHop } from './sockets/next-hop.ts';
 import { portOwner } from './sockets/port-owner.ts';
 import { openSocket, reservePort } from './sockets/sockets.ts';
-import { interfaceIndex, interfaceName } from './syscalls.ts';
+import { findInterface, interfaceIndex, interfaceName } from './syscalls.ts';
 import { readSysctl, writeSysctl } from './sysctls.ts';
 import {
   type DropCount,
@@ -48,6 +48,9 @@ import { WireguardKeys } from './wireguard.ts';
 
 /** Not there (any more), which is what a removal wants. */
 const GONE = ['ENODEV', 'ENOENT', 'ESRCH', 'EADDRNOTAVAIL', 'EEXIST'];
+
+/** Up to this many quick operations are applied without the thread pool. */
+const SYNC_OPS_MAX = 32;
 
 /** The real thing. Needs CAP_SYS_ADMIN and CAP_NET_ADMIN. */
 export class LinuxKernel implements Kernel {
@@ -145,7 +148,7 @@ export class LinuxKernel implements Kernel {
   }
 
   hasLink(netns: Netns, name: string): boolean {
-    return this.#namespaces.inside(netns, () => existingLink(name).length > 0);
+    return this.#namespaces.inside(netns, () => findInterface(name) !== undefined);
   }
 
   linkName(netns: Netns, index: number): string | undefined {
@@ -325,6 +328,8 @@ export class LinuxKernel implements Kernel {
    */
   async #apply(netns: Netns, ops: readonly LinkOp[], forgiven: readonly string[]): Promise<void> {
     if (ops.length === 0) return;
+    if (ops.length <= SYNC_OPS_MAX && ops.every(isQuick))
+      return this.#applySync(netns, ops, forgiven);
     const open = new Map<Netns, number>();
     let socket: NetlinkSocket | undefined;
     try {
@@ -340,7 +345,7 @@ export class LinuxKernel implements Kernel {
           for (;;) {
             const { done, value } = this.#namespaces.enter(fd, () => requests.next());
             if (done) break;
-            await socket.request(value, `${describe(op)}${netns ? ` in ${netns}` : ''}`);
+            await socket.request(value, describeIn(netns, op));
           }
         } catch (error) {
           if (forgiven.length === 0 || !isKernelError(error, ...forgiven)) throw error;
@@ -350,6 +355,20 @@ export class LinuxKernel implements Kernel {
       socket?.close();
       for (const fd of open.values()) closeSync(fd);
     }
+  }
+
+  #applySync(netns: Netns, ops: readonly LinkOp[], forgiven: readonly string[]): void {
+    const lookup = { index: interfaceIndex, netns: () => -1 };
+    this.#socket(netns, (socket) => {
+      for (const op of ops) {
+        try {
+          for (const request of requestsOf(op, lookup))
+            socket.requestSync(request, describeIn(netns, op));
+        } catch (error) {
+          if (forgiven.length === 0 || !isKernelError(error, ...forgiven)) throw error;
+        }
+      }
+    });
   }
 
   #socket<T>(netns: Netns, use: (socket: NetlinkSocket) => T): T {
@@ -364,15 +383,22 @@ export class LinuxKernel implements Kernel {
   }
 }
 
+/** Takes the kernel microseconds. Creating devices takes longer, and removals may wait for RCU. */
+function isQuick(op: LinkOp): boolean {
+  if (op.op === 'set-link') return op.up === true && !op.master;
+  return ['add-address', 'set-route', 'set-neighbour', 'set-fdb'].includes(op.op);
+}
+
+function describeIn(netns: Netns, op: LinkOp): string {
+  return `${describe(op)}${netns ? ` in ${netns}` : ''}`;
+}
+
 function otherNamespaces(op: LinkOp): string[] {
   if (op.op === 'add-veth') return [op.peer.netns];
   return op.op === 'add-vxlan' || op.op === 'add-wireguard' ? [op.netns] : [];
 }
 
 function existingLink(name: string): { name: string; index: number }[] {
-  try {
-    return [{ name, index: interfaceIndex(name) }];
-  } catch {
-    return [];
-  }
+  const index = findInterface(name);
+  return index === undefined ? [] : [{ name, index }];
 }

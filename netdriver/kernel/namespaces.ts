@@ -1,5 +1,6 @@
 import {
   closeSync,
+  existsSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -63,10 +64,12 @@ export class Namespaces {
 
   create(name: Netns): void {
     const path = this.path(name);
-    if (isNamespace(path)) {
-      throw new KernelError('EEXIST', `network namespace ${name} already exists`);
+    if (existsSync(path)) {
+      if (isNamespace(path)) {
+        throw new KernelError('EEXIST', `network namespace ${name} already exists`);
+      }
+      rmSync(path, { force: true });
     }
-    rmSync(path, { force: true });
     writeFileSync(path, '', { flag: 'wx', mode: 0o444 });
     try {
       syscall('unshare', CLONE_NEWNET);
@@ -95,6 +98,7 @@ export class Namespaces {
 
   remove(name: Netns): void {
     const path = this.path(name);
+    if (!existsSync(path)) return;
     try {
       syscall('umount2', path, MNT_DETACH);
     } catch (error) {

@@ -66,9 +66,14 @@ export function syscallAsync(name: Syscall, ...args: unknown[]): Promise<number>
   });
 }
 
+/** Undefined when no device has that name. */
+export function findInterface(name: string): number | undefined {
+  return (ifNameToIndex(name) as number) || undefined;
+}
+
 export function interfaceIndex(name: string): number {
-  const index = ifNameToIndex(name) as number;
-  if (index === 0) throw new KernelError('ENODEV', `there is no device ${name}`);
+  const index = findInterface(name);
+  if (index === undefined) throw new KernelError('ENODEV', `there is no device ${name}`);
   return index;
 }
 

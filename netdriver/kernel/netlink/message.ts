@@ -13,6 +13,7 @@ export const NLM_F_ACK = 0x4;
 export const NLM_F_REPLACE = 0x100;
 export const NLM_F_EXCL = 0x200;
 export const NLM_F_CREATE = 0x400;
+export const NLM_F_APPEND = 0x800;
 export const NLM_F_DUMP = 0x300;
 /** In an answer: what is listed changed meanwhile, and the list may fit neither state. */
 export const NLM_F_DUMP_INTR = 0x10;
@@ -35,11 +36,12 @@ export interface NetlinkReply {
 }
 
 export function encodeMessage(request: NetlinkRequest, seq: number): Buffer {
-  const header = Buffer.alloc(HEADER_SIZE);
+  const header = Buffer.allocUnsafe(HEADER_SIZE);
   header.writeUInt32LE(HEADER_SIZE + request.body.length, 0);
   header.writeUInt16LE(request.type, 4);
   header.writeUInt16LE(NLM_F_REQUEST | request.flags, 6);
   header.writeUInt32LE(seq, 8);
+  header.writeUInt32LE(0, 12);
   return Buffer.concat([header, request.body]);
 }
 
@@ -58,10 +60,12 @@ export function* decodeMessages(data: Buffer): Generator<NetlinkReply> {
 }
 
 export function attribute(type: number, payload: Buffer): Buffer {
-  const result = Buffer.alloc(align(4 + payload.length));
+  // From the pool: a buffer of its own costs more than all the rest of the encoding.
+  const result = Buffer.allocUnsafe(align(4 + payload.length));
+  result.writeUInt32LE(0, result.length - 4);
   result.writeUInt16LE(4 + payload.length, 0);
   result.writeUInt16LE(type, 2);
-  payload.copy(result, 4);
+  result.set(payload, 4);
   return result;
 }
 
@@ -118,8 +122,14 @@ export function u16le(value: number): Buffer {
 }
 
 export function u32(value: number): Buffer {
-  const result = Buffer.alloc(4);
+  const result = Buffer.allocUnsafe(4);
   result.writeUInt32LE(value >>> 0);
+  return result;
+}
+
+export function u32be(value: number): Buffer {
+  const result = Buffer.allocUnsafe(4);
+  result.writeUInt32BE(value >>> 0);
   return result;
 }
 

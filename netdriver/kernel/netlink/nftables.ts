@@ -158,7 +158,12 @@ function dump(type: number, family: number, ...attributes: Buffer[]): NetlinkReq
 }
 
 /** struct nfgenmsg: family, version and a number that only transactions need. */
-function request(type: number, flags: number, family: number, ...attributes: Buffer[]) {
+export function request(
+  type: number,
+  flags: number,
+  family: number,
+  ...attributes: Buffer[]
+): NetlinkRequest {
   const header = Buffer.from([family, 0, 0, 0]);
   return { type: (SUBSYSTEM << 8) | type, flags, body: Buffer.concat([header, ...attributes]) };
 }

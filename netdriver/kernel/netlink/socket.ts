@@ -1,4 +1,4 @@
-import { closeSync } from 'node:fs';
+import { close, closeSync } from 'node:fs';
 import { errnoName, syscall, syscallAsync } from '../syscalls.ts';
 import { KernelError } from '../types.ts';
 import {
@@ -29,7 +29,8 @@ const NETLINK_EXT_ACK = 11;
 const EXT_ACK_TEXT = 1;
 
 /** The kernel answers while `send` runs; a second without an answer means that it never comes. */
-const ANSWER_SECONDS = 1;
+const TIMEOUT = new BigInt64Array([1n, 0n]); // struct timeval
+const ON = Buffer.from([1, 0, 0, 0]);
 /** One for all sockets: replies are read, and copied where they are kept, without a pause. */
 const received = Buffer.alloc(64 * 1024);
 /** So many requests and their answers fit into the buffers of a socket. */
@@ -48,12 +49,9 @@ export class NetlinkSocket {
 
   constructor(protocol: number = NETLINK.ROUTE) {
     this.#fd = openNetlink(protocol);
-    const on = Buffer.from([1, 0, 0, 0]);
-    syscall('setsockopt', this.#fd, SOL_NETLINK, NETLINK_CAP_ACK, on, on.length);
-    syscall('setsockopt', this.#fd, SOL_NETLINK, NETLINK_EXT_ACK, on, on.length);
-    const timeout = Buffer.alloc(16);
-    timeout.writeBigInt64LE(BigInt(ANSWER_SECONDS), 0);
-    syscall('setsockopt', this.#fd, SOL_SOCKET, SO_RCVTIMEO, timeout, timeout.length);
+    syscall('setsockopt', this.#fd, SOL_NETLINK, NETLINK_CAP_ACK, ON, ON.length);
+    syscall('setsockopt', this.#fd, SOL_NETLINK, NETLINK_EXT_ACK, ON, ON.length);
+    syscall('setsockopt', this.#fd, SOL_SOCKET, SO_RCVTIMEO, TIMEOUT, TIMEOUT.byteLength);
   }
 
   /**
@@ -64,11 +62,15 @@ export class NetlinkSocket {
     const seq = ++this.#seq;
     const message = encodeMessage({ ...request, flags: request.flags | NLM_F_ACK }, seq);
     await syscallAsync('send', this.#fd, message, message.length, 0);
-    for (const reply of this.#replies(seq)) {
-      if (reply.type !== NLMSG_ERROR) continue;
-      check(reply, what);
-      return;
-    }
+    this.#checkAck(seq, what);
+  }
+
+  /** The same on this thread, for work that takes the kernel less time than a thread switch. */
+  requestSync(request: NetlinkRequest, what: string): void {
+    const seq = ++this.#seq;
+    const message = encodeMessage({ ...request, flags: request.flags | NLM_F_ACK }, seq);
+    syscall('send', this.#fd, message, message.length, 0);
+    this.#checkAck(seq, what);
   }
 
   /**
@@ -113,7 +115,8 @@ export class NetlinkSocket {
     const seq = ++this.#seq;
     const last = requests.length - 1;
     const messages = [
-      encodeMessage(edge(BATCH_BEGIN), 0),
+      // A failed commit is reported for this message, before the acknowledgement of the last request.
+      encodeMessage(edge(BATCH_BEGIN), seq),
       ...requests.map((request, index) => {
         const flags = request.flags | (index === last ? NLM_F_ACK : 0);
         return encodeMessage({ ...request, flags }, seq);
@@ -122,11 +125,7 @@ export class NetlinkSocket {
     ];
     const data = Buffer.concat(messages);
     await syscallAsync('send', this.#fd, data, data.length, 0);
-    for (const reply of this.#replies(seq)) {
-      if (reply.type !== NLMSG_ERROR) continue;
-      check(reply, what);
-      return;
-    }
+    this.#checkAck(seq, what);
   }
 
   /** The bodies of all replies to a dump request, of one moment unless changes never pause. */
@@ -171,6 +170,19 @@ export class NetlinkSocket {
 
   close(): void {
     closeSync(this.#fd);
+  }
+
+  /** After a transaction with deletions, closing waits for an RCU grace period. */
+  closeAsync(): Promise<void> {
+    return new Promise((resolve) => close(this.#fd, () => resolve()));
+  }
+
+  #checkAck(seq: number, what: string): void {
+    for (const reply of this.#replies(seq)) {
+      if (reply.type !== NLMSG_ERROR) continue;
+      check(reply, what);
+      return;
+    }
   }
 
   *#replies(seq: number): Generator<NetlinkReply> {

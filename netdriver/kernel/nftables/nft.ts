@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Namespaces } from '../namespaces.ts';
 import { decodeExpressions, packetsOf } from '../netlink/expressions.ts';
+import type { NetlinkRequest } from '../netlink/message.ts';
 import {
   decodeChain,
   decodeElements,
@@ -20,8 +21,9 @@ import {
 } from '../netlink/nftables.ts';
 import { NETLINK, NetlinkSocket } from '../netlink/socket.ts';
 import { ProgramCrash, type ProgramRunner } from '../process/programs.ts';
-import { HOST, type HookedPacket, isKernelError, type Netns } from '../types.ts';
+import { HOST, type HookedPacket, isKernelError, KernelError, type Netns } from '../types.ts';
 import { droppingChains } from './dropping-chains.ts';
+import { encodeScript } from './encode-script.ts';
 import { parseElements } from './nft-json.ts';
 import { OwnChanges } from './own-changes.ts';
 import type { RuleText } from './rule-text.ts';
@@ -33,8 +35,8 @@ interface Components {
 }
 
 /**
- * Access to nftables in each namespace. nft compiles rules; queries use netlink where possible, because nft
- * also reads foreign tables and fails on some.
+ * Access to nftables in each namespace. nft compiles rules, except the few that `encodeScript` knows. Queries
+ * use netlink where possible, because nft also reads foreign tables and fails on some.
  */
 export class Nft {
   readonly #components: Components;
@@ -46,7 +48,12 @@ export class Nft {
 
   /** See `Kernel.nft`. */
   async run(netns: Netns, script: RuleText): Promise<void> {
-    await this.own.make(netns, () => this.#program(netns, ['nft', '-f', '-'], script));
+    await this.own.make(netns, async () => {
+      const requests = encodeScript(script);
+      // A failed transaction changes nothing. nft then succeeds, or explains the error.
+      if (requests && (await this.#tryTransaction(netns, requests))) return;
+      await this.#program(netns, ['nft', '-f', '-'], script);
+    });
   }
 
   /** See `Kernel.nftTables`. */
@@ -111,16 +118,13 @@ export class Nft {
   /** See `Kernel.removeNftTable`. */
   async removeTable(netns: Netns, name: string): Promise<void> {
     const [family, table] = name.split(' ') as [Family, string];
-    const socket = this.#components.namespaces.inside(
-      netns,
-      () => new NetlinkSocket(NETLINK.NETFILTER),
-    );
+    const socket = this.#openSocket(netns);
     try {
       await socket.transaction(SUBSYSTEM, [deleteTable(family, table)], `removing table ${name}`);
     } catch (error) {
       if (!isKernelError(error, 'ENOENT')) throw error;
     } finally {
-      socket.close();
+      await socket.closeAsync();
     }
   }
 
@@ -157,6 +161,24 @@ export class Nft {
     const command = ['unshare', '--net', 'nft', '--debug=netlink', '--check', '-f', '-'];
     const code = await this.#program(HOST, command, `${script}\n`);
     return code.includes('byteorder');
+  }
+
+  async #tryTransaction(netns: Netns, requests: readonly NetlinkRequest[]): Promise<boolean> {
+    let socket: NetlinkSocket | undefined;
+    try {
+      socket = this.#openSocket(netns);
+      await socket.transaction(SUBSYSTEM, requests, 'changing nftables');
+      return true;
+    } catch (error) {
+      if (error instanceof KernelError) return false;
+      throw error;
+    } finally {
+      await socket?.closeAsync();
+    }
+  }
+
+  #openSocket(netns: Netns): NetlinkSocket {
+    return this.#components.namespaces.inside(netns, () => new NetlinkSocket(NETLINK.NETFILTER));
   }
 
   async #program(netns: Netns, command: readonly string[], input = ''): Promise<string> {

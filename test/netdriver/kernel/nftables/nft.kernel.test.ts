@@ -130,7 +130,7 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
     process.env['PATH'] = `${directory}:${PATH}`;
     try {
       const said = /killed by SIGSEGV.* table in namespace n .*Install a newer nftables package/;
-      await assert.rejects(kernel.nft('n', rule`add table ip swarm`), said);
+      await assert.rejects(kernel.nft('n', rule`add table inet swarm`), said);
     } finally {
       process.env['PATH'] = PATH;
     }
