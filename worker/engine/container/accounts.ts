@@ -8,6 +8,7 @@ import {
   readOnlyMounts,
   upperLayer,
 } from '../../runtime/rootfs.ts';
+import { MARKER_FILE } from './marker-file.ts';
 
 const IMAGES_MAX = 100;
 const TEXT_MAX = 64 * 1024;
@@ -43,10 +44,10 @@ export class Accounts {
   }
 }
 
-/** Whether the writable layer is empty, as it is before the first start. */
+/** Whether the writable layer has only the marker file, as it does before the first start. */
 async function isUnchanged(rootfs: readonly Mount[]): Promise<boolean> {
   const layer = upperLayer(rootfs);
-  return layer !== undefined && (await readdir(layer)).length === 0;
+  return layer !== undefined && (await readdir(layer)).every((name) => `/${name}` === MARKER_FILE);
 }
 
 /** '' for an image without layers. */

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { Accounts } from '../../../../worker/engine/container/accounts.ts';
+import { MARKER_FILE, writeMarkerFile } from '../../../../worker/engine/container/marker-file.ts';
 
 describe('the users and groups that containers name', () => {
   it('are read once for an image, and again from a container that changed', async (t) => {
@@ -18,6 +20,7 @@ describe('the users and groups that containers name', () => {
       await mkdir(join(dir, container), { recursive: true });
       const options = [`upperdir=${join(dir, container)}`, `lowerdir=${join(dir, image)}`];
       const rootfs = [{ type: 'overlay', source: 'overlay', target: '', options }];
+      if (!existsSync(join(dir, container, MARKER_FILE))) writeMarkerFile(rootfs);
       return (await accounts.read(rootfs, join(dir, 'mount'))).passwd.split(':')[0];
     };
     await write('image', 'first');
