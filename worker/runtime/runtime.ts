@@ -150,7 +150,7 @@ export class Runtime implements Startable {
       ...this.#components,
       containerd: {
         isAwaited: () => client.isAwaited,
-        ask: () => client.call(client.version, client.version.version, {}),
+        ask: () => client.call(client.version.version, {}),
         ...(daemon ? { kill: () => daemon.kill() } : {}),
       },
       shims: { unreaped: unreapedProcess, isGone, ask: (id) => tasks.pids(id), kill },
@@ -188,12 +188,12 @@ export class Runtime implements Startable {
   async #readContainerdVersion(): Promise<void> {
     const { client } = this;
     const init = { signal: this.#stopping.signal };
-    const { version } = await client.call(client.version, client.version.version, {}, init);
+    const { version } = await client.call(client.version.version, {}, init);
     this.versions.containerd = versionIn(version);
   }
 
   async #readRunc(): Promise<void> {
-    const binary = await binaryIdentity('runc');
+    const binary = binaryIdentity('runc');
     if (this.#features && binary === this.#runcBinary) return;
     const version = binaryVersion('runc').catch(() => '');
     [this.#features, this.versions.runc] = await Promise.all([hostFeatures(), version]);
@@ -208,7 +208,7 @@ export class Runtime implements Startable {
       if (await this.#daemon?.isOutdated()) await this.#daemon?.restart();
       await this.#daemon?.ensure();
       try {
-        return void (await this.client.call(namespaces, namespaces.create, { namespace }));
+        return void (await this.client.call(namespaces.create, { namespace }));
       } catch (error) {
         if (isAlreadyExists(error)) return;
         if (!isUnavailable(error)) throw error;
@@ -281,7 +281,7 @@ export class Runtime implements Startable {
     const { events } = this.client;
     const { signal } = this.#stopping;
     const request = { filters: [`namespace==${NAMESPACE},topic=="/tasks/oom"`] };
-    const stream = this.client.stream(events, events.subscribe, request, { signal });
+    const stream = this.client.stream(events.subscribe, request, { signal });
     try {
       for await (const { event } of stream) {
         if (event) listener(TaskOOM.decode(event.value).containerId);

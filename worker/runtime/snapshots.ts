@@ -25,7 +25,7 @@ export class Snapshots {
     const { snapshots } = this.#client;
     const request = { snapshotter: this.#snapshotter, key: 'none-of-this-name' };
     try {
-      await this.#client.call(snapshots, snapshots.stat, request);
+      await this.#client.call(snapshots.stat, request);
     } catch (error) {
       if (!/snapshotter not loaded/.test(callMessage(error))) return;
       throw new SwarmError(
@@ -45,21 +45,21 @@ export class Snapshots {
     const { snapshots } = this.#client;
     const labels = { ...init.labels, [GC_ROOT_LABEL]: new Date(init.now).toISOString() };
     const request = { snapshotter: this.#snapshotter, key, parent, labels };
-    const { mounts } = await this.#client.call(snapshots, snapshots.prepare, request);
+    const { mounts } = await this.#client.call(snapshots.prepare, request);
     return mounts;
   }
 
   async mounts(key: string): Promise<readonly Mount[]> {
     const { snapshots } = this.#client;
     const request = { snapshotter: this.#snapshotter, key };
-    const { mounts } = await this.#client.call(snapshots, snapshots.mounts, request);
+    const { mounts } = await this.#client.call(snapshots.mounts, request);
     return mounts;
   }
 
   async remove(key: string): Promise<void> {
     const { snapshots } = this.#client;
     const request = { snapshotter: this.#snapshotter, key };
-    await ignoreNotFound(this.#client.call(snapshots, snapshots.remove, request));
+    await ignoreNotFound(this.#client.call(snapshots.remove, request));
   }
 
   /** Bytes of one layer alone; 0 when it is gone. */
@@ -67,7 +67,7 @@ export class Snapshots {
     const { snapshots } = this.#client;
     const request = { snapshotter: this.#snapshotter, key };
     try {
-      const { size } = await this.#client.call(snapshots, snapshots.usage, request);
+      const { size } = await this.#client.call(snapshots.usage, request);
       return size;
     } catch (error) {
       if (isNotFound(error)) return 0;
@@ -80,7 +80,7 @@ export class Snapshots {
     const { snapshots } = this.#client;
     const request = { snapshotter: this.#snapshotter, key };
     try {
-      const { info } = await this.#client.call(snapshots, snapshots.stat, request);
+      const { info } = await this.#client.call(snapshots.stat, request);
       return info?.parent ?? '';
     } catch (error) {
       if (isNotFound(error)) return '';
@@ -94,7 +94,7 @@ export class Snapshots {
     const filters = [labelFilter(labels)];
     const request = { snapshotter: this.#snapshotter, filters };
     const keys: string[] = [];
-    for await (const { info } of this.#client.stream(snapshots, snapshots.list, request)) {
+    for await (const { info } of this.#client.stream(snapshots.list, request)) {
       keys.push(...info.map(({ name }) => name));
     }
     return keys;

@@ -15,7 +15,8 @@ import {
 import type { Mount } from '../../proto/gen/containerd/types.ts';
 import { killCgroup } from './cgroup.ts';
 import { endAbandonedShim } from './containerd/abandoned-shim.ts';
-import type { ContainerdClient, UnaryMethod } from './containerd/client.ts';
+import type { Method } from './containerd/call.ts';
+import type { ContainerdClient } from './containerd/client.ts';
 import { BUNDLES_DIR } from './containerd/config.ts';
 import {
   callMessage,
@@ -92,7 +93,7 @@ export class Tasks {
 
   async list(): Promise<TaskInfo[]> {
     const { tasks } = this.#client;
-    const response = await this.#client.call(tasks, tasks.list, { filter: '' });
+    const response = await this.#client.call(tasks.list, { filter: '' });
     // The list names a task's container in `id`.
     return response.tasks.map((process) => ({
       containerId: process.containerId || process.id,
@@ -128,11 +129,11 @@ export class Tasks {
       snapshotter: this.#init.snapshotter,
       snapshotKey: id,
     };
-    const create = () => this.#client.call(containers, containers.create, { container });
+    const create = () => this.#client.call(containers.create, { container });
     const defined = create().catch(async (error: unknown) => {
       if (!isAlreadyExists(error)) throw error;
       // An update cannot change the runtime and its options.
-      await this.#client.call(containers, containers.delete, { id });
+      await this.#client.call(containers.delete, { id });
       await create();
     });
     await Promise.all([defined, this.#mobyRecords?.add(container)]);
@@ -144,7 +145,7 @@ export class Tasks {
   ): Promise<{ id: string; spec: OciSpec }[]> {
     const { containers } = this.#client;
     const request = { filters: [labelFilter(labels)] };
-    const response = await this.#client.call(containers, containers.list, request);
+    const response = await this.#client.call(containers.list, request);
     return response.containers.flatMap(({ id, spec }) =>
       spec ? [{ id, spec: JSON.parse(Buffer.from(spec.value).toString('utf8')) as OciSpec }] : [],
     );
@@ -152,7 +153,7 @@ export class Tasks {
 
   async undefine(id: string): Promise<void> {
     const { containers } = this.#client;
-    const removed = ignoreNotFound(this.#client.call(containers, containers.delete, { id }));
+    const removed = ignoreNotFound(this.#client.call(containers.delete, { id }));
     await Promise.all([removed, this.#mobyRecords?.remove(id)]);
   }
 
@@ -193,7 +194,7 @@ export class Tasks {
       terminal: init.terminal,
       spec: { typeUrl: PROCESS_TYPE, value: specJson(init.process) },
     });
-    await whileRunning(id, this.soon(id, this.#client.call(tasks, tasks.exec, request)));
+    await whileRunning(id, this.soon(id, this.#client.call(tasks.exec, request)));
   }
 
   /**
@@ -204,7 +205,7 @@ export class Tasks {
     const { tasks } = this.#client;
     const request = { containerId: id, execId };
     const init = { isOpenEnded: true, ...(signal ? { signal } : {}) };
-    const wait = () => this.#client.call(tasks, tasks.wait, request, init);
+    const wait = () => this.#client.call(tasks.wait, request, init);
     // Whatever goes wrong says nothing of the process, as long as containerd has it.
     const exit = await this.#answered(wait, { isPassing: isCallFailure, signal });
     return exit && { exitCode: exit.exitStatus, exitedAt: timeOf(exit.exitedAt, this.#clock) };
@@ -215,7 +216,7 @@ export class Tasks {
     const { tasks } = this.#client;
     await this.#answered(() =>
       execId
-        ? this.#client.call(tasks, tasks.deleteProcess, { containerId: id, execId })
+        ? this.#client.call(tasks.deleteProcess, { containerId: id, execId })
         : this.#byRunc(tasks.delete, { containerId: id }),
     );
   }
@@ -244,7 +245,7 @@ export class Tasks {
   async resize(id: string, execId: string, size: { width: number; height: number }): Promise<void> {
     const { tasks } = this.#client;
     const request = { containerId: id, execId, ...size };
-    await whileRunning(id, this.soon(id, this.#client.call(tasks, tasks.resizePty, request)));
+    await whileRunning(id, this.soon(id, this.#client.call(tasks.resizePty, request)));
   }
 
   /** New limits for a running container. */
@@ -259,7 +260,7 @@ export class Tasks {
   async closeStdin(id: string, execId = ''): Promise<void> {
     const { tasks } = this.#client;
     const request = { containerId: id, execId, stdin: true };
-    await ignoreNotFound(this.#client.call(tasks, tasks.closeIo, request));
+    await ignoreNotFound(this.#client.call(tasks.closeIo, request));
   }
 
   /** In the host's numbering. */
@@ -304,10 +305,10 @@ export class Tasks {
 
   /** For the calls that a shim passes on to runc. */
   #byRunc<Request extends { containerId: string }, Response>(
-    method: UnaryMethod<Request, Response>,
+    method: Method<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    const answer = this.#client.call(this.#client.tasks, method, request);
+    const answer = this.#client.call(method, request);
     const id = request.containerId;
     const root = join(this.#init.runcRoot, this.#init.namespace);
     killRuncIfHung({ clock: this.#clock, logger: this.#logger }, { id, root }, answer);

@@ -107,7 +107,7 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     const containers = () => lab.engine.runtime.client.containers;
     const stubs = async () => {
       const { client } = lab.engine.runtime;
-      const list = await client.call(containers(), containers().list, { filters: [] }, MOBY);
+      const list = await client.call(containers().list, { filters: [] }, MOBY);
       return list.containers.map((stub) => stub.id);
     };
     const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['sleep', '60'] }, {});
@@ -121,7 +121,7 @@ describe('what containers can ask for', { skip: skipReason }, () => {
     assert.ok((await stubs()).includes(id));
     await started;
     // As for a container of an older release.
-    await lab.engine.runtime.client.call(containers(), containers().delete, { id }, MOBY);
+    await lab.engine.runtime.client.call(containers().delete, { id }, MOBY);
     await lab.restartEngine();
     assert.ok((await stubs()).includes(id), 'the stub was not restored');
     await lab.engine.remove(id, { force: true, volumes: true });

@@ -1,6 +1,7 @@
 import type { Timer } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import type { LogFile } from '../../runtime/io/log-file.ts';
 import type { ProcessIo } from '../../runtime/io/process-io.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
@@ -54,15 +55,15 @@ export class ContainerEntry {
   /** An "oom" event was emitted during this run. */
   oomReported = false;
   removed = false;
-  /** No daemon has ever tried to start it, so there are no leftovers to clean up. */
-  isUntried: boolean;
+  /** The mounts of its new snapshot. Set until the first start attempt, which has no leftovers to clean up. */
+  freshRootfs: readonly Mount[] | undefined;
   #launch: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
   readonly #exitWaiters = new Set<(result: ExitResult) => void>();
   readonly #removalWaiters = new Set<(result: ExitResult) => void>();
 
-  constructor(record: ContainerRecord, { isUntried = false } = {}) {
+  constructor(record: ContainerRecord, { freshRootfs }: { freshRootfs?: readonly Mount[] } = {}) {
     this.record = record;
-    this.isUntried = isUntried;
+    this.freshRootfs = freshRootfs;
   }
 
   get id(): string {

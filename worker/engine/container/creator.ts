@@ -1,4 +1,5 @@
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { UndoStack } from '../../../common/async/undo.ts';
@@ -6,6 +7,7 @@ import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
+import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { parsePlatform, platformText, runsOn } from '../../runtime/image/platform.ts';
 import type { StoredImage } from '../../runtime/image/store.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
@@ -141,8 +143,8 @@ export class Creator {
       // The agent has no client to show warnings to.
       if (options.task) for (const warning of log.warnings) logger.warn({ name }, warning);
       const possible = { ...body, HostConfig: { ...host, LogConfig: log.LogConfig } };
-      const record = await this.#prepare({ ...wanted, body: possible, image }, undo);
-      await table.add(new ContainerEntry(record, { isUntried: true }));
+      const { record, rootfs } = await this.#prepare({ ...wanted, body: possible, image }, undo);
+      await table.add(new ContainerEntry(record, { freshRootfs: rootfs }));
       events.container('create', record);
       const isLocal = (network: string) => this.#parts.sandboxes.findLocal(network) !== undefined;
       warnings.push(...ignoredOptionWarnings(possible, isLocal));
@@ -157,7 +159,7 @@ export class Creator {
   async #prepare(
     wanted: Creation & { image: StoredImage },
     undo: UndoStack,
-  ): Promise<ContainerRecord> {
+  ): Promise<{ record: ContainerRecord; rootfs: readonly Mount[] }> {
     const { clock, files, runtime } = this.#parts;
     const { id, name, body, image, options, signal } = wanted;
     const { HostConfig: givenHost, NetworkingConfig, ...own } = body;
@@ -190,20 +192,20 @@ export class Creator {
 
     const dir = join(this.#dir, id);
     undo.push(() => rm(dir, { recursive: true, force: true }));
-    await mkdir(dir, { recursive: true, mode: 0o710 });
+    mkdirSync(dir, { recursive: true, mode: 0o710 });
     const parent = chainIds(image.config.rootfs.diff_ids).at(-1) ?? '';
     undo.push(() => runtime.snapshots.remove(id));
     const snapshot = { now: clock.now(), labels: this.#labels };
     const rootfs = await runtime.snapshots.prepare(id, parent, snapshot);
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
-    await writeMarkerFile(rootfs);
+    writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
     const mounts = await makeMountPoints(requests, context, undo);
     await populateVolumes(requests, mounts, { ...context, rootfs });
     undo.push(() => files.remove(id));
     const injected = await files.write(id, task?.files ?? []);
     if (task?.hasApiSocket) injected.push(this.#parts.apiSockets.mountOf(id));
-    return {
+    const record: ContainerRecord = {
       id,
       name,
       createdAt: clock.now(),
@@ -223,6 +225,7 @@ export class Creator {
       stoppedByUser: false,
       attachments: [],
     };
+    return { record, rootfs };
   }
 
   /** Stored by name, so that a container keeps its runtime when the node's default changes. */

@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { upperLayer } from '../../runtime/rootfs.ts';
@@ -7,7 +7,7 @@ import { upperLayer } from '../../runtime/rootfs.ts';
 export const MARKER_FILE = '/.dockerenv';
 
 /** `rootfs` is new, and nothing has mounted it yet. */
-export async function writeMarkerFile(rootfs: readonly Mount[]): Promise<void> {
+export function writeMarkerFile(rootfs: readonly Mount[]): void {
   const upper = upperLayer(rootfs);
-  if (upper) await writeFile(join(upper, MARKER_FILE), '', { flag: 'wx', mode: 0o755 });
+  if (upper) writeFileSync(join(upper, MARKER_FILE), '', { flag: 'wx', mode: 0o755 });
 }

@@ -121,13 +121,11 @@ export class Starter {
     const undo = new UndoStack({ logger });
     try {
       await runtime.applyUpgrades();
-      if (!entry.isUntried) await this.clear(record);
-      entry.isUntried = false;
-      const [sandbox, rootfs] = await bothOrNeither(
-        sandboxes.open(entry),
-        runtime.snapshots.mounts(record.id),
-        () => sandboxes.close(entry),
-      );
+      const { freshRootfs } = entry;
+      entry.freshRootfs = undefined;
+      if (!freshRootfs) await this.clear(record);
+      const rootfs = freshRootfs ?? (await runtime.snapshots.mounts(record.id));
+      const sandbox = await sandboxes.open(entry);
       undo.push(() => sandboxes.close(entry));
       undo.push(() => volumes.release(volumesOf(record), record.id));
       await volumes.acquire(volumesOf(record), record.id, signal);
@@ -160,7 +158,8 @@ export class Starter {
       const io = this.io(record);
       undo.push(() => io.remove());
       const labels = { ...this.#init.labels };
-      await Promise.all([io.create(), runtime.tasks.define(record.id, spec, labels, ociRuntime)]);
+      io.create();
+      await runtime.tasks.define(record.id, spec, labels, ociRuntime);
       const log = await this.openLog(record);
       undo.push(() => log?.close());
       this.connect(entry, io, log, { fresh: true });
@@ -218,18 +217,6 @@ function logSink(log: LogFile) {
     drained: () => log.writable(),
     finish: () => {},
   };
-}
-
-/** Awaits both. If `second` fails after `first` succeeded, `first` is undone. */
-async function bothOrNeither<A, B>(
-  first: Promise<A>,
-  second: Promise<B>,
-  undoFirst: (value: A) => Promise<void>,
-): Promise<[A, B]> {
-  const [a, b] = await Promise.allSettled([first, second]);
-  if (a.status === 'fulfilled' && b.status === 'fulfilled') return [a.value, b.value];
-  if (a.status === 'fulfilled') await undoFirst(a.value);
-  throw a.status === 'rejected' ? a.reason : (b as PromiseRejectedResult).reason;
 }
 
 /**

@@ -1,4 +1,5 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
 import { UndoStack } from '../../../common/async/undo.ts';
@@ -184,12 +185,11 @@ export class Sandboxes {
     const dir = this.filesDir(record);
     const links = linkedHosts(record, this.#table.recordOf);
     const inherited = sandboxMode(record.hostConfig) === 'host' ? await hostsOfHost() : '';
-    await mkdir(dir, { recursive: true, mode: 0o710 });
-    await Promise.all([
-      writeFile(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`),
-      writeFile(join(dir, 'hosts'), inherited + info.hosts + links),
-      writeFile(join(dir, 'resolv.conf'), info.resolvConf),
-    ]);
+    mkdirSync(dir, { recursive: true, mode: 0o710 });
+    // These writes only reach the page cache; the thread pool would cost three round trips for each.
+    writeFileSync(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`);
+    writeFileSync(join(dir, 'hosts'), inherited + info.hosts + links);
+    writeFileSync(join(dir, 'resolv.conf'), info.resolvConf);
   }
 
   /** Finds a node-local network by ID, name or ID prefix. */

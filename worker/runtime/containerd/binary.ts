@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { stat } from 'node:fs/promises';
+import { type BigIntStats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -9,16 +9,25 @@ const RUN_TIMEOUT_MS = 30_000;
  * Identifies the executable that `program`, a path or a name on the PATH, refers to now. An upgrade
  * changes the result. Undefined if there is no such file.
  */
-export async function binaryIdentity(program: string): Promise<string | undefined> {
+export function binaryIdentity(program: string): string | undefined {
   const directories = (process.env['PATH'] ?? '').split(':').filter(Boolean);
   const paths = program.includes('/') ? [program] : directories.map((dir) => join(dir, program));
   for (const path of paths) {
-    const file = await stat(path, { bigint: true }).catch(() => undefined);
+    const file = statOf(path);
     if (file?.isFile() && file.mode & 0o111n) {
       return [file.dev, file.ino, file.size, file.mtimeNs].join(':');
     }
   }
   return undefined;
+}
+
+/** Synchronous: every container start walks the PATH, and the thread pool costs more than the call. */
+function statOf(path: string): BigIntStats | undefined {
+  try {
+    return statSync(path, { bigint: true, throwIfNoEntry: false });
+  } catch {
+    return undefined;
+  }
 }
 
 /** Runs `PROGRAM --version`. Rejects if the program fails. */

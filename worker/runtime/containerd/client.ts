@@ -1,29 +1,20 @@
-import {
-  type CallOptions,
-  Channel,
-  type ChannelInterface,
-  type ClientReadableStream,
-  type ClientUnaryCall,
-  credentials,
-  Metadata,
-  type ServiceError,
-} from '@grpc/grpc-js';
+import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
-import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
-import { ContainersClient } from '../../../proto/gen/containerd/containers.ts';
-import { ContentClient } from '../../../proto/gen/containerd/content.ts';
-import { DiffClient } from '../../../proto/gen/containerd/diff.ts';
-import { EventsClient } from '../../../proto/gen/containerd/events.ts';
-import { ImagesClient } from '../../../proto/gen/containerd/images.ts';
-import { IntrospectionClient } from '../../../proto/gen/containerd/introspection.ts';
-import { LeasesClient } from '../../../proto/gen/containerd/leases.ts';
-import { NamespacesClient } from '../../../proto/gen/containerd/namespaces.ts';
-import { SnapshotsClient } from '../../../proto/gen/containerd/snapshots.ts';
-import { TasksClient } from '../../../proto/gen/containerd/tasks.ts';
-import { VersionClient } from '../../../proto/gen/containerd/version.ts';
+import { ContainersService } from '../../../proto/gen/containerd/containers.ts';
+import { ContentService } from '../../../proto/gen/containerd/content.ts';
+import { DiffService } from '../../../proto/gen/containerd/diff.ts';
+import { EventsService } from '../../../proto/gen/containerd/events.ts';
+import { ImagesService } from '../../../proto/gen/containerd/images.ts';
+import { IntrospectionService } from '../../../proto/gen/containerd/introspection.ts';
+import { LeasesService } from '../../../proto/gen/containerd/leases.ts';
+import { NamespacesService } from '../../../proto/gen/containerd/namespaces.ts';
+import { SnapshotsService } from '../../../proto/gen/containerd/snapshots.ts';
+import { TasksService } from '../../../proto/gen/containerd/tasks.ts';
+import { VersionService } from '../../../proto/gen/containerd/version.ts';
+import { Call, type Method } from './call.ts';
+import { Connection } from './connection.ts';
 
-const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 const RETURN_TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
 const DRAIN_TIMEOUT_MS = 10_000;
@@ -38,66 +29,32 @@ export interface CallInit {
   readonly isOpenEnded?: boolean;
 }
 
-export type UnaryMethod<Request, Response> = (
-  request: Request,
-  metadata: Metadata,
-  options: Partial<CallOptions>,
-  callback: (error: ServiceError | null, response: Response) => void,
-) => ClientUnaryCall;
-
-type StreamMethod<Request, Response> = (
-  request: Request,
-  metadata: Metadata,
-  options?: Partial<CallOptions>,
-) => ClientReadableStream<Response>;
-
-/** One connection to a containerd, with a client for each service used, all in one namespace. */
+/** One connection to a containerd, and the services used, all in one namespace. */
 export class ContainerdClient {
   readonly address: string;
   readonly namespace: string;
-  readonly containers: ContainersClient;
-  readonly content: ContentClient;
-  readonly diff: DiffClient;
-  readonly events: EventsClient;
-  readonly images: ImagesClient;
-  readonly introspection: IntrospectionClient;
-  readonly leases: LeasesClient;
-  readonly namespaces: NamespacesClient;
-  readonly snapshots: SnapshotsClient;
-  readonly tasks: TasksClient;
-  readonly version: VersionClient;
+  readonly containers = ContainersService;
+  readonly content = ContentService;
+  readonly diff = DiffService;
+  readonly events = EventsService;
+  readonly images = ImagesService;
+  readonly introspection = IntrospectionService;
+  readonly leases = LeasesService;
+  readonly namespaces = NamespacesService;
+  readonly snapshots = SnapshotsService;
+  readonly tasks = TasksService;
+  readonly version = VersionService;
   readonly #clock: Clock;
-  readonly #channel: ChannelInterface;
+  readonly #connection: Connection;
   #hasAnswered = false;
   #awaited = 0;
   #paused: Promise<unknown> | undefined;
 
   constructor(components: { clock: Clock }, init: { address: string; namespace: string }) {
-    const target = `unix://${init.address}`;
-    const insecure = credentials.createInsecure();
-    const options = {
-      ...GRPC_OPTIONS,
-      'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
-      'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
-      'grpc.initial_reconnect_backoff_ms': 50,
-      'grpc.max_reconnect_backoff_ms': 1000,
-    };
     this.#clock = components.clock;
     this.address = init.address;
     this.namespace = init.namespace;
-    this.#channel = new Channel(target, insecure, options);
-    const shared = { channelOverride: this.#channel as Channel };
-    this.containers = new ContainersClient(target, insecure, shared);
-    this.content = new ContentClient(target, insecure, shared);
-    this.diff = new DiffClient(target, insecure, shared);
-    this.events = new EventsClient(target, insecure, shared);
-    this.images = new ImagesClient(target, insecure, shared);
-    this.introspection = new IntrospectionClient(target, insecure, shared);
-    this.leases = new LeasesClient(target, insecure, shared);
-    this.namespaces = new NamespacesClient(target, insecure, shared);
-    this.snapshots = new SnapshotsClient(target, insecure, shared);
-    this.tasks = new TasksClient(target, insecure, shared);
-    this.version = new VersionClient(target, insecure, shared);
+    this.#connection = new Connection(init.address);
   }
 
   /** Whether a call is under way that is not open-ended. */
@@ -132,79 +89,89 @@ export class ContainerdClient {
   }
 
   close(): void {
-    this.#channel.close();
+    this.#connection.close();
   }
 
-  metadata(init: CallInit = {}): Metadata {
-    const metadata = new Metadata();
-    metadata.set('containerd-namespace', init.namespace ?? this.namespace);
-    if (init.lease) metadata.set('containerd-lease', init.lease);
-    return metadata;
-  }
-
-  /**
-   * Calls `client[method]`; rejects with the `ServiceError`. While a containerd that was there before
-   * is started again, the call waits for it.
-   */
-  async call<Client extends object, Request, Response>(
-    client: Client,
-    method: UnaryMethod<Request, Response>,
+  /** A unary call. Rejects with a `CallError`. While containerd restarts, the call waits for it. */
+  async call<Request, Response>(
+    method: Method<Request, Response>,
     request: Request,
     init: CallInit = {},
   ): Promise<Response> {
     const deadline = this.#clock.monotonic() + RETURN_TIMEOUT_MS;
     for (;;) {
       if (this.#paused) await this.#paused;
+      const awaited = init.isOpenEnded ? 0 : 1;
+      this.#awaited += awaited;
       try {
-        const response = await this.#call(client, method, request, init);
+        const response = await this.#call(method, request, init);
         this.#hasAnswered = true;
         return response;
       } catch (error) {
+        init.signal?.throwIfAborted();
         const mayReturn = this.#hasAnswered && this.#clock.monotonic() < deadline;
         if (!mayReturn || !neverConnected(fromServiceError(error))) throw error;
+      } finally {
+        this.#awaited -= awaited;
       }
       await sleep(this.#clock, RETRY_MS, init.signal);
     }
   }
 
-  #call<Client extends object, Request, Response>(
-    client: Client,
-    method: UnaryMethod<Request, Response>,
+  async #call<Request, Response>(
+    method: Method<Request, Response>,
     request: Request,
     init: CallInit,
   ): Promise<Response> {
-    return new Promise((resolve, reject) => {
-      if (init.signal?.aborted) return reject(init.signal.reason);
-      const onAbort = () => call.cancel();
-      const awaited = init.isOpenEnded ? 0 : 1;
-      const call = method.call(client, request, this.metadata(init), {}, (error, response) => {
-        this.#awaited -= awaited;
-        init.signal?.removeEventListener('abort', onAbort);
-        if (!error) resolve(response);
-        else reject(init.signal?.aborted ? init.signal.reason : error);
-      });
-      this.#awaited += awaited;
-      init.signal?.addEventListener('abort', onAbort, { once: true });
-    });
+    const call = await this.open(method, init);
+    const forget = init.signal && onAbort(init.signal, () => call.discard());
+    try {
+      call.sendLast(request);
+      return await call.response();
+    } catch (error) {
+      call.discard();
+      throw error;
+    } finally {
+      forget?.();
+    }
   }
 
   /** The messages of a server stream. */
-  async *stream<Client extends object, Request, Response>(
-    client: Client,
-    method: StreamMethod<Request, Response>,
+  async *stream<Request, Response>(
+    method: Method<Request, Response>,
     request: Request,
     init: CallInit = {},
   ): AsyncGenerator<Response> {
     if (this.#paused) await this.#paused;
-    init.signal?.throwIfAborted();
-    const call = method.call(client, request, this.metadata(init));
-    const onAbort = () => call.cancel();
-    init.signal?.addEventListener('abort', onAbort, { once: true });
+    const call = await this.open(method, init);
+    const forget = init.signal && onAbort(init.signal, () => call.discard());
     try {
-      yield* call as AsyncIterable<Response>;
+      call.sendLast(request);
+      yield* call.responses();
     } finally {
-      init.signal?.removeEventListener('abort', onAbort);
-      call.cancel();
+      forget?.();
+      call.discard();
     }
+  }
+
+  /** Begins a call, which the caller must finish or discard. `signal` only cancels connecting. */
+  async open<Request, Response>(
+    method: Method<Request, Response>,
+    { lease, namespace = this.namespace, signal }: CallInit = {},
+  ): Promise<Call<Request, Response>> {
+    signal?.throwIfAborted();
+    while (!this.#connection.isReady) {
+      const connected = this.#connection.connect();
+      await (signal ? unlessAborted(connected, signal) : connected);
+    }
+    const stream = this.#connection.request({
+      ':method': 'POST',
+      ':path': method.path,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+      'containerd-namespace': namespace,
+      ...(lease ? { 'containerd-lease': lease } : {}),
+    });
+    return new Call(stream, method);
   }
 }

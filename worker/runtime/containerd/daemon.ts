@@ -60,12 +60,12 @@ export class PrivateContainerd {
    * start the shims of a newer one.
    */
   async isOutdated(): Promise<boolean> {
-    const installed = await binaryIdentity(this.#binary);
+    const installed = binaryIdentity(this.#binary);
     if (installed === undefined || installed === this.#runningBinary) return false;
     const pid = await this.#runningPid();
     if (pid === undefined) return false;
     const running = `/proc/${pid}/exe`;
-    if (installed === (this.#runningBinary ?? (await binaryIdentity(running)))) return false;
+    if (installed === (this.#runningBinary ?? binaryIdentity(running))) return false;
     const obstacle = await this.#obstacle(running);
     if (obstacle && installed !== this.#reportedBinary) {
       this.#reportedBinary = installed;
@@ -144,7 +144,7 @@ export class PrivateContainerd {
     await mkdir(paths.root, { recursive: true, mode: 0o700 });
     await mkdir(paths.state, { recursive: true, mode: 0o700 });
     await writeFile(paths.configFile, containerdConfig(paths), { mode: 0o600 });
-    this.#runningBinary = await binaryIdentity(this.#binary);
+    this.#runningBinary = binaryIdentity(this.#binary);
     const log = openSync(paths.logFile, 'a', 0o600);
     try {
       // Containers have the priority of containerd.

@@ -29,11 +29,11 @@ export async function createLease(
 ): Promise<void> {
   const { leases } = client;
   const labels = { 'containerd.io/gc.expire': new Date(now + EXPIRY_MS).toISOString() };
-  await client.call(leases, leases.create, CreateRequest.fromPartial({ id: name, labels }));
+  await client.call(leases.create, CreateRequest.fromPartial({ id: name, labels }));
 }
 
 /** Never rejects: one that stays will expire. */
 export async function deleteLease(client: ContainerdClient, name: string): Promise<void> {
   const { leases } = client;
-  await client.call(leases, leases.delete, { id: name, sync: false }).catch(() => {});
+  await client.call(leases.delete, { id: name, sync: false }).catch(() => {});
 }

@@ -24,14 +24,14 @@ export class MobyRecords {
     // cAdvisor reads only `root.path`, and skips disk usage if it is empty.
     const stub = { typeUrl: spec?.typeUrl ?? '', value: Buffer.from('{"root":{"path":""}}') };
     const container = Container.fromPartial({ id, runtime, spec: stub });
-    await this.#client.call(containers, containers.create, { container }, MOBY).catch((error) => {
+    await this.#client.call(containers.create, { container }, MOBY).catch((error) => {
       if (!isAlreadyExists(error)) this.#warn(error);
     });
   }
 
   async remove(id: string): Promise<void> {
     const { containers } = this.#client;
-    const removed = this.#client.call(containers, containers.delete, { id }, MOBY);
+    const removed = this.#client.call(containers.delete, { id }, MOBY);
     await ignoreNotFound(removed).catch((error) => this.#warn(error));
   }
 
@@ -39,7 +39,7 @@ export class MobyRecords {
   async reconcile(): Promise<void> {
     const { containers } = this.#client;
     const list = async (init = {}) =>
-      (await this.#client.call(containers, containers.list, { filters: [] }, init)).containers;
+      (await this.#client.call(containers.list, { filters: [] }, init)).containers;
     try {
       const [wanted, stubs] = await Promise.all([list(), list(MOBY)]);
       const stale = new Set(stubs.map(({ id }) => id));

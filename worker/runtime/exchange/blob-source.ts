@@ -148,11 +148,7 @@ export class BlobSource {
   async #askForRoot(): Promise<string> {
     const { client } = this.#parts;
     const request = PluginsRequest.fromPartial({ filters: ['type==io.containerd.content.v1'] });
-    const { plugins } = await client.call(
-      client.introspection,
-      client.introspection.plugins,
-      request,
-    );
+    const { plugins } = await client.call(client.introspection.plugins, request);
     const root = plugins[0]?.exports['root'];
     if (root) return root;
     throw new Error('containerd did not report its content store directory');

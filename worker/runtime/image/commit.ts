@@ -36,7 +36,7 @@ export async function commitImage(
       ref: `commit-${leaseId}`,
     });
     const layer = await init.still(async () => {
-      const { diff } = await client.call(client.diff, client.diff.diff, request, { lease });
+      const { diff } = await client.call(client.diff.diff, request, { lease });
       if (!diff) throw new Error('containerd did not create a layer');
       return { mediaType: MediaType.ociLayer, digest: diff.digest, size: diff.size };
     });

@@ -8,6 +8,7 @@ import {
   WriteContentRequest,
   type WriteContentResponse,
 } from '../../../proto/gen/containerd/content.ts';
+import type { Call } from '../containerd/call.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { callMessage, isAlreadyExists, isNotFound, isRefused } from '../containerd/errors.ts';
 import { parseDocument, readDocument } from './documents.ts';
@@ -50,7 +51,7 @@ export class ContentStore {
     try {
       const { content } = this.#client;
       const request = InfoRequest.fromPartial({ digest });
-      const { info } = await this.#client.call(content, content.info, request);
+      const { info } = await this.#client.call(content.info, request);
       return info;
     } catch (error) {
       if (isNotFound(error)) return undefined;
@@ -71,7 +72,7 @@ export class ContentStore {
   async *stream(digest: string, size = 0): AsyncGenerator<Buffer> {
     const { content } = this.#client;
     const request = { digest, offset: 0, size };
-    for await (const { data } of this.#client.stream(content, content.read, request)) {
+    for await (const { data } of this.#client.stream(content.read, request)) {
       yield Buffer.from(data);
     }
   }
@@ -81,7 +82,7 @@ export class ContentStore {
     const { content } = this.#client;
     const paths = Object.keys(labels).map((key) => `labels.${key}`);
     const request = UpdateRequest.fromPartial({ info: { digest, labels }, updateMask: paths });
-    await this.#client.call(content, content.update, request);
+    await this.#client.call(content.update, request);
   }
 
   /** Stores a document that is in memory. */
@@ -136,7 +137,7 @@ export class ContentStore {
 
   async #abort(ref: string): Promise<void> {
     const { content } = this.#client;
-    await this.#client.call(content, content.abort, { ref }).catch(() => {});
+    await this.#client.call(content.abort, { ref }).catch(() => {});
   }
 }
 
@@ -188,20 +189,19 @@ export function sha256(data: Uint8Array): string {
 /** One bidirectional Write call, in lock step: each message is answered before the next. */
 class Writer {
   readonly #client: ContainerdClient;
-  readonly #call;
-  readonly #answers;
   readonly #options: WriteOptions;
+  #call: Call<WriteContentRequest, WriteContentResponse> | undefined;
+  #answers: AsyncIterator<WriteContentResponse> | undefined;
 
   constructor(client: ContainerdClient, options: WriteOptions) {
     this.#client = client;
     this.#options = options;
-    this.#call = client.content.write(client.metadata(options));
-    // An error is thrown by the iterator; without a listener it would end the process as well.
-    this.#call.on('error', () => {});
-    this.#answers = this.#call[Symbol.asyncIterator]() as AsyncIterator<WriteContentResponse>;
   }
 
-  open(): Promise<number> {
+  async open(): Promise<number> {
+    const client = this.#client;
+    this.#call = await client.awaiting(client.open(client.content.write, this.#options));
+    this.#answers = this.#call.responses();
     return this.#send({ action: WriteAction.STAT });
   }
 
@@ -227,14 +227,14 @@ class Writer {
   }
 
   close(): void {
-    this.#call.end();
-    this.#call.cancel();
+    this.#call?.discard();
   }
 
   async #send(part: Parameters<typeof WriteContentRequest.fromPartial>[0]): Promise<number> {
     const { ref, expected } = this.#options;
     const whole = { ref, total: expected?.size ?? 0, expected: expected?.digest ?? '' };
-    this.#call.write(WriteContentRequest.fromPartial({ ...whole, ...part }));
+    if (!this.#call || !this.#answers) throw new Error(`the write of ${ref} is not open`);
+    this.#call.send(WriteContentRequest.fromPartial({ ...whole, ...part }));
     const answer = await this.#client.awaiting(this.#answers.next());
     if (answer.done) throw new Error(`containerd closed the write of ${ref} prematurely`);
     return answer.value.offset;

@@ -71,7 +71,7 @@ export class ImageStore {
   /** Every image with its names; those whose content is incomplete are left out. */
   async list(): Promise<NamedImage[]> {
     const { images } = this.#client;
-    const { images: records } = await this.#client.call(images, images.list, { filters: [] });
+    const { images: records } = await this.#client.call(images.list, { filters: [] });
     type Entry = { image: Omit<NamedImage, 'names'>; names: ImageName[] };
     const byId = new Map<string, Entry>();
     await Promise.all(
@@ -119,7 +119,7 @@ export class ImageStore {
   async get(name: string): Promise<ImageName | undefined> {
     try {
       const { images } = this.#client;
-      const { image } = await this.#client.call(images, images.get, { name });
+      const { image } = await this.#client.call(images.get, { name });
       return image && nameOf(image);
     } catch (error) {
       if (isNotFound(error)) return undefined;
@@ -142,12 +142,12 @@ export class ImageStore {
     const { mediaType, digest, size } = target;
     const image = { name, target: { mediaType, digest, size, annotations: {} }, labels };
     try {
-      await this.#client.call(images, images.create, CreateImageRequest.fromPartial({ image }));
+      await this.#client.call(images.create, CreateImageRequest.fromPartial({ image }));
     } catch (error) {
       if (!isAlreadyExists(error)) throw error;
       const updateMask = ['target', 'labels'];
       const request = UpdateImageRequest.fromPartial({ image, updateMask });
-      await this.#client.call(images, images.update, request);
+      await this.#client.call(images.update, request);
     }
   }
 
@@ -170,12 +170,12 @@ export class ImageStore {
       image,
       updateMask: [`labels.${PARENT_LABEL}`],
     });
-    await this.#client.call(images, images.update, request);
+    await this.#client.call(images.update, request);
   }
 
   async removeName(name: string, init: { collect: boolean }): Promise<void> {
     const { images } = this.#client;
-    await ignoreNotFound(this.#client.call(images, images.delete, { name, sync: init.collect }));
+    await ignoreNotFound(this.#client.call(images.delete, { name, sync: init.collect }));
   }
 
   /** Reads what a manifest stands for. */
@@ -215,7 +215,7 @@ export class ImageStore {
     if (!digest) return undefined;
     const { images } = this.#client;
     const request = { filters: [labelFilter({ [PULLED_LABEL]: digest })] };
-    const { images: records } = await this.#client.call(images, images.list, request);
+    const { images: records } = await this.#client.call(images.list, request);
     return records.map(nameOf).find((record) => record.name.startsWith(`${repository}:`));
   }
 }

@@ -45,7 +45,7 @@ export class Unpacker {
     try {
       const { snapshots } = this.#client;
       const request = { snapshotter: this.#snapshotter, key: chainId };
-      await this.#client.call(snapshots, snapshots.stat, request);
+      await this.#client.call(snapshots.stat, request);
       return true;
     } catch (error) {
       if (isNotFound(error)) return false;
@@ -73,7 +73,7 @@ export class Unpacker {
     const { leases } = this.#client;
     const resource = { id: chainId, type: `snapshots/${this.#snapshotter}` };
     try {
-      await this.#client.call(leases, leases.addResource, { id: lease, resource });
+      await this.#client.call(leases.addResource, { id: lease, resource });
     } catch (error) {
       if (!isNotFound(error)) throw error;
     }
@@ -99,16 +99,14 @@ export class Unpacker {
     const snapshotter = this.#snapshotter;
     const key = `extract-${chainId}`;
     const init = { lease };
-    await ignoreNotFound(
-      this.#client.call(snapshots, snapshots.remove, { snapshotter, key }, init),
-    );
+    await ignoreNotFound(this.#client.call(snapshots.remove, { snapshotter, key }, init));
     const prepare = { snapshotter, key, parent, labels: {} };
-    const { mounts } = await this.#client.call(snapshots, snapshots.prepare, prepare, init);
+    const { mounts } = await this.#client.call(snapshots.prepare, prepare, init);
     try {
       const { digest, size } = await this.#readable(layer, lease);
       const blob = { mediaType: ANY_LAYER, digest, size };
       const request = ApplyRequest.fromPartial({ diff: blob, mounts });
-      const { applied } = await this.#client.call(diff, diff.apply, request, init);
+      const { applied } = await this.#client.call(diff.apply, request, init);
       if (applied?.digest !== diffId) {
         throw new SwarmError(
           'SWM_INTERNAL',
@@ -116,9 +114,9 @@ export class Unpacker {
         );
       }
       const commit = { snapshotter, name: chainId, key, labels: {} };
-      await this.#client.call(snapshots, snapshots.commit, commit, init);
+      await this.#client.call(snapshots.commit, commit, init);
     } catch (error) {
-      await this.#client.call(snapshots, snapshots.remove, { snapshotter, key }).catch(() => {});
+      await this.#client.call(snapshots.remove, { snapshotter, key }).catch(() => {});
       if (!isAlreadyExists(error)) throw error;
     }
   }

@@ -1,5 +1,5 @@
-import { closeSync, constants, existsSync, openSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
+import { closeSync, constants, existsSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { mkfifo, setPipeSize } from '../libc.ts';
@@ -61,9 +61,10 @@ export class ProcessIo {
     return existsSync(this.paths.stdout);
   }
 
-  async create(): Promise<void> {
-    await rm(this.#init.dir, { recursive: true, force: true });
-    await mkdir(this.#init.dir, { recursive: true, mode: 0o700 });
+  create(): void {
+    const { dir } = this.#init;
+    if (existsSync(dir)) rmSync(dir, { recursive: true });
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
     for (const path of Object.values(this.paths)) if (path) mkfifo(path, 0o600);
   }
 
