@@ -1,41 +1,118 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+// Most of a short command's time goes into loading code, so the package has `swarmctl` in chunks: a core with
+// what every command needs, and a self-contained chunk for each module that the core imports on demand.
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { type BuildOptions, build, type Metafile, type OnResolveArgs, type Plugin } from 'esbuild';
 import { INTERPRETER, SHARED } from './bundle-options.ts';
 
-/** The launcher of `swarmctl` loads the rest of it as one CommonJS module. */
-const COMMAND_LINE = 'swarmctl.cjs';
-const commandLineBeside: Plugin = {
-  name: 'command-line-beside',
-  setup({ onLoad }) {
-    onLoad({ filter: /\/swarmctl\/run\.ts$/ }, () => ({
-      contents: `require('./${COMMAND_LINE}');`,
+const ENTRY = 'swarmctl/run.ts';
+const SHEBANG = `#!${INTERPRETER}`;
+
+/** A chunk is a function expression, which cli-launcher.ts calls. */
+const CHUNK = {
+  ...SHARED,
+  format: 'cjs',
+  supported: { 'dynamic-import': false },
+  banner: { js: '(function (module, require) {' },
+  footer: { js: '})' },
+} as const satisfies BuildOptions;
+
+/** Writes `swarmctl` to `directory`. Resolves with the paths of its sources. */
+export async function bundleCli(root: string, directory: string): Promise<string[]> {
+  const options = { ...CHUNK, absWorkingDir: root, outdir: join(directory, 'swarmctl') };
+  const entryPoints: Record<string, string> = {};
+  const corePlugins = [splitDynamicImports(root, entryPoints), lazyChildProcess];
+  const trial = await build({
+    ...options,
+    entryPoints: [ENTRY],
+    plugins: corePlugins,
+    write: false,
+  });
+  const shared = new Set<string>();
+  const chunks = await build({
+    ...options,
+    entryPoints,
+    plugins: [importFromCore(root, trial.metafile, shared)],
+  });
+  await build({
+    ...options,
+    stdin: { contents: coreEntry([...shared].sort()), resolveDir: root },
+    entryNames: 'core',
+    plugins: corePlugins,
+  });
+  await writeLaunchers(root, directory);
+  return [trial, chunks].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+}
+
+/** A package's name, or a source's path as `./swarmctl/client.ts`. */
+function moduleId(root: string, { path, resolveDir }: OnResolveArgs): string {
+  return path.startsWith('.') ? `./${relative(root, resolve(resolveDir, path))}` : path;
+}
+
+/** Leaves the sources that are imported dynamically out, and adds them to `entryPoints`. */
+function splitDynamicImports(root: string, entryPoints: Record<string, string>): Plugin {
+  return {
+    name: 'split-dynamic-imports',
+    setup({ onResolve }) {
+      onResolve({ filter: /^\./ }, (args) => {
+        if (args.kind !== 'dynamic-import') return undefined;
+        const id = moduleId(root, args);
+        const name = id.replace(/^\.\/(swarmctl\/)?|\.ts$/g, '').replaceAll('/', '.');
+        entryPoints[name] = id;
+        return { path: `chunk:${name}`, external: true };
+      });
+    },
+  };
+}
+
+/** Chunks must not copy the core's modules, or `instanceof` would fail. Adds those they use to `shared`. */
+function importFromCore(root: string, core: Metafile, shared: Set<string>): Plugin {
+  const ids = new Set(
+    Object.keys(core.inputs).map((path) => /node_modules\/([^/]+)/.exec(path)?.[1] ?? `./${path}`),
+  );
+  return {
+    name: 'import-from-core',
+    setup({ onResolve }) {
+      onResolve({ filter: /./ }, (args) => {
+        const id = moduleId(root, args);
+        if (args.kind === 'entry-point' || !ids.has(id)) return undefined;
+        shared.add(id);
+        return { path: `core:${id}`, external: true };
+      });
+    },
+  };
+}
+
+function coreEntry(shared: readonly string[]): string {
+  const exports = shared.map((id) => `export * as 'core:${id}' from '${id}';`);
+  return [...exports, `import './${ENTRY}';`].join('\n');
+}
+
+/** Commander loads node:child_process, for 2 ms, to run executable subcommands, which `swarmctl` lacks. */
+const lazyChildProcess: Plugin = {
+  name: 'lazy-child-process',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^node:child_process$/, namespace: 'file' }, ({ path, importer }) =>
+      importer.includes('/node_modules/commander/') ? { path, namespace: 'lazy' } : undefined,
+    );
+    onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+      contents: `exports.spawn = (...args) => require('${path}').spawn(...args);`,
     }));
   },
 };
 
-/** Writes `swarmctl` to `directory`. Resolves with the paths of its sources. */
-export async function bundleCli(root: string, directory: string): Promise<string[]> {
-  const launcher = join(directory, 'swarmctl.mjs');
+async function writeLaunchers(root: string, directory: string): Promise<void> {
   await build({
     ...SHARED,
     absWorkingDir: root,
-    entryPoints: ['swarmctl/main.ts'],
-    outfile: launcher,
-    format: 'esm',
-    banner: {
-      js: "import { createRequire as _r } from 'node:module'; const require = _r(import.meta.url);",
-    },
-    external: [`./${COMMAND_LINE}`],
-    plugins: [commandLineBeside],
-  });
-  writeFileSync(launcher, readFileSync(launcher, 'utf8').replace(/^#!.*/, `#!${INTERPRETER}`));
-  const { metafile } = await build({
-    ...SHARED,
-    absWorkingDir: root,
-    entryPoints: ['swarmctl/run.ts'],
-    outfile: join(directory, COMMAND_LINE),
+    entryPoints: ['packaging/cli-launcher.ts'],
+    outfile: join(directory, 'swarmctl.cjs'),
     format: 'cjs',
+    banner: { js: SHEBANG },
   });
-  return Object.keys(metafile.inputs);
+  chmodSync(join(directory, 'swarmctl.cjs'), 0o755);
+  // The path that releases up to 0.2.0 installed.
+  writeFileSync(join(directory, 'swarmctl.mjs'), `${SHEBANG}\nimport './swarmctl.cjs';\n`, {
+    mode: 0o755,
+  });
 }

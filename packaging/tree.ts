@@ -48,9 +48,8 @@ export async function writeCommon(root: string, target: string): Promise<void> {
   cpSync(join(root, 'packaging/root'), target, { recursive: true });
   const packages = await bundle(root, join(target, LIBRARY));
   mkdirSync(join(target, 'usr/bin'), { recursive: true });
-  for (const program of ['swarmd', 'swarmctl']) {
-    symlinkSync(`../lib/swarm-ts/${program}.mjs`, join(target, 'usr/bin', program));
-  }
+  symlinkSync('../lib/swarm-ts/swarmd.mjs', join(target, 'usr/bin/swarmd'));
+  symlinkSync('../lib/swarm-ts/swarmctl.cjs', join(target, 'usr/bin/swarmctl'));
   for (const { path, args } of GENERATED) put(join(target, path), generated(root, args));
   const settings = readFileSync(join(root, 'packaging/swarmd.yaml'));
   put(join(target, 'etc/swarm/swarmd.yaml'), settings);

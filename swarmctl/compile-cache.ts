@@ -1,25 +1,21 @@
 import { mkdirSync, statSync } from 'node:fs';
-import module from 'node:module';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-/** Since Node 22.8. Does nothing when $NODE_COMPILE_CACHE has named a folder already. */
-const { enableCompileCache } = module as { enableCompileCache?: (folder: string) => unknown };
-
 /**
- * Has Node keep the compiled code of what is loaded from now on, so that it need not be compiled at each
- * start. It runs what it finds there: the folder must be the user's own, which below `sudo` it may not be.
+ * The user's directory for compiled code, created if needed; undefined if there is none. Its contents
+ * are executed, so it must belong to the user, which under `sudo` it may not.
  */
-export function keepCompiledCode(env: NodeJS.ProcessEnv): void {
-  if (!enableCompileCache) return;
+export function compileCacheDirectory(env: NodeJS.ProcessEnv): string | undefined {
+  if (env['NODE_DISABLE_COMPILE_CACHE']) return undefined;
   try {
     const base = env['XDG_CACHE_HOME'] || homedir();
-    const folder = join(base, env['XDG_CACHE_HOME'] ? '' : '.cache', 'swarm');
+    const directory = join(base, env['XDG_CACHE_HOME'] ? '' : '.cache', 'swarm');
     const isOwn = (path: string) => statSync(path).uid === process.getuid?.();
-    if (!isOwn(base)) return;
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    if (isOwn(folder)) enableCompileCache(folder);
+    if (!isOwn(base)) return undefined;
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    return isOwn(directory) ? directory : undefined;
   } catch {
-    // Without it everything works, a little later.
+    return undefined;
   }
 }

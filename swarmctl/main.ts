@@ -1,5 +1,11 @@
 #!/usr/bin/env node
-import { keepCompiledCode } from './compile-cache.ts';
+import module from 'node:module';
+import { compileCacheDirectory } from './compile-cache.ts';
 
-keepCompiledCode(process.env);
+/** Since Node 22.8. */
+const { enableCompileCache } = module as { enableCompileCache?: (directory: string) => unknown };
+if (enableCompileCache) {
+  const directory = compileCacheDirectory(process.env);
+  if (directory) enableCompileCache(directory);
+}
 await import('./run.ts');

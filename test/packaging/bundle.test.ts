@@ -15,7 +15,8 @@ test('the bundled programs need nothing but themselves', async (t) => {
       encoding: 'utf8',
       cwd: '/',
     });
-  assert.match(help('swarmctl.mjs'), /service/);
+  assert.match(help('swarmctl.cjs'), /service/);
+  assert.equal(help('swarmctl.mjs'), help('swarmctl.cjs'));
   const parts = readdirSync(folder).filter((name) => /^run-\w+\.mjs$/.test(name));
   assert.equal(parts.length, 2, 'the daemon, and the relay');
   // To tell its options, swarmd loads no more than it must.

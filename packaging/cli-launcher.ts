@@ -1,0 +1,75 @@
+// The package's `swarmctl`: loads the chunks that bundle-cli.ts writes, with V8's code cache.
+//
+// Node's own compile cache holds only a file's top level, and leaves every function to be compiled on its
+// first call. The launcher is CommonJS, because the ES module loader costs a sixth of a short command.
+import { readFileSync, renameSync, unlink, writeFileSync } from 'node:fs';
+import { Script } from 'node:vm';
+import { compileCacheDirectory } from '../swarmctl/compile-cache.ts';
+
+type Exports = Readonly<Record<string, unknown>>;
+type Chunk = (module: { exports: Exports }, require: (id: string) => unknown) => void;
+
+const cacheDirectory = compileCacheDirectory(process.env);
+const chunks = new Map<string, Exports>();
+const core = load('core');
+
+function requireModule(id: string): unknown {
+  if (id.startsWith('core:')) return core[id];
+  if (id.startsWith('chunk:')) return load(id.slice('chunk:'.length));
+  return process.getBuiltinModule(id);
+}
+
+function load(name: string): Exports {
+  const module = { exports: chunks.get(name) ?? {} };
+  if (!chunks.has(name)) (compile(name).runInThisContext() as Chunk)(module, requireModule);
+  chunks.set(name, module.exports);
+  return module.exports;
+}
+
+/** A cache file begins with its source, of which V8 would compare only the length. */
+function compile(name: string): Script {
+  const filename = `${__dirname}/swarmctl/${name}.js`;
+  const source = readFileSync(filename);
+  const code = source.toString();
+  if (!cacheDirectory) return new Script(code, { filename });
+  const path = `${cacheDirectory}/${name}.${process.version}-${process.arch}`;
+  const cache = readCache(path);
+  if (cache?.subarray(0, source.length).equals(source)) {
+    const script = new Script(code, { filename, cachedData: cache.subarray(source.length) });
+    if (!script.cachedDataRejected) return script;
+  }
+  const script = compileEagerly(code, filename);
+  writeCache(path, Buffer.concat([source, script.createCachedData()]));
+  return script;
+}
+
+/** Compiles every function, so that the cache does not depend on which command wrote it. */
+function compileEagerly(code: string, filename: string): Script {
+  const v8 = process.getBuiltinModule('node:v8');
+  v8.setFlagsFromString('--no-lazy');
+  try {
+    return new Script(code, { filename });
+  } finally {
+    v8.setFlagsFromString('--lazy');
+  }
+}
+
+function readCache(path: string): Buffer | undefined {
+  try {
+    return readFileSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Atomic and synced, because V8 does not verify a checksum. */
+function writeCache(path: string, data: Buffer): void {
+  const temporary = `${path}.${process.pid}`;
+  try {
+    writeFileSync(temporary, data, { mode: 0o600, flush: true });
+    renameSync(temporary, path);
+  } catch {
+    // A full or read-only disk only costs the next command some time.
+    unlink(temporary, () => {});
+  }
+}
