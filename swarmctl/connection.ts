@@ -58,7 +58,9 @@ function checkToken(token: string, host: string): void {
 }
 
 function plain(target: RequestOptions): Connection {
-  return { options: { ...target, agent: new Agent({ keepAlive: false }) }, request };
+  // Without a server name, Node derives one for TLS with `net.isIP`, whose regex takes 4 ms to compile.
+  const options = { ...target, servername: '', agent: new Agent({ keepAlive: false }) };
+  return { options, request };
 }
 
 /** Without files of its own, `https://` is a proxy that the authorities of this machine vouch for. */
