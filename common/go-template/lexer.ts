@@ -18,9 +18,6 @@ const DELIMITER = /\}\}|["`]/g;
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"|`[^`]*`/y;
 const COMMENT = /(?:-\s)?\s*\/\*/y;
 
-const TOKEN =
-  /\s*(?:("(?:[^"\\]|\\.)*"|`[^`]*`)|(-?\d+(?:\.\d+)?)|((?:\.[\p{L}_][\p{L}\p{N}_]*)+|\.)|(\$[\p{L}\p{N}_]*(?:\.[\p{L}_][\p{L}\p{N}_]*)*)|([\p{L}_][\p{L}\p{N}_]*)|(:=|[|(),=])|(\S))/uy;
-
 /** Splits a template; `{{-` and `-}}` trim the text beside them; comments vanish. */
 export function splitPieces(template: string, budget: Budget): Piece[] {
   budget.chargeCharacters(template.length);
@@ -64,11 +61,15 @@ function endOfAction(template: string, start: number, budget: Budget): number {
 
 export function tokenize(action: string, budget: Budget): Token[] {
   const source = action.trimEnd();
+  // Not a module constant: every CLI command would pay a millisecond to parse its Unicode classes.
+  const pattern =
+    /\s*(?:("(?:[^"\\]|\\.)*"|`[^`]*`)|(-?\d+(?:\.\d+)?)|((?:\.[\p{L}_][\p{L}\p{N}_]*)+|\.)|(\$[\p{L}\p{N}_]*(?:\.[\p{L}_][\p{L}\p{N}_]*)*)|([\p{L}_][\p{L}\p{N}_]*)|(:=|[|(),=])|(\S))/uy;
   const tokens: Token[] = [];
   for (let position = 0; position < source.length; ) {
     budget.chargeSteps();
-    TOKEN.lastIndex = position;
-    const [all = '', string, number, field, variable, name, mark, other] = TOKEN.exec(source) ?? [];
+    pattern.lastIndex = position;
+    const [all = '', string, number, field, variable, name, mark, other] =
+      pattern.exec(source) ?? [];
     position += all.length;
     if (other !== undefined) throw new TemplateError(`unexpected "${other}" in "{{${source}}}"`);
     if (string !== undefined) tokens.push({ kind: 'string', text: string });

@@ -2,10 +2,6 @@ import { escapeCell } from './text-output.ts';
 
 const MIN_WIDTH = 10;
 const GAP = 3;
-/** Letters and pictures that take two columns of a terminal. */
-const WIDE =
-  /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/gu;
-const MARKS = /\p{M}/gu;
 
 /** Columns as Docker prints them: no lines, three spaces between, each at least ten wide. */
 export function renderTable(
@@ -26,6 +22,13 @@ export function renderTable(
 }
 
 function widthOf(text: string): number {
-  const letters = text.replace(MARKS, '');
-  return [...letters].length + (letters.match(WIDE)?.length ?? 0);
+  return /[^ -~]/.test(text) ? unicodeWidthOf(text) : text.length;
+}
+
+/** Kept apart from ASCII, because compiling these Unicode classes takes milliseconds. */
+function unicodeWidthOf(text: string): number {
+  const doubleWidth =
+    /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/gu;
+  const letters = text.replace(/\p{M}/gu, '');
+  return [...letters].length + (letters.match(doubleWidth)?.length ?? 0);
 }

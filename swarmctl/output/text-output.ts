@@ -1,9 +1,13 @@
-/** C0 and C1 controls, DEL, bidirectional overrides, and Unicode's line and paragraph separators. */
-const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+/**
+ * `\p{Cc}`, `\p{Bidi_Control}`, and Unicode's line and paragraph separators. Spelled out, because
+ * property escapes load ICU data at every start.
+ */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it finds
+const CONTROL = /[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 /** Select Graphic Rendition: colours and bold. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the sequence starts with ESC
 const STYLE = /\x1b\[[\d;]*m/g;
-const STYLE_OR_CONTROL = new RegExp(`${STYLE.source}|${CONTROL.source}`, 'gu');
+const STYLE_OR_CONTROL = new RegExp(`${STYLE.source}|${CONTROL.source}`, 'g');
 const LAYOUT = ['\n', '\t'];
 
 /** A standard stream. A terminal has a size, and emits `resize`. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Command } from 'commander';
 import { programs } from '../../packaging/programs.ts';
+import { escapeLine } from '../../swarmctl/output/text-output.ts';
 import { FakeEngine, type Reply } from './fake-engine.ts';
 import { FakeTerminal, run } from './run.ts';
 import { service, spec, task } from './service-fixture.ts';
@@ -138,4 +139,12 @@ describe('control characters', () => {
     );
     assert.deepEqual(bypassing, ['run.ts']);
   });
+});
+
+it("the escaped characters are Unicode's controls, bidirectional controls and line separators", () => {
+  const all = Array.from({ length: 0x10000 }, (_, code) => String.fromCharCode(code));
+  assert.deepEqual(
+    all.filter((char) => escapeLine(char) !== char),
+    all.filter((char) => /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/u.test(char)),
+  );
 });

@@ -200,7 +200,7 @@ function imageOf({ Spec }: ServiceObject): string {
 function portsOf({ Endpoint }: ServiceObject): string {
   const ports = (Endpoint?.Ports ?? []).filter((port) => port.PublishMode === 'ingress');
   const sorted = [...ports].sort(
-    (a, b) => a.Protocol.localeCompare(b.Protocol) || published(a) - published(b),
+    (a, b) => naturalCompare(a.Protocol, b.Protocol) || published(a) - published(b),
   );
   return consecutiveRanges(sorted, follows).map(describeRun).join(', ');
 }
