@@ -55,6 +55,7 @@ export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { claimId, ownerName } from './store/claims.ts';
 export { clusterLevel, requiredLevel } from './store/cluster-level.ts';
 export { outOfSequence } from './store/errors.ts';
+export { namedFile, storedVersions } from './store/file-versions.ts';
 export { isFrozen } from './store/footprint.ts';
 export { stackOf } from './store/index-keys.ts';
 export { byLastWrite, phaseName } from './store/moves.ts';

@@ -1,10 +1,12 @@
 import { levelOf } from '../../common/feature-level.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
+import type { ConfigSpec } from '../../proto/gen/swarm/specs.ts';
 import { emptyObject } from '../store/kinds.ts';
-import type { Kind, ObjectTypes, Store } from '../store/types.ts';
+import type { FileKind, Kind, ObjectTypes, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import { checkFeatures, checkPromotion, requireLevel } from './feature-gate.ts';
 import { operationsVia } from './operations.ts';
+import { refuseRotatedName } from './secrets.ts';
 
 /** No earlier leader knows the operations of `OperationApi`. */
 const OPERATIONS = { name: 'this operation', level: 2, scope: 'managers' } as const;
@@ -32,6 +34,11 @@ export function guardOlderLeader(
       check(kind, '', spec);
       return call(spec);
     };
+  const createFile = <R>(kind: FileKind, call: (spec: ConfigSpec) => Promise<R>) =>
+    create(kind, (spec: ConfigSpec) => {
+      store.view((tx) => refuseRotatedName(tx, kind, spec));
+      return call(spec);
+    });
   const update =
     <A extends [string, number, object, ...unknown[]], R>(
       kind: Kind,
@@ -49,8 +56,8 @@ export function guardOlderLeader(
     }),
     createService: create('service', leader.createService),
     createNetwork: create('network', leader.createNetwork),
-    createSecret: create('secret', leader.createSecret),
-    createConfig: create('config', leader.createConfig),
+    createSecret: createFile('secret', leader.createSecret),
+    createConfig: createFile('config', leader.createConfig),
     updateService: update('service', leader.updateService),
     updateSecret: update('secret', leader.updateSecret),
     updateConfig: update('config', leader.updateConfig),

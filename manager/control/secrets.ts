@@ -1,8 +1,11 @@
+import { STACK_LABEL } from '../../common/docker/api-stack.ts';
+import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import type { Config, Secret } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
-import type { ReadTx, WriteTx } from '../store/types.ts';
+import { namedFile, storedVersions } from '../store/file-versions.ts';
+import type { FileKind, ReadTx, WriteTx } from '../store/types.ts';
 import {
   type ControlContext,
   requireObject,
@@ -17,7 +20,10 @@ import { refuseNew } from './violations.ts';
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createSecret(context: ControlContext, spec: SecretSpec): Promise<Secret> {
-  return writeObject(context, 'secret', (tx) => insertSecret(context, tx, spec));
+  return writeObject(context, 'secret', (tx) => {
+    refuseRotatedName(tx, 'secret', spec);
+    return insertSecret(context, tx, spec);
+  });
 }
 
 /** The write of `createSecret`. */
@@ -53,7 +59,10 @@ export async function removeSecret(context: ControlContext, id: string): Promise
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createConfig(context: ControlContext, spec: ConfigSpec): Promise<Config> {
-  return writeObject(context, 'config', (tx) => insertConfig(context, tx, spec));
+  return writeObject(context, 'config', (tx) => {
+    refuseRotatedName(tx, 'config', spec);
+    return insertConfig(context, tx, spec);
+  });
 }
 
 /** The write of `createConfig`. */
@@ -100,6 +109,17 @@ export function relabelled<S extends SecretSpec | ConfigSpec>(
   refuseNew(fileOverLimits(spec), fileOverLimits(stored));
   refuseNew(filesOverLimits(tx, kind, id, spec), filesOverLimits(tx, kind, id, stored));
   return spec;
+}
+
+/** Throws SWM_CONFLICT if the name was rotated: a new object of that name would be its oldest version. */
+export function refuseRotatedName(tx: ReadTx, kind: FileKind, { annotations }: ConfigSpec): void {
+  const { name = '', labels = {} } = annotations ?? {};
+  if ((labels[VERSION_OF_LABEL] || name) !== name) return;
+  const [latest] = storedVersions(tx, kind, name).map(namedFile);
+  if (!latest || latest.name === name || latest.labels[STACK_LABEL] !== undefined) return;
+  throw new SwarmError('SWM_CONFLICT', `${kind} ${name} already exists, as ${latest.name}`, {
+    hint: `Change its data with "${kind} rotate ${name} FILE" in swarmctl.`,
+  });
 }
 
 function refuseInUse(

@@ -1,5 +1,7 @@
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
+import { VERSION_OF_LABEL, versionPrefix } from '../../common/docker/file-versions.ts';
 import type {
+  Config,
   NetworkAttachment,
   Node,
   Service,
@@ -33,6 +35,9 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
       return [...keys, ...serviceKeys(object as Service)];
     case 'node':
       return [...keys, ...nodeKeys(object as Node)];
+    case 'secret':
+    case 'config':
+      return [...keys, ...versionKeys(object as Config, name)];
     case 'move':
       return [...keys, ...moveKeys(object as VolumeMove)];
     case 'hold':
@@ -71,6 +76,7 @@ export interface Lookup {
 
 export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('name' in by) return { key: `n${by.name.toLowerCase()}` };
+  if ('versionOf' in by) return { key: `b${by.versionOf}` };
   if ('serviceId' in by) return { key: `s${by.serviceId}` };
   if ('nodeId' in by) return { key: `h${by.nodeId}` };
   if ('volume' in by) return { key: `v${by.volume}` };
@@ -124,6 +130,13 @@ function* nodeKeys(node: Node): Iterable<string> {
   yield `r${node.role}`;
   for (const { network } of node.attachments) yield `w${network?.id}`;
   yield* attachmentKeys(node.attachments);
+}
+
+/** The label alone does not make a version: the name, in lower case here, must extend the base's. */
+function versionKeys({ spec }: Config, name = ''): string[] {
+  const base = spec?.annotations?.labels[VERSION_OF_LABEL];
+  if (!base || name === base.toLowerCase()) return [];
+  return name.startsWith(versionPrefix(base).toLowerCase()) ? [`b${base}`] : [];
 }
 
 function copyKeys({ volume, nodeId }: Pick<VolumeClaim, 'volume' | 'nodeId'>): string[] {

@@ -47,6 +47,7 @@ export type Kind = keyof ObjectTypes;
 export type Selector =
   | { readonly name: string } // case-insensitive; not nodes and tasks
   | { readonly namePrefix: string }
+  | { readonly versionOf: string } // secrets and configs: the versions with a suffixed name
   | { readonly idPrefix: string }
   | { readonly serviceId: string } // tasks
   | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it

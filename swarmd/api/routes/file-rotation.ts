@@ -1,14 +1,8 @@
 // `POST /secrets/{id}/rotate` and its twin for configs. Only a manager can compare a secret's data.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import {
-  type NamedFile,
-  nextVersion,
-  versionOf,
-  versionPrefix,
-  versionsOf,
-} from '../../../common/docker/file-versions.ts';
+import { nextVersion, versionOf } from '../../../common/docker/file-versions.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import type { ReadTx } from '../../../manager/index.ts';
+import { namedFile, type ReadTx, storedVersions } from '../../../manager/index.ts';
 import type { Config } from '../../../proto/gen/swarm/objects.ts';
 import { type ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { RouteGroup } from '../components.ts';
@@ -32,7 +26,7 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
           next: latest.spec?.data.equals(data) ? undefined : nextSpec(tx, kind, latest, data),
         };
       });
-      if (!next) return { ID: latest.id, Name: named(latest).name };
+      if (!next) return { ID: latest.id, Name: namedFile(latest).name };
       // Of two concurrent rotations, the second fails on the name.
       const { control } = manager;
       const { id } = await fromManager<Config>(
@@ -43,21 +37,12 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
   }
 };
 
-/** Throws SWM_CONFLICT if `name` was rotated: a new object of that name would be its oldest version. */
-export function refuseRotatedName(tx: ReadTx, kind: Kind, name: string): void {
-  const [latest] = storedVersions(tx, kind, name).map(named);
-  if (!latest || latest.name === name || latest.labels[STACK_LABEL] !== undefined) return;
-  throw new SwarmError('SWM_CONFLICT', `${kind} ${name} already exists, as ${latest.name}`, {
-    hint: `Change its data with "${kind} rotate ${name} FILE" in swarmctl.`,
-  });
-}
-
 /** `reference` is a base name, or the name or id of any version. */
 function latestVersion(tx: ReadTx, kind: Kind, reference: string): Config {
   const found = storedVersions(tx, kind, reference)[0] ?? lookUp(tx, kind, reference);
-  const { base } = versionOf(named(found));
+  const { base } = versionOf(namedFile(found));
   const latest = storedVersions(tx, kind, base)[0] ?? found;
-  const stack = named(latest).labels[STACK_LABEL];
+  const stack = namedFile(latest).labels[STACK_LABEL];
   if (stack === undefined) return latest;
   throw new SwarmError('SWM_FAILED_PRECONDITION', `${kind} ${base} belongs to stack ${stack}`, {
     hint: `Change its source, and run "swarmctl stack deploy ${stack}".`,
@@ -65,16 +50,8 @@ function latestVersion(tx: ReadTx, kind: Kind, reference: string): Config {
 }
 
 function nextSpec(tx: ReadTx, kind: Kind, latest: Config, data: Buffer): ConfigSpec {
-  const { base, version } = versionOf(named(latest));
+  const { base, version } = versionOf(namedFile(latest));
   const next = nextVersion(base, version, (name) => tx.find(kind, { name }).length > 0);
-  const annotations = { name: next.name, labels: { ...named(latest).labels, ...next.labels } };
+  const annotations = { name: next.name, labels: { ...namedFile(latest).labels, ...next.labels } };
   return SecretSpec.fromPartial({ annotations, data, templating: latest.spec?.templating });
-}
-
-function storedVersions(tx: ReadTx, kind: Kind, base: string): Config[] {
-  return versionsOf<Config>(base, tx.find(kind, { namePrefix: versionPrefix(base) }), named);
-}
-
-function named({ spec }: Config): NamedFile {
-  return spec?.annotations ?? { name: '', labels: {} };
 }

@@ -17,7 +17,6 @@ import { sendList } from '../http/json-list.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { lookUp } from '../lookup.ts';
-import { refuseRotatedName } from './file-rotation.ts';
 
 interface ById {
   Params: { id: string };
@@ -77,7 +76,6 @@ function routesOf<K extends 'secret' | 'config', Spec>(
       const json = await readJson(request);
       warnOfIgnoredFields(reply, `POST /${kind}s/create`, json);
       const spec = parts.specFromApi(json);
-      await manager.read((tx) => refuseRotatedName(tx, kind, json.string('Name')));
       const { id } = await fromManager(parts.create(manager.control, spec));
       return reply.code(201).send({ ID: id });
     });

@@ -1,6 +1,6 @@
 // The allow-list of a container spec.
-import { versionPrefix, versionsOf } from '../../../../common/docker/file-versions.ts';
 import { hostOptions, optionValues } from '../../../../common/docker/service-option-labels.ts';
+import { namedFile, storedVersions } from '../../../../manager/index.ts';
 import type { Config } from '../../../../proto/gen/swarm/objects.ts';
 import {
   type ContainerSpec,
@@ -116,12 +116,12 @@ function* fileViolations(
   name: string,
 ): Iterable<string> {
   const { tx } = context;
-  const named = ({ spec }: Config) => spec?.annotations ?? { name: '', labels: {} };
   const files: Config[] = [
     ...[tx.get(kind, id), tx.get(kind, name)].filter((file) => file !== undefined),
     ...tx.find(kind, { name }),
-    ...versionsOf<Config>(name, tx.find(kind, { namePrefix: versionPrefix(name) }), named),
+    ...storedVersions(tx, kind, name),
   ];
   if (files.length === 0) yield* nameViolations(context, `${kind} ${name}`, name);
-  for (const file of files) yield* useViolations(context, `${kind} ${name}`, named(file).labels);
+  for (const file of files)
+    yield* useViolations(context, `${kind} ${name}`, namedFile(file).labels);
 }
