@@ -92,8 +92,11 @@ export class Manager implements ManagerApi {
       createRole: () => this.#createRole(),
     });
     this.#leaderLink = new LeaderLink({ consensus: this, security, clientOptions });
-    const leader = () => this.#leaderLink.client();
-    this.#leaderCalls = new LeaderCalls({ clock, leader });
+    this.#leaderCalls = new LeaderCalls({
+      clock,
+      leader: () => this.#leaderLink.client(),
+      learnCommit: (entry) => this.#consensus?.learnCommit(entry),
+    });
     this.control = routedControl({
       clock,
       random: components.random,

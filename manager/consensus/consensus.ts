@@ -22,7 +22,7 @@ import { areMembersCurrent } from './membership/members-current.ts';
 import type { PeerGate } from './peer-gate.ts';
 import { Replica } from './replica.ts';
 import type { Capture, SnapshotPolicy } from './snapshot/snapshotter.ts';
-import type { ConsensusApi, ConsensusStats, MemberStatus, Proposal } from './types.ts';
+import type { ConsensusApi, ConsensusStats, EntryId, MemberStatus, Proposal } from './types.ts';
 
 /**
  * One manager's part in the replicated log: drives the Raft core on a durable log and gRPC streams,
@@ -137,9 +137,15 @@ export class Consensus implements ConsensusApi, Startable {
     return { index, committed: this.#proposals.add(index, data.length) };
   }
 
-  /** Tells the others at once what is committed, which else waits a moment for what is proposed next. */
-  tellCommit(): void {
-    this.#replica.tellCommit();
+  /** The last applied entry, for another manager's `learnCommit`. */
+  get lastApplied(): EntryId {
+    const { appliedIndex, appliedTerm } = this.#replica.loop;
+    return { index: appliedIndex, term: appliedTerm };
+  }
+
+  /** Applies the log up to `entry`, which another manager has applied, as soon as it is on disk here. */
+  learnCommit(entry: EntryId): void {
+    this.#replica.loop.learnCommit(entry);
   }
 
   leader(): MemberStatus | undefined {

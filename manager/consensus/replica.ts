@@ -127,10 +127,6 @@ export class Replica {
     return { firstIndex, snapshotIndex: manifest?.index ?? 0, logBytes: bytes };
   }
 
-  tellCommit(): void {
-    this.#transport.tellCommit();
-  }
-
   /** Brings the state machine to where it was, from the disk alone. Ends early when `isOver`. */
   async load(isOver: () => boolean): Promise<void> {
     const { manifest } = this.#tail;

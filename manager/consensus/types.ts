@@ -1,5 +1,11 @@
 import type { RaftMember } from '../../proto/gen/swarm/raft.ts';
 
+/** Identifies a log entry across managers. */
+export interface EntryId {
+  readonly index: number;
+  readonly term: number;
+}
+
 /** A log entry on its way. */
 export interface Proposal {
   /** The index the entry has if it is committed; known at once, since only the leader proposes. */

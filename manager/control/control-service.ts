@@ -10,6 +10,7 @@ import {
   UpdateServiceRequest_Rollback as Rollback,
 } from '../../proto/gen/swarm/control.ts';
 import type { Version } from '../../proto/gen/swarm/types.ts';
+import type { EntryId } from '../consensus/types.ts';
 import type { RequestId, Store } from '../store/types.ts';
 import type { ControlApi, ObjectWrites } from '../types.ts';
 import { isOperation } from './operations.ts';
@@ -20,8 +21,8 @@ export interface ControlServiceComponents {
   readonly control: (request?: RequestId) => ControlApi;
   readonly isLeader: () => boolean;
   readonly store: Pick<Store, 'appliedIndex'>;
-  /** Other managers answer their clients when their own stores show what was written. */
-  readonly tellCommit: () => void;
+  /** Sent with the responses: the caller answers its client once its own store shows the write. */
+  readonly lastApplied: () => EntryId | undefined;
 }
 
 type Methods = typeof ControlService;
@@ -44,8 +45,8 @@ function serve(components: ControlServiceComponents, stream: Stream): void {
   let noMore = false;
   const batch = new TurnBatch<ForwardedAnswer>({
     send: (answers) => {
-      components.tellCommit();
-      if (!stream.cancelled) stream.write({ answers });
+      const { index: commitIndex = 0, term: commitTerm = 0 } = components.lastApplied() ?? {};
+      if (!stream.cancelled) stream.write({ answers, commitIndex, commitTerm });
       underWay -= answers.length;
       if (noMore && underWay === 0) stream.end();
     },

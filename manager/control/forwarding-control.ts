@@ -12,7 +12,7 @@ const APPLY_TIMEOUT_MS = 5_000;
 export interface ForwardingControlComponents {
   readonly clock: Clock;
   readonly calls: Pick<LeaderCalls, 'call'>;
-  readonly store: Pick<Store, 'waitApplied'>;
+  readonly store: Pick<Store, 'appliedIndex' | 'waitApplied'>;
   /** What the operations are attempts of. */
   readonly request?: RequestId | undefined;
 }
@@ -34,7 +34,7 @@ export function forwardingControl(components: ForwardingControlComponents): Cont
     const { requestSerialize, responseDeserialize } = ControlService[name];
     const serialize = requestSerialize as (request: Request<M>) => Buffer;
     const { response, appliedIndex } = await calls.call(name, serialize(request), requestId);
-    await applied(components, appliedIndex);
+    if (components.store.appliedIndex < appliedIndex) await applied(components, appliedIndex);
     return responseDeserialize(response) as Response<M>;
   };
   return {

@@ -10,6 +10,7 @@ import {
   type ForwardedCall,
   type ForwardedCalls,
 } from '../../proto/gen/swarm/control.ts';
+import type { EntryId } from '../consensus/types.ts';
 import type { RequestId } from '../store/types.ts';
 import { TurnBatch } from './turn-batch.ts';
 
@@ -21,6 +22,8 @@ export interface LeaderCallsComponents {
   readonly clock: Clock;
   /** A connection to the leader. Throws SWM_NO_LEADER. */
   readonly leader: () => Client;
+  /** Receives the leader's last applied entry, before the responses that came with it. */
+  readonly learnCommit: (entry: EntryId) => void;
 }
 
 export interface Answer {
@@ -50,7 +53,7 @@ export class LeaderCalls {
     const client = this.#components.leader();
     if (this.#stream?.client !== client || this.#stream.ended) {
       this.#stream?.retire();
-      this.#stream = new CallStream(this.#components.clock, client);
+      this.#stream = new CallStream(this.#components, client);
     }
     return this.#stream.call(method, request, requestId);
   }
@@ -97,12 +100,13 @@ class CallStream {
   #retired: Timer | undefined;
   #ended = false;
 
-  constructor(clock: Clock, client: Client) {
+  constructor({ clock, learnCommit }: LeaderCallsComponents, client: Client) {
     this.#clock = clock;
     this.client = client;
     const { path, requestSerialize, responseDeserialize } = ControlStreamService.forward;
     this.#stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    this.#stream.on('data', ({ answers }: ForwardedAnswers) => {
+    this.#stream.on('data', ({ answers, commitIndex, commitTerm }: ForwardedAnswers) => {
+      learnCommit({ index: commitIndex, term: commitTerm });
       for (const answer of answers) this.#settle(answer);
     });
     this.#stream.on('error', (error) => this.#fail(reasonOf(error)));

@@ -76,8 +76,8 @@ export function addManagerServices(components: ManagerServicesComponents): void 
   );
   server.add(GossipTunnelService, gossipTunnelService(components.acceptGossipTunnel));
   server.add(ApiTunnelService, apiTunnelService(components.acceptApiTunnel));
-  const tellCommit = () => consensus()?.tellCommit();
-  server.add(ControlStreamService, controlService({ ...components, tellCommit }));
+  const lastApplied = () => consensus()?.lastApplied;
+  server.add(ControlStreamService, controlService({ ...components, lastApplied }));
   // The join tokens are in the store too, and must go with the root that is told.
   const rootCaPem = async () => {
     // For a moment only, as there may be no leader: then it is the last one that is known here.

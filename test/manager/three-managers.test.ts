@@ -124,7 +124,11 @@ describe('several managers', { concurrency: 3 }, () => {
       });
       assert.equal(first.node?.id, nodeId);
       session.cancel();
-      const control = new LeaderCalls({ clock: systemClock, leader: () => client });
+      const control = new LeaderCalls({
+        clock: systemClock,
+        leader: () => client,
+        learnCommit: () => undefined,
+      });
       const { requestSerialize } = ControlService.removeService;
       const removal = control.call('removeService', requestSerialize({ id: 'x' }));
       await assert.rejects(removal, { code: 'SWM_PERMISSION_DENIED' });

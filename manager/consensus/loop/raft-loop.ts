@@ -10,6 +10,8 @@ import {
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   type Message,
+  MessageType,
+  message as newMessage,
   RaftError,
   RawNode,
   type ReadState,
@@ -22,6 +24,7 @@ import type { Clock } from '../../../common/async/clock.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { LogDisk } from '../log/disk.ts';
 import type { LogTail } from '../log/tail.ts';
+import type { EntryId } from '../types.ts';
 import { AppendThread, type AppendThreadEvents } from './append-thread.ts';
 import { ApplyThread } from './apply-thread.ts';
 
@@ -59,6 +62,8 @@ export interface RaftLoopEvents extends Omit<AppendThreadEvents, 'durable' | 'fa
 
 /** Maximum time spent applying before yielding to the event loop, in milliseconds. */
 const APPLY_SLICE_MS = 5;
+/** The context of a heartbeat that the leader did not send, and whose response is dropped. */
+const LOCAL_HEARTBEAT = new Uint8Array(1);
 
 /**
  * Drives the core, batching the work of one event loop turn at its end. Storage writes are
@@ -67,6 +72,7 @@ const APPLY_SLICE_MS = 5;
  */
 export class RaftLoop {
   readonly #node: RawNode;
+  readonly #tail: LogTail;
   readonly #id: number;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -75,6 +81,8 @@ export class RaftLoop {
   readonly #apply: ApplyThread;
   /** Proposals of this turn. Nothing else may be appended before them. */
   #proposed: Uint8Array[] = [];
+  /** From `learnCommit`, until the entry is on disk. */
+  #learned: EntryId | undefined;
   #scheduled = false;
   #halted = false;
   #soft: SoftState = { lead: 0, raftState: StateType.Follower };
@@ -89,6 +97,7 @@ export class RaftLoop {
     events: RaftLoopEvents,
   ) {
     const { tail, clock } = components;
+    this.#tail = tail;
     this.#clock = clock;
     this.#logger = components.logger;
     this.#events = events;
@@ -195,6 +204,13 @@ export class RaftLoop {
     }
   }
 
+  /** Handles the leader's report, outside of Raft's messages, that `entry` is committed. */
+  learnCommit(entry: EntryId): void {
+    if (entry.index <= this.#appliedIndex) return;
+    this.#learned = entry;
+    this.turn();
+  }
+
   campaign(): void {
     this.#node.campaign();
     this.schedule();
@@ -257,6 +273,7 @@ export class RaftLoop {
   #turn(): void {
     this.#events.turn();
     this.#flushProposals();
+    this.#commitLearned();
     const deadline = this.#clock.monotonic() + APPLY_SLICE_MS;
     let idle = false;
     while (!idle) {
@@ -296,6 +313,20 @@ export class RaftLoop {
     }
   }
 
+  /**
+   * Gives the core the heartbeat that the leader would send after this manager's acknowledgement. An
+   * index and a term identify an entry and all before it (Log Matching, Raft 5.3), so it is safe.
+   */
+  #commitLearned(): void {
+    if (!this.#learned || this.#learned.index > this.#tail.lastIndex()) return;
+    const { index, term } = this.#learned;
+    this.#learned = undefined;
+    if (term !== this.#term || this.lead === 0 || this.isRaftLeader) return;
+    if (index < this.#tail.firstIndex() || this.#tail.term(index) !== term) return;
+    const heartbeat = { type: MessageType.Heartbeat, from: this.lead, to: this.#id, term };
+    this.#step(newMessage({ ...heartbeat, commit: index, context: LOCAL_HEARTBEAT }));
+  }
+
   #handle(ready: Ready): void {
     const term = ready.hardState?.term ?? this.#term;
     if (ready.softState || term !== this.#term) {
@@ -307,7 +338,7 @@ export class RaftLoop {
     for (const message of ready.messages) {
       if (message.to === LOCAL_APPEND_THREAD) this.#append.push(message);
       else if (message.to === LOCAL_APPLY_THREAD) this.#apply.push(message);
-      else this.#events.send(message);
+      else if (message.context !== LOCAL_HEARTBEAT) this.#events.send(message);
     }
   }
 

@@ -35,7 +35,7 @@ export interface PeerInit {
 const QUEUE_MAX = 4096;
 const BATCH_BYTES = 1024 * 1024;
 /** How long a commit notification waits to piggyback on an append. */
-const COMMIT_DELAY_MS = 2;
+const COMMIT_DELAY_MS = 10;
 const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 1000;
 /**
@@ -63,7 +63,8 @@ export class Peer {
   /**
    * A delayed commit notification (an append without entries). Clients often write again right
    * after a response; the next append then carries the commit index, and neither this message nor
-   * its acknowledgement delays that write.
+   * its acknowledgement delays that write. A follower with a waiting client does not depend on it:
+   * the responses to forwarded writes and to reads carry the commit index too.
    */
   #commit: Message | undefined;
   #commitTimer: Timer | undefined;
@@ -123,9 +124,12 @@ export class Peer {
     }
     const isAppend = message.type === MessageType.App;
     if (isAppend && this.#commit && includes(message, this.#commit)) this.#commit = undefined;
+    if (isAppend && message.entries.length === 0) {
+      this.#holdCommit(message);
+      return;
+    }
     this.#releaseCommit();
-    if (isAppend && message.entries.length === 0) this.#holdCommit(message);
-    else this.#push(message);
+    this.#push(message);
   }
 
   flush(): void {
@@ -134,16 +138,6 @@ export class Peer {
       this.#queueSizes.splice(0, count);
       this.#blocked = !this.#connection!.write(this.#queue.splice(0, count));
     }
-  }
-
-  /**
-   * Sends the delayed commit notification for a caller waiting on the peer, unless uncommitted
-   * entries will trigger one soon.
-   */
-  tellCommit(): void {
-    if (!this.#commit || isBehind(this.#commit)) return;
-    this.#releaseCommit();
-    this.flush();
   }
 
   close(): void {
@@ -157,9 +151,9 @@ export class Peer {
   }
 
   #holdCommit(message: Message): void {
+    if (this.#commit) this.#push(this.#commit);
     this.#commit = message;
     this.#commitTimer ??= this.#components.clock.setTimer(COMMIT_DELAY_MS, () => {
-      this.#commitTimer = undefined;
       this.#releaseCommit();
       this.flush();
     });
@@ -168,6 +162,8 @@ export class Peer {
   #releaseCommit(): void {
     if (this.#commit) this.#push(this.#commit);
     this.#commit = undefined;
+    this.#commitTimer?.cancel();
+    this.#commitTimer = undefined;
   }
 
   #batchLength(): number {
@@ -239,9 +235,6 @@ export class Peer {
     this.#queueSizes = [];
   }
 }
-
-/** Whether uncommitted entries are in flight; their commit will send a notification too. */
-const isBehind = (append: Message): boolean => append.commit < append.index;
 
 /** Whether `later` supersedes `append`, for a follower whose log matches so far. */
 function includes(later: Message, append: Message): boolean {

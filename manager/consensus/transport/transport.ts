@@ -68,11 +68,6 @@ export class Transport {
     for (const peer of this.#peers.values()) peer.flush();
   }
 
-  /** See `Peer`. */
-  tellCommit(): void {
-    for (const peer of this.#peers.values()) peer.tellCommit();
-  }
-
   isUp(raftId: number): boolean {
     return this.#peers.get(raftId)?.up ?? false;
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { SwarmError } from '../../../common/errors.ts';
+import type { EntryId } from '../../../manager/consensus/types.ts';
 import { controlService, forwardingControl, LeaderCalls } from '../../../manager/control/index.ts';
 import type { RequestId } from '../../../manager/store/types.ts';
 import type { ControlApi } from '../../../manager/types.ts';
@@ -23,7 +24,7 @@ async function forwarding(t: TestContext, leader: Partial<ControlApi>) {
   const messages: ForwardedCalls[] = [];
   const requests: RequestId[] = [];
   const leads = { current: true };
-  const told: number[] = [];
+  const learned: EntryId[] = [];
   const service = controlService({
     control: (request) => {
       if (request) requests.push(request);
@@ -31,7 +32,7 @@ async function forwarding(t: TestContext, leader: Partial<ControlApi>) {
     },
     isLeader: () => leads.current,
     store,
-    tellCommit: () => void told.push(messages.length),
+    lastApplied: () => ({ index: 8, term: 2 }),
   });
   const server = await listen(t, {
     forward: (stream) => {
@@ -41,12 +42,21 @@ async function forwarding(t: TestContext, leader: Partial<ControlApi>) {
   });
   const clock = new VirtualClock();
   const client = { current: connect(t, server.addr) };
-  const calls = new LeaderCalls({ clock, leader: () => client.current });
+  const calls = new LeaderCalls({
+    clock,
+    leader: () => client.current,
+    learnCommit: (entry) => void learned.push(entry),
+  });
   onEnd(t, () => calls.close());
   const waited: number[] = [];
   const waitApplied = async (index: number) => void waited.push(index);
   const request = { session: 'm1', number: 3, settled: 2 };
-  const control = forwardingControl({ clock, calls, store: { waitApplied }, request });
+  const control = forwardingControl({
+    clock,
+    calls,
+    store: { appliedIndex: 0, waitApplied },
+    request,
+  });
   return {
     control,
     request,
@@ -56,7 +66,7 @@ async function forwarding(t: TestContext, leader: Partial<ControlApi>) {
     clock,
     messages,
     waited,
-    told,
+    learned,
     server: server.server,
     client,
     store,
@@ -89,12 +99,12 @@ const created = async (wanted: ConfigSpec) =>
   Config.fromPartial({ id: `id-${wanted.annotations?.name}`, spec: wanted });
 
 test('the answer is the leader’s, and this manager shows what was written', async (t) => {
-  const { control, waited, told } = await forwarding(t, { createConfig: created });
+  const { control, waited, learned } = await forwarding(t, { createConfig: created });
   const config = await control.createConfig(spec('a', 'data'));
   assert.equal(config.id, 'id-a');
   assert.equal(config.spec?.data.toString(), 'data');
   assert.deepEqual(waited, [7]);
-  assert.equal(told.length, 1);
+  assert.deepEqual(learned, [{ index: 8, term: 2 }]);
 });
 
 test('an error is the leader’s, with its code and what to do', async (t) => {
@@ -163,7 +173,7 @@ test('a leader that dies leaves nobody waiting, and a new stream is made', async
     control: () => ({ removeConfig: async () => undefined }) as Partial<ControlApi> as ControlApi,
     isLeader: () => true,
     store: { appliedIndex: 1 },
-    tellCommit: () => undefined,
+    lastApplied: () => undefined,
   });
   const next = await listen(t, service);
   client.current = connect(t, next.addr);

@@ -64,7 +64,7 @@ test('a peer that is slow to answer gets more time with each attempt', async (t)
   await eventually(() => assert.ok(peer.up));
 });
 
-test('the news of a commit travels with the next entry, or when somebody waits for it', async (t) => {
+test('a commit notification travels with the next entry, before a heartbeat, or after a delay', async (t) => {
   const { clock, peer, calls } = await connected(t);
   const received: string[] = [];
   calls[0]?.on('data', ({ messages }: RaftMessageBatch) => {
@@ -83,17 +83,18 @@ test('the news of a commit travels with the next entry, or when somebody waits f
   send(1, 1, 1);
   await eventually(() => assert.deepEqual(received, ['1 after 1, committed 1']));
   send(2, 2, 0);
-  peer.tellCommit();
+  peer.send({ ...append(0, 2, 0), type: MessageType.Heartbeat });
+  peer.flush();
   await eventually(() => assert.equal(received[1], '0 after 2, committed 2'));
   send(3, 3, 0);
-  clock.pass(2);
-  await eventually(() => assert.equal(received[2], '0 after 3, committed 3'));
-  // Entries are under way, whose commit will be told.
+  clock.pass(10);
+  await eventually(() => assert.equal(received[3], '0 after 3, committed 3'));
+  // A later notification replaces a delayed one, and keeps its deadline.
   send(5, 4, 0);
-  peer.tellCommit();
-  send(5, 5, 1);
-  await eventually(() => assert.equal(received.length, 4));
-  assert.equal(received[3], '1 after 5, committed 5');
+  clock.pass(9);
+  send(5, 5, 0);
+  clock.pass(1);
+  await eventually(() => assert.deepEqual(received.slice(4), ['0 after 5, committed 5']));
 });
 
 function append(index: number, commit: number, count: number): Message {
