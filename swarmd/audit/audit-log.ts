@@ -53,7 +53,7 @@ export class AuditLog implements AuditRecorder, Startable {
 
   async stop(): Promise<void> {
     this.#limiter.flush();
-    await Promise.all(Object.values(this.#logs).map((log) => log.flush()));
+    await Promise.all(Object.values(this.#logs).map((log) => log.close()));
   }
 
   record(event: AuditEvent, { isRead = false } = {}): void {

@@ -1,4 +1,4 @@
-import { appendFile, mkdir, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { AuditRecord } from '../../common/audit.ts';
@@ -6,6 +6,7 @@ import { errorMessage } from '../../common/errors.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { Logger } from '../../common/logger.ts';
 import { errorCode } from '../../common/system-errors.ts';
+import { AppendFile } from './append-file.ts';
 import { decodeLine, encodeLine } from './stored-record.ts';
 
 /** Small enough to parse in one turn of the event loop. */
@@ -33,6 +34,7 @@ export class SegmentLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #init: SegmentLogInit;
+  readonly #file: AppendFile;
   #segments: Segment[] = [];
   readonly #queue: AuditRecord[] = [];
   #writing: Promise<void> | undefined;
@@ -47,6 +49,7 @@ export class SegmentLog {
     this.#clock = components.clock;
     this.#logger = components.logger;
     this.#init = init;
+    this.#file = new AppendFile(components.clock);
   }
 
   get lastSequence(): number {
@@ -91,6 +94,12 @@ export class SegmentLog {
     this.#retry = undefined;
     if (this.#queue.length > 0) this.#writing ??= this.#drain();
     return this.#writing ?? Promise.resolve();
+  }
+
+  /** Flushes, and closes the file. A later append opens it again. */
+  async close(): Promise<void> {
+    await this.flush();
+    await this.#file.close();
   }
 
   /** The records with a sequence above `after`, newest first, in one batch per segment. */
@@ -162,7 +171,7 @@ export class SegmentLog {
     const data = Buffer.from(separator + batch.map(encodeLine).join(''));
     try {
       if (this.#needsNewline) await mkdir(this.#init.directory, { recursive: true, mode: 0o700 });
-      await appendFile(path, data, { mode: 0o600 });
+      await this.#file.append(path, data);
     } catch (error) {
       this.#needsNewline = true;
       // The retry repeats the whole batch.

@@ -8,6 +8,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import { checksumOf } from '../../../common/storage/checksum.ts';
 import { SegmentLog } from '../../../swarmd/audit/segment-log.ts';
 import { tempDir } from '../../support/cleanup.ts';
+import { eventually } from '../../support/eventually.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { testLog } from './log.ts';
 
@@ -94,7 +95,7 @@ test('the oldest segments are deleted beyond the size limit', async (t) => {
   const log = new SegmentLog(components, { directory, name: 'changes', maxBytes });
   const base = { ...event('x'.repeat(300)), Node: 'host1', Time: '' };
   for (let Sequence = 1; Sequence <= 3_000; Sequence++) log.append({ ...base, Sequence });
-  await log.flush();
+  await log.close();
   let bytes = 0;
   for (const name of await readdir(directory)) bytes += (await stat(join(directory, name))).size;
   assert.ok(bytes <= maxBytes && bytes > maxBytes / 2, `${bytes} bytes`);
@@ -106,6 +107,23 @@ test('the oldest segments are deleted beyond the size limit', async (t) => {
     kept,
     Array.from(kept, (_, i) => 3_000 - i),
   );
+});
+
+test('a file that was deleted while open is created again', async (t) => {
+  const clock = new VirtualClock();
+  const directory = await tempDir(t);
+  const log = new SegmentLog(
+    { clock, logger: silentLogger },
+    { directory, name: 'a', maxBytes: 1e6 },
+  );
+  const base = { ...event('web'), Node: 'host1', Time: '' };
+  log.append({ ...base, Sequence: 1 });
+  await log.flush();
+  await rm(await onlyFile(directory));
+  clock.pass(1_000);
+  log.append({ ...base, Sequence: 2 });
+  await log.close();
+  assert.match(await readFile(await onlyFile(directory), 'utf8'), /"Sequence":2/);
 });
 
 test('a flood of refusals is counted, and hides neither changes nor other clients', async (t) => {
@@ -122,7 +140,11 @@ test('a flood of refusals is counted, and hides neither changes nor other client
     ['other', 'change', 'ann', `${1_000 - max} more refusals`],
   );
   assert.equal(logged.length, max + 3);
-  assert.equal(clock.pending, 0);
+  // No timer is left once the files are closed.
+  await eventually(() => {
+    clock.pass(1_000);
+    assert.equal(clock.pending, 0);
+  });
   for (let i = 0; i < 1_000; i++) audit.record(event('x', { Outcome: 'refused', From: `${i}` }));
   assert.equal(logged.length, 2 * max + 3 + AUDIT_LIMITS.refusedClients.max);
   await audit.stop();
