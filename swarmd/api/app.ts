@@ -116,7 +116,8 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     routerOptions: { ignoreTrailingSlash: true, maxParamLength: REQUEST_LIMITS.path.max },
     schemaController: { compilersFactory: NO_SCHEMAS },
   });
-  app.addHook('onRequest', async (request, reply) => {
+  // Callbacks, because an async hook costs every request a promise and a microtask.
+  app.addHook('onRequest', (request, reply, done) => {
     reply.headers({
       'api-version': API_VERSION,
       'docker-experimental': 'false',
@@ -128,19 +129,21 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     if (oversized) throw oversized;
     checkVersion(request);
     if (request.url.includes('%00')) throw badRequest('a name in the URL contains a NUL byte');
+    done();
   });
-  app.addHook('onSend', async (_request, reply, payload) => {
+  app.addHook('onSend', (_request, reply, payload, done) => {
     if (payload === undefined || payload === null) reply.removeHeader('content-type');
     // Fastify adds a charset, and the CLI does not parse an error whose type has one.
     else if (String(reply.getHeader('content-type')).startsWith(JSON_TYPE)) {
       reply.header('content-type', JSON_TYPE);
     }
-    return payload;
+    done();
   });
-  app.addHook('onResponse', async (request, { statusCode, elapsedTime }) => {
+  app.addHook('onResponse', (request, { statusCode, elapsedTime }, done) => {
     const { method } = request;
     const url = loggedUrl(request.url);
     request.log.debug({ method, url, statusCode, ms: Math.round(elapsedTime) }, 'answered');
+    done();
   });
   // Bodies are read by the handlers: as JSON, as a tar, or not at all.
   app.removeAllContentTypeParsers();

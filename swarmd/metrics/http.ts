@@ -7,8 +7,9 @@ import type { Metrics } from './metrics.ts';
 /** GET /metrics beside the API; and the watch hears what the API is asked for. */
 export function metricsRoute(metrics: Metrics, watch: EventLoopWatch) {
   return (app: FastifyInstance): void => {
-    app.addHook('onRequest', async ({ method, routeOptions }) => {
+    app.addHook('onRequest', ({ method, routeOptions }, _reply, done) => {
       watch.note(`${method} ${routeOptions.url ?? 'nothing'}`);
+      done();
     });
     app.get('/metrics', async (_request, reply) => {
       return reply.header('content-type', metrics.contentType).send(await metrics.scrape());

@@ -38,7 +38,9 @@ export function auditRequests(app: FastifyInstance, components: AuditHookCompone
   // Unlike `onResponse`, this also runs when the client is gone.
   app.addHook('onSend', (request, reply, payload, done) => {
     const { statusCode } = reply;
-    track(request, reply, statusCode === 401 || statusCode === 403)?.responded(statusCode, payload);
+    const audited = track(request, reply, statusCode === 401 || statusCode === 403);
+    // Sends the response first, so that the client does not wait while the record is formatted.
     done();
+    audited?.responded(statusCode, payload);
   });
 }
