@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
+import { builtinsByRequire } from './builtins-by-require.ts';
 import { bundleCli } from './bundle-cli.ts';
 import { INTERPRETER, SHARED } from './bundle-options.ts';
 import { bundleDashboard } from './dashboard.ts';
@@ -26,7 +27,14 @@ export const nativeBeside: Plugin = {
   },
 };
 
-const MODULE = { ...SHARED, format: 'esm', banner: { js: REQUIRE } } as const;
+/** fastify requires these only for JSON schemas and `inject`, which the daemon does not use. */
+const UNUSED = [
+  '@fastify/ajv-compiler',
+  '@fastify/fast-json-stringify-compiler',
+  'light-my-request',
+];
+
+const MODULE = { ...SHARED, format: 'esm', minifySyntax: true, banner: { js: REQUIRE } } as const;
 
 /**
  * Writes both programs with all that they import to `folder`. Names stay as they are, so that a stack in a
@@ -49,8 +57,8 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
       outExtension: { '.js': '.mjs' },
       chunkNames: '[name]-[hash]',
       splitting: true,
-      external: ['*.node'],
-      plugins: [nativeBeside],
+      external: ['*.node', ...UNUSED],
+      plugins: [nativeBeside, builtinsByRequire],
     }),
   ];
   const path = join(folder, 'swarmd.mjs');

@@ -44,7 +44,7 @@ export function formatDuration(ms: number): string {
 
 /** Go's notation (300ms, 1.5h, 2h45m) in nanoseconds; undefined when `text` is none. */
 export function parseDurationNs(text: string): number | undefined {
-  if (!/^(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)];
+  if (!/^(\d+(\.\d+)?(ns|us|\u00b5s|ms|s|m|h))+$/.test(text)) return undefined;
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|\u00b5s|ms|s|m|h)/g)];
   return parts.reduce((sum, [, n, unit]) => sum + Number(n) * (UNIT_NS[unit as string] ?? 0), 0);
 }

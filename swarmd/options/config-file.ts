@@ -13,6 +13,8 @@ import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { DaemonOption } from './daemon-option.ts';
 
+const CURLY_QUOTED = /^[\u2018\u2019\u201c-\u201e]|[\u2018\u2019\u201c\u201d]$/;
+
 /** One value of an option, and where in the file it is. */
 interface Value {
   readonly text: string;
@@ -69,7 +71,7 @@ export class ConfigFile {
     let parsed: unknown = option.isList ? [] : undefined;
     for (const { text, at } of values) {
       try {
-        if (/^[“”‘’„]|[“”‘’]$/.test(text)) throw new Error('Replace the curly quotes with ".');
+        if (CURLY_QUOTED.test(text)) throw new Error('Replace the curly quotes with ".');
         parsed = parse(text, parsed);
       } catch (error) {
         throw this.#fault(at, `${option.key}: ${errorMessage(error)}`);
