@@ -11,9 +11,6 @@ const RESPONSE_BYTES_MAX = 256 * 1024;
 
 type Init = Pick<Dispatcher.RequestOptions, 'body' | 'headers' | 'signal'> & { method?: 'POST' };
 
-/** Large, and not needed before there is an image to get: as for registries. */
-const http = async () => (await import('undici')).default;
-
 /** Asks other members over connections that are kept for a while. */
 export class MemberClient {
   readonly #members: Members;
@@ -24,7 +21,7 @@ export class MemberClient {
   }
 
   async #newAgent(): Promise<Agent> {
-    const { Agent } = await http();
+    const { Agent } = await import('../http-agents.ts');
     return new Agent({
       headersTimeout: RESPONSE_TIMEOUT_MS,
       bodyTimeout: IDLE_TIMEOUT_MS,
@@ -81,9 +78,9 @@ export class MemberClient {
 
   async #request(nodeId: string, path: string, init: Init): Promise<Dispatcher.ResponseData> {
     this.#agent ??= this.#newAgent();
-    const dispatcher = await this.#agent;
+    const agent = await this.#agent;
     // An id alone might be read as an address.
-    return (await http()).request(`http://node-${nodeId}${path}`, { ...init, dispatcher });
+    return agent.request({ origin: `http://node-${nodeId}`, path, method: 'GET', ...init });
   }
 }
 

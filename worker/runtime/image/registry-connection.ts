@@ -19,8 +19,6 @@ export const CERTIFICATES_DIR = '/etc/docker/certs.d';
 /** A download that stalls for this long is resumed on a new connection. */
 const BODY_TIMEOUT_MS = 60_000;
 const REDIRECTS = [301, 302, 303, 307, 308];
-/** Loaded on demand, because it is large. A bundle has it as one CommonJS module. */
-const http = async () => (await import('undici')).default;
 /** OpenSSL's codes for a chain that ends in an untrusted CA. */
 const UNKNOWN_AUTHORITY = [
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -170,7 +168,7 @@ export class RegistryConnection {
   }
 
   async #newDispatcher(proxy: URL | undefined): Promise<Dispatcher> {
-    const { Agent, ProxyAgent } = await http();
+    const { Agent, ProxyAgent } = await import('../http-agents.ts');
     const tls = await this.#tlsOptions();
     if (!proxy) return new Agent({ connect: tls });
     const [username, password] = [unescapeUrl(proxy.username), unescapeUrl(proxy.password)];
