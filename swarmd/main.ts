@@ -17,7 +17,7 @@ if (process.argv[2] === 'relay') {
   process.exit();
 }
 
-const { limitArenas, returnFreedMemory } = await import('./machine/malloc.ts');
+const { limitArenas, processMemory } = await import('./machine/process-memory.ts');
 limitArenas();
 
 const { systemClock } = await import('../common/async/clock.ts');
@@ -33,6 +33,10 @@ setFlagsFromString('--semi-space-growth-factor=1');
 // the time is optimized four times later as well. Since version 22 it has a cheaper compiler in between.
 if (Number.parseInt(process.versions.node, 10) < 22)
   setFlagsFromString('--interrupt-budget=540000');
+
+// The only WebAssembly is undici's HTTP parser. Optimizing it takes 30 MiB and longer than it ever runs.
+setFlagsFromString('--no-wasm-tier-up');
+setFlagsFromString('--no-wasm-dynamic-tiering');
 
 // Prints help, the version or what is wrong with the command line, and ends, before all of the daemon is loaded.
 const { createDaemonCommand } = await import('./options/options.ts');
@@ -59,4 +63,5 @@ setFlagsFromString('--semi-space-growth-factor=2');
 // After a rest V8 lets the heap grow by 30 % before it collects all of it, and counts what passes through buffers:
 // 20 collections for an image of 60 MB, which took two thirds of the processor time.
 setFlagsFromString('--heap-growing-percent=100');
-returnFreedMemory(systemClock);
+const { reclaimWhenIdle } = await import('./machine/reclaim.ts');
+void reclaimWhenIdle({ clock: systemClock, memory: processMemory });
