@@ -322,12 +322,12 @@ export class Consensus implements ConsensusApi, Startable {
     if (fault) this.#fail(new Error(fault));
   }
 
-  /** Ticks until the next heartbeat is due (leader) or overdue (follower). */
+  /** Ticks between the leader's heartbeats, or between a follower's checks of its election timer. */
   #ticksAtRest(): number {
     const { confState, isRaftLeader, lead } = this.#replica.loop;
     if (lead === 0 || this.#transfer.active || confState.learners.length > 0) return 1;
-    const ticks = defaults.heartbeatTicks(this.#init);
-    return isRaftLeader ? ticks : ticks + 1;
+    if (isRaftLeader) return defaults.heartbeatTicks(this.#init);
+    return Math.ceil((this.#init.electionTicks ?? defaults.ELECTION_TICKS) / 2);
   }
 
   #onRole(state: SoftState, term: number, lastIndex: number): void {

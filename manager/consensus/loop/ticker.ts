@@ -6,13 +6,17 @@ export interface TickerInit {
   readonly tick: (count: number) => void;
   /** Whether peers depend on this manager's ticks: true for the leader, which sends heartbeats. */
   readonly isUrgent: () => boolean;
-  /** The number of ticks until the next one that has work to do. */
+  /**
+   * The longest wait, in ticks. A follower may wait that long after a silence of one tick less, so
+   * the sum must stay below the election timeout.
+   */
   readonly rest: () => number;
 }
 
 /**
  * Counts ticks of `tickMs` of monotonic time. Idle ticks set no timer: they are counted with the
- * next tick, or when a message wakes the process anyway.
+ * next tick, or when a message wakes the process anyway. A follower's timer shares its wake-up with
+ * the other idle timers, and messages do not move it: Node.js wakes up for a cancelled timer too.
  *
  * Time during which the process was stalled is not counted. The heartbeats of that time are still
  * in the sockets, and an election timer that ignored them would depose a healthy leader. For the
@@ -25,6 +29,8 @@ export class Ticker {
   /** The time of the last counted tick, and the number of ticks that the timer waits for. */
   #last = 0;
   #waitsFor = 1;
+  /** Ticks counted since the last message. */
+  #silentFor = Number.POSITIVE_INFINITY;
 
   constructor(components: { readonly clock: Clock }, init: TickerInit) {
     this.#clock = components.clock;
@@ -49,11 +55,14 @@ export class Ticker {
     const passed = this.#passed();
     // A late timer is about to fire and handles the delay itself.
     if (!this.#timer || passed > this.#waitsFor || isUrgent()) return;
-    const ticks = rest();
-    if (passed === 0 && ticks === this.#waitsFor) return;
-    this.#timer.cancel();
+    this.#silentFor = 0;
     this.#last += passed * tickMs;
-    this.#waitFor(ticks);
+    this.#waitsFor -= passed;
+    const ticks = rest();
+    if (ticks < this.#waitsFor) {
+      this.#timer.cancel();
+      this.#waitFor(ticks);
+    }
     if (passed > 0) tick(passed);
   }
 
@@ -73,14 +82,21 @@ export class Ticker {
     // Timers may fire a little early.
     const passed = Math.max(due, this.#passed());
     this.#last += passed * tickMs;
+    this.#silentFor += passed;
     const urgent = isUrgent();
-    // No message arrived within the normal interval, so any further tick may start an election.
-    this.#waitFor(urgent ? rest() : 1);
+    this.#waitFor(urgent ? rest() : this.#followerWait());
     if (passed === due || urgent) this.#tick(due);
     else setImmediate(() => this.#tick(1));
   }
 
+  #followerWait(): number {
+    const ticks = this.#init.rest();
+    // The heartbeat is overdue, so any further tick may start an election.
+    if (this.#silentFor >= ticks) return 1;
+    return ticks - (Math.round(this.#last / this.#init.tickMs) % ticks);
+  }
+
   #tick(count: number): void {
-    if (this.#timer) this.#init.tick(count);
+    if (this.#timer && count > 0) this.#init.tick(count);
   }
 }

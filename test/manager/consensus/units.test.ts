@@ -146,18 +146,34 @@ describe('the ticker', () => {
     assert.deepEqual(state.calls, [1, 3, 3, 3, 3]);
   });
 
-  it('does not wake up who is called in time, and counts each tick once nobody calls', () => {
-    const { clock, state, ticker } = setUp(false, 4);
-    clock.pass(100);
-    ticker.wake();
-    for (let i = 0; i < 3; i++) {
+  it("aligns a follower's timer, and counts each tick once the heartbeat is overdue", () => {
+    const { clock, state, ticker } = setUp(false, 5);
+    clock.pass(150);
+    for (let i = 0; i < 4; i++) {
+      ticker.wake();
       clock.pass(300);
-      ticker.wake();
-      ticker.wake();
     }
-    assert.deepEqual(state.calls, [1, 3, 3, 3]);
-    clock.pass(700);
-    assert.deepEqual(state.calls.slice(4), [4, 1, 1, 1]);
+    // The timer fired at 100, 200, 500 and 1000 ms; the messages counted the rest.
+    assert.deepEqual(state.calls, [1, 1, 2, 1, 2, 3]);
+    clock.pass(350);
+    assert.deepEqual(state.calls.slice(6), [5, 1, 1]);
+  });
+
+  it("counts the tick that ends a follower's election timeout on time, and alone", () => {
+    const gaps = fc.array(fc.integer({ min: 1, max: 900 }), { minLength: 1, maxLength: 10 });
+    fc.assert(
+      fc.property(gaps, (gapsMs) => {
+        const { clock, state, ticker } = setUp(false, 5);
+        for (const ms of gapsMs) {
+          clock.pass(ms);
+          ticker.wake();
+        }
+        const before = state.ticks();
+        clock.pass(1000);
+        assert.equal(state.ticks() - before, 10);
+        assert.equal(state.calls.at(-1), 1);
+      }),
+    );
   });
 });
 
