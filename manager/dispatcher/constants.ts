@@ -27,6 +27,9 @@ export const SESSION_BATCH_MS = 5;
 /** What all nodes are told alike: at least this long, and at most that. */
 export const SHARED_BATCH_MS = 20;
 export const SHARED_BATCH_MAX_MS = 1_000;
+/** While nodes keep joining, the sessions are told this often: per session, and at the longest. */
+export const JOIN_BROADCAST_MS_PER_SESSION = 4;
+export const JOIN_BROADCAST_MAX_MS = 4_000;
 export const STATUS_BATCH_MS = 20;
 export const STATUS_BATCH_MAX = 10_000;
 

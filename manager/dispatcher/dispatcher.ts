@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { nextTurn } from '../../common/async/yield-turn.ts';
 import { msToDuration } from '../../common/docker/duration.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
@@ -25,13 +24,12 @@ import type { ConsensusApi } from '../consensus/types.ts';
 import { forgetVolume } from '../store/claim-lifecycle.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { AssignmentSet, belongsTo } from './assignment-set.ts';
+import { BroadcastTimer } from './broadcast-timer.ts';
 import { claimedVolumes } from './claimed-volumes.ts';
 import {
   ASSIGNMENT_BATCH_MAX,
   ASSIGNMENT_BATCH_MS,
   SESSION_BATCH_MS,
-  SHARED_BATCH_MAX_MS,
-  SHARED_BATCH_MS,
   stoppedError,
   UNKNOWN_MESSAGE,
 } from './constants.ts';
@@ -42,13 +40,18 @@ import { neededImages } from './needed-images.ts';
 import { type Condition, noteCondition } from './node-condition.ts';
 import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-records.ts';
 import { OrphanTimers } from './orphan-timers.ts';
+import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
+import { SendPacer } from './send-pacer.ts';
 import { Session } from './session.ts';
 import {
+  addsPeer,
   affectsAllSessions,
   findCluster,
+  gossipPeers,
   isUnchangedForNode,
+  peerFields,
   type SharedContent,
   sharedContent,
 } from './session-message.ts';
@@ -78,6 +81,11 @@ export interface DispatcherInit {
   readonly nodeId: string;
 }
 
+interface Shared {
+  readonly content: SharedContent;
+  readonly peers: PeerList;
+}
+
 /**
  * The leader's end of the conversation with the agents: every node that registered gets what it is to
  * run, and what it reports reaches the store. One life per leadership: `start` when the manager
@@ -92,8 +100,9 @@ export class Dispatcher implements Startable {
   readonly #sessions = new Map<string, Session>();
   readonly #orphans: OrphanTimers;
   readonly #grants: Grants;
-  #shared: SharedContent | undefined;
-  #refreshing: Timer | undefined;
+  readonly #broadcasts: BroadcastTimer;
+  readonly #pacer: SendPacer;
+  #shared: Shared | undefined;
   #unsubscribe: (() => void)[] = [];
   #running = false;
 
@@ -102,6 +111,8 @@ export class Dispatcher implements Startable {
     this.#nodeId = init.nodeId;
     this.#orphans = new OrphanTimers(components);
     this.#grants = new Grants(components);
+    this.#broadcasts = new BroadcastTimer(components.clock, () => this.#broadcast());
+    this.#pacer = new SendPacer(components);
     this.#statuses = new StatusQueue(components, { appliedBy: init.nodeId });
     this.#liveness = new Liveness({
       clock: components.clock,
@@ -137,7 +148,7 @@ export class Dispatcher implements Startable {
   async stop(): Promise<void> {
     this.#running = false;
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
-    this.#refreshing?.cancel();
+    this.#broadcasts.cancel();
     this.#liveness.stop();
     this.#statuses.stop();
     this.#orphans.stop();
@@ -158,14 +169,17 @@ export class Dispatcher implements Startable {
     const session = await this.#register(caller, request);
     const { clock, store } = this.#components;
     const ended = AbortSignal.any([signal, session.signal]);
-    let told: { node: Node | undefined; shared: SharedContent } | undefined;
+    let told: { node: Node | undefined; shared: Shared } | undefined;
     for (;;) {
+      await this.#pacer.admit();
+      ended.throwIfAborted();
       const node = store.view((tx) => tx.get('node', caller.nodeId));
       const shared = this.#shared ?? this.#refresh();
       if (!told || told.shared !== shared || !isUnchangedForNode(told.node, node)) {
+        const peers = peerFields(request, shared.peers, told?.shared.peers);
         told = { node, shared };
         const granted = node && this.#grants.forNode(node);
-        yield { ...shared, node: granted, sessionId: session.id };
+        yield { ...shared.content, ...peers, node: granted, sessionId: session.id };
       }
       await session.contentChanged.wait(ended);
       await sleep(clock, SESSION_BATCH_MS, ended);
@@ -214,8 +228,7 @@ export class Dispatcher implements Startable {
     const set = new AssignmentSet(caller.nodeId);
     const dirty = session.dirtyTasks;
     let sequence = 0;
-    // All nodes come at once to a new leader, and each has all of its tasks to be told.
-    await (this.#components.yieldTurn ?? nextTurn)('dispatcher: assignments');
+    await this.#pacer.admit();
     let changes = store.view((tx) => {
       const tasks = tx.find('task', { nodeId: caller.nodeId });
       return set.reconcile(
@@ -233,6 +246,9 @@ export class Dispatcher implements Startable {
       }
       await session.assignmentsChanged.wait(ended);
       if (dirty.size < ASSIGNMENT_BATCH_MAX) await sleep(clock, ASSIGNMENT_BATCH_MS, ended);
+      await this.#pacer.admit();
+      // `dirty` may belong to the next stream by now.
+      ended.throwIfAborted();
       const taskIds = [...dirty];
       dirty.clear();
       changes = store.view((tx) => set.reconcile(tx, taskIds));
@@ -358,7 +374,7 @@ export class Dispatcher implements Startable {
 
   #onChange(change: StoreChange): void {
     if (change.kind === 'task') this.#onTask(change);
-    if (affectsAllSessions(change)) this.#refreshLater();
+    if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));
     if (change.kind !== 'node') return;
     this.#sessions.get(change.object.id)?.contentChanged.fire();
     this.#onNode(change);
@@ -382,23 +398,24 @@ export class Dispatcher implements Startable {
     else if (change.type === 'create') this.#liveness.expect(node.id);
   }
 
-  /** The more nodes there are to tell, the longer changes that concern all of them are collected. */
-  #refreshLater(): void {
-    const wait = Math.min(SHARED_BATCH_MAX_MS, Math.max(SHARED_BATCH_MS, this.#sessions.size));
-    this.#refreshing ??= this.#components.clock.setTimer(wait, () => {
-      this.#refreshing = undefined;
-      if (!this.#running) return;
-      const before = this.#shared;
-      if (this.#refresh() === before) return;
-      for (const session of this.#sessions.values()) session.contentChanged.fire();
-    });
+  #refreshLater(isJoin = false): void {
+    this.#broadcasts.schedule(this.#sessions.size, isJoin);
+  }
+
+  #broadcast(): void {
+    const before = this.#shared;
+    if (!this.#running || this.#refresh() === before) return;
+    for (const session of this.#sessions.values()) session.contentChanged.fire();
   }
 
   /** Keeps the old object while it is equal, by which sessions see that there is nothing to tell. */
-  #refresh(): SharedContent {
+  #refresh(): Shared {
     const { store, membership } = this.#components;
-    const shared = store.view((tx) => sharedContent(tx, membership.members()));
-    if (!this.#shared || !isDeepStrictEqual(this.#shared, shared)) this.#shared = shared;
+    const old = this.#shared;
+    const content = store.view((tx) => sharedContent(tx, membership.members()));
+    const peers = (old?.peers ?? new PeerList([])).with(store.view(gossipPeers));
+    if (old?.peers === peers && isDeepStrictEqual(old.content, content)) return old;
+    this.#shared = { content, peers };
     return this.#shared;
   }
 

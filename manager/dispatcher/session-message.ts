@@ -1,6 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isIncompatible, runningReleaseOf } from '../../common/feature-level.ts';
-import type { GossipPeer, SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
+import type {
+  GossipPeer,
+  SessionMessage,
+  SessionRequest,
+} from '../../proto/gen/swarm/dispatcher.ts';
 import type { Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import type { WeightedPeer } from '../../proto/gen/swarm/types.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -8,11 +12,14 @@ import { trustBundleOf } from '../ca/index.ts';
 import type { MemberStatus } from '../consensus/types.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { espKeys, publicGrantKeys } from './grant-keys.ts';
+import type { PeerList } from './peer-list.ts';
 
 const MANAGER_WEIGHT = 10;
 
-/** What every node is told alike. */
-export type SharedContent = Omit<SessionMessage, 'sessionId' | 'node'>;
+type PeerFields = Pick<SessionMessage, 'gossipPeers' | 'peerListUpdate'>;
+
+/** What every node is told alike, besides the peer list. */
+export type SharedContent = Omit<SessionMessage, 'sessionId' | 'node' | keyof PeerFields>;
 
 export function sharedContent(tx: ReadTx, members: readonly MemberStatus[]): SharedContent {
   const cluster = findCluster(tx);
@@ -22,12 +29,22 @@ export function sharedContent(tx: ReadTx, members: readonly MemberStatus[]): Sha
     managers: weightedManagers(members),
     networkBootstrapKeys: cluster?.networkBootstrapKeys ?? [],
     rootCa: trustBundleOf(cluster?.rootCa),
-    gossipPeers: gossipPeers(tx),
     vxlanUdpPort: cluster?.vxlanUdpPort ?? 0,
     clusterId: cluster?.id ?? '',
     grantKeys: publicGrantKeys(cluster),
     espKeys: espKeys(cluster),
   };
+}
+
+/** `sent` is the list of the session's previous message. Older agents get the whole list each time. */
+export function peerFields(
+  { peerListDigest }: SessionRequest,
+  list: PeerList,
+  sent: PeerList | undefined,
+): PeerFields {
+  if (!peerListDigest) return { gossipPeers: list.peers };
+  const peerListUpdate = sent ? list.updateFrom(sent) : list.updateFromDigest(peerListDigest);
+  return { gossipPeers: [], peerListUpdate };
 }
 
 /** True when a node learns nothing from its own record: only what it reported itself differs. */
@@ -45,6 +62,11 @@ export function affectsAllSessions(change: StoreChange): boolean {
   const before = change.type === 'create' ? undefined : sharedPart(oldNode(change));
   const after = change.type === 'remove' ? undefined : sharedPart(change.object);
   return !isDeepStrictEqual(before, after);
+}
+
+/** True for the first registration of a node. */
+export function addsPeer(change: StoreChange): boolean {
+  return change.kind === 'node' && change.type === 'update' && !peerOf(change.old);
 }
 
 /** What all sessions are told of a node; undefined if nothing. */
@@ -74,7 +96,7 @@ function weightedManagers(members: readonly MemberStatus[]): WeightedPeer[] {
     .sort((a, b) => (a.peer.nodeId < b.peer.nodeId ? -1 : 1));
 }
 
-function gossipPeers(tx: ReadTx): GossipPeer[] {
+export function gossipPeers(tx: ReadTx): GossipPeer[] {
   const peers: GossipPeer[] = [];
   for (const node of tx.all('node')) {
     const peer = peerOf(node);

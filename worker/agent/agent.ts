@@ -21,6 +21,7 @@ import { ImagePuller } from './container/image-puller.ts';
 import { sweepContainers } from './container/sweep.ts';
 import type { Controller } from './controller.ts';
 import { grantKeyOfAll, grantOn, hasOtherGrant, lacksGrant } from './grants.ts';
+import { KnownPeers } from './known-peers.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
@@ -78,6 +79,7 @@ export class Agent implements AgentApi {
   readonly #components: AgentComponents;
   readonly #init: AgentInit;
   readonly #remotes: Remotes;
+  readonly #peers = new KnownPeers();
   readonly #reporter: Reporter;
   readonly #worker: Worker;
   readonly #logs: LogPublisher;
@@ -255,7 +257,12 @@ export class Agent implements AgentApi {
           ),
       ],
     };
-    const init = { description: this.#description, previousSessionId: this.#sessionId, grantKey };
+    const request = {
+      description: this.#description,
+      sessionId: this.#sessionId,
+      peerListDigest: this.#peers.digest,
+    };
+    const init = { request, grantKey };
     try {
       const registrationTimeout = this.#registrationTimeout;
       return await runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
@@ -283,7 +290,7 @@ export class Agent implements AgentApi {
       node: message.node,
       managers: message.managers,
       rootCa: Buffer.from(message.rootCa).toString('utf8'),
-      gossipPeers: message.gossipPeers,
+      gossipPeers: this.#peers.apply(message),
       vxlanUdpPort: message.vxlanUdpPort,
       grantKeys: message.grantKeys,
       espKeys: message.espKeys,

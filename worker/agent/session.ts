@@ -7,9 +7,9 @@ import type {
   AssignmentsRequest,
   HeartbeatRequest,
   SessionMessage,
+  SessionRequest,
   TaskStatusUpdate,
 } from '../../proto/gen/swarm/dispatcher.ts';
-import type { NodeDescription } from '../../proto/gen/swarm/types.ts';
 import type { ManagerConnection } from './connection.ts';
 import type { RegistrationTimeout } from './registration-timeout.ts';
 
@@ -47,14 +47,13 @@ export async function runSession(
     readonly registrationTimeout: RegistrationTimeout;
     readonly handlers: SessionHandlers;
   },
-  init: { description: NodeDescription; previousSessionId: string; grantKey: string },
+  init: { request: SessionRequest; grantKey: string },
   signal: AbortSignal,
 ): Promise<never> {
   const { connection, clock, registrationTimeout, handlers } = components;
   const over = new AbortController();
   const ended = AbortSignal.any([signal, over.signal]);
-  const request = { description: init.description, sessionId: init.previousSessionId };
-  const messages = connection.session(request, ended)[Symbol.asyncIterator]();
+  const messages = connection.session(init.request, ended)[Symbol.asyncIterator]();
   let parts: Promise<never>[] = [];
   try {
     const first = await registrationTimeout.wait(clock, (ms) =>

@@ -26,7 +26,7 @@ test('a manager that answers slowly gets more time with each session', async () 
     },
   } as unknown as Parameters<typeof runSession>[0]['handlers'];
   const description = NodeDescription.fromPartial({});
-  const init = { description, previousSessionId: '', grantKey: '' };
+  const init = { request: { description, sessionId: '' }, grantKey: '' };
   const run = async () => {
     const { signal } = new AbortController();
     const session = runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
