@@ -18,10 +18,19 @@ const ADDR = 'swarm-caller-addr';
 const FORWARDED_BY = 'swarm-forwarded-by';
 const KEYS = [NODE, UNIT, CLUSTER, ADDR, FORWARDED_BY];
 
+/** By HTTP/2 session: parsing the certificate costs more than the rest of a heartbeat. */
+const peers = new WeakMap<object, CertificateIdentity>();
+
 /** The node that holds the other end of the connection; undefined without a trusted certificate. */
 export function peerOf(call: ServerInterceptingCallInterface): CertificateIdentity | undefined {
+  // grpc-js 1.14 has no API for the connection of a call.
+  const connection = (call as { stream?: { session?: object } }).stream?.session;
+  const known = connection && peers.get(connection);
+  if (known) return known;
   const certificate = call.getAuthContext().sslPeerCertificate;
-  return certificate && identityOfSubject(certificate.subject as Subject);
+  const peer = certificate && identityOfSubject(certificate.subject as Subject);
+  if (connection && peer) peers.set(connection, peer);
+  return peer;
 }
 
 /** The IP at the other end of the connection. */

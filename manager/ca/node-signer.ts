@@ -37,7 +37,8 @@ export class NodeSigner {
   ): Promise<string> {
     const root = signingRootOf(cluster.rootCa);
     const external = externalCasFor(cluster, root.certificatePem);
-    await parseRequest(csrPem);
+    // The local root checks the request itself.
+    if (external.length > 0) await parseRequest(csrPem);
     const certificatePem =
       external.length > 0
         ? await this.#externalCa(external, root).issue(csrPem, identity)
