@@ -2,7 +2,7 @@ import type { Random } from '../../common/random.ts';
 import type { Node, RootCA } from '../../proto/gen/swarm/objects.ts';
 import { Certificate, IssuanceState, NodeState } from '../../proto/gen/swarm/types.ts';
 import { wantedIssuer } from './cluster-root.ts';
-import { type Issuer, sameIssuer } from './issuer.ts';
+import { sameIssuer } from './issuer.ts';
 import { generateJoinToken } from './join-token.ts';
 import { certificateDigest } from './root-ca.ts';
 
@@ -36,9 +36,8 @@ export function nextRotationStep(
   nodes: Iterable<Node>,
   { limit, wasMarkedRecently }: RotationLimits,
 ): RotationStep {
-  const issuer = wantedIssuer(rootCa);
   const rotating = rootCa.rootRotation !== undefined;
-  const waiting = issuer ? [...nodes].filter((node) => isStale(node, issuer, rotating)) : [];
+  const waiting = [...nodes].filter(staleUnder(rootCa));
   const untold = waiting.filter(({ id, certificate }) => {
     return certificate?.status?.state !== IssuanceState.ROTATE && !wasMarkedRecently(id);
   });
@@ -76,10 +75,16 @@ export function finishedRotation(rootCa: RootCA, random: Random): RootCA {
   };
 }
 
-function isStale({ description }: Node, wanted: Issuer, rotating: boolean): boolean {
-  const { certIssuerSubject, certIssuerPublicKey } = description?.tlsInfo ?? {};
-  if (!certIssuerSubject?.length || !certIssuerPublicKey?.length) return rotating;
-  return !sameIssuer({ subject: certIssuerSubject, publicKey: certIssuerPublicKey }, wanted);
+/** Returns whether a node lacks a certificate of the root that signs now. */
+export function staleUnder(rootCa: RootCA): (node: Node) => boolean {
+  const wanted = wantedIssuer(rootCa);
+  return ({ description }) => {
+    if (!wanted) return false;
+    const { certIssuerSubject: subject, certIssuerPublicKey: publicKey } =
+      description?.tlsInfo ?? {};
+    if (!subject?.length || !publicKey?.length) return rootCa.rootRotation !== undefined;
+    return !sameIssuer({ subject, publicKey }, wanted);
+  };
 }
 
 function urgency({ status }: Node): number {

@@ -4,13 +4,14 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { StoreLoop } from '../store/store-loop.ts';
-import type { ReadTx, Store } from '../store/types.ts';
+import type { ReadTx, Store, StoreChange } from '../store/types.ts';
 import { signingRootOf } from './cluster-root.ts';
 import {
   finishedRotation,
   markedForRotation,
   nextRotationStep,
   type RotationStep,
+  staleUnder,
 } from './root-rotation.ts';
 
 /** So many nodes are told per period that they must renew: each asks the leader for a signature. */
@@ -42,13 +43,14 @@ export class RootRotator implements Startable {
   readonly #told = new Map<string, number>();
   #toldFor = '';
   #nextBatchAt = 0;
+  #isWaiting = false;
 
   constructor(components: RootRotatorComponents, init: RootRotatorInit) {
     this.#components = components;
     this.#clusterId = init.clusterId;
     this.#loop = new StoreLoop(components, {
       act: () => this.#act(),
-      concerns: ({ changes }) => changes.some(({ kind }) => kind === 'node' || kind === 'cluster'),
+      concerns: ({ changes }) => changes.some((change) => this.#concerns(change)),
       retryMs: PERIOD_MS,
       onFailure: (error) => {
         const { logger } = components;
@@ -65,8 +67,17 @@ export class RootRotator implements Startable {
     return this.#loop.stop();
   }
 
+  /** Each pass reads all nodes, so without a node to wait for only a stale one starts it. */
+  #concerns(change: StoreChange): boolean {
+    if (change.kind !== 'node') return change.kind === 'cluster';
+    if (this.#isWaiting) return true;
+    const rootCa = this.#components.store.view((tx) => tx.get('cluster', this.#clusterId))?.rootCa;
+    return rootCa !== undefined && staleUnder(rootCa)(change.object);
+  }
+
   async #act(): Promise<void> {
     const step = this.#components.store.view((tx) => this.#look(tx));
+    this.#isWaiting = (step?.waiting.length ?? 0) > 0;
     if (!step) return;
     if (step.finished) await this.#finish();
     else if (step.tell.length > 0) await this.#tell(step);

@@ -26,11 +26,14 @@ export class ManagerStatusWriter implements Startable {
   constructor(components: ManagerStatusWriterComponents) {
     const { store, consensus, logger } = components;
     this.#components = components;
+    const isMember = (id: string) => consensus.members().some(({ nodeId }) => nodeId === id);
     this.#loop = new StoreLoop(components, {
       act: () => store.update((tx) => writeStatuses(tx, consensus.members())),
       // A member may be there before its node is, on the way back from a backup.
       concerns: ({ changes }) =>
-        changes.some(({ kind, type }) => kind === 'node' && type === 'create'),
+        changes.some(
+          ({ kind, type, object }) => kind === 'node' && type === 'create' && isMember(object.id),
+        ),
       retryMs: RETRY_MS,
       // Most often leadership is gone, and with it this loop, in a moment.
       onFailure: (error) => {

@@ -8,9 +8,9 @@ import type { Logger } from '../../common/logger.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
-import { requiredLevel } from '../store/cluster-level.ts';
+import { mayLead, requiredLevel } from '../store/cluster-level.ts';
 import { StoreLoop } from '../store/store-loop.ts';
-import type { Store } from '../store/types.ts';
+import type { Store, StoreChange } from '../store/types.ts';
 
 const RETRY_MS = 5_000;
 
@@ -64,6 +64,12 @@ function mayBeMember(node: Node | undefined, minLevel: number): boolean {
   return (runningReleaseOf(node)?.level ?? minLevel) >= minLevel;
 }
 
+/** Each pass reads all nodes, and the changes of workers cannot call for one. */
+function involvesManager(change: StoreChange): boolean {
+  if (change.kind !== 'node') return false;
+  return mayLead(change.object) || (change.type === 'update' && mayLead(change.old));
+}
+
 /** Carries out `nextRoleChanges` while this manager leads; what fails is tried again after 5 s. */
 export class RoleManager implements Startable {
   readonly #components: RoleManagerComponents;
@@ -74,7 +80,7 @@ export class RoleManager implements Startable {
     this.#components = components;
     this.#loop = new StoreLoop(components, {
       act: (signal) => this.#look(signal),
-      concerns: ({ changes }) => changes.some(({ kind }) => kind === 'node'),
+      concerns: ({ changes }) => changes.some(involvesManager),
       retryMs: RETRY_MS,
       onFailure: (error) => {
         components.logger.warn({ err: errorMessage(error) }, 'roles: reconciliation failed');

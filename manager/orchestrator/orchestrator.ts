@@ -49,6 +49,8 @@ export class Orchestrator implements Startable {
   /** Services to be decided on, first come first served, and nodes whose services are. */
   readonly #due = new Set<string>();
   readonly #dueNodes = new Set<string>();
+  /** The ids of the global services, which every change of a node concerns. */
+  readonly #globals = new Set<string>();
   readonly #running = new Set<Promise<void>>();
   readonly #ledSince: number;
   readonly #quota: SlotQuota;
@@ -77,8 +79,12 @@ export class Orchestrator implements Startable {
   }
 
   #lookAtAll(): void {
-    const ids = this.#components.store.view((tx) => [
-      ...Array.from(tx.all('service'), ({ id }) => id),
+    const { store } = this.#components;
+    const services = store.view((tx) => [...tx.all('service')]);
+    this.#globals.clear();
+    for (const { id } of services.filter(isGlobal)) this.#globals.add(id);
+    const ids = store.view((tx) => [
+      ...services.map(({ id }) => id),
       ...Array.from(tx.all('task'), ({ serviceId }) => serviceId),
     ]);
     for (const id of new Set(ids)) this.#mark(id);
@@ -94,6 +100,9 @@ export class Orchestrator implements Startable {
   #onChange(change: StoreChange): void {
     switch (change.kind) {
       case 'service':
+        if (change.type !== 'remove' && isGlobal(change.object))
+          this.#globals.add(change.object.id);
+        else this.#globals.delete(change.object.id);
         this.#mark(change.object.id);
         break;
       case 'task':
@@ -120,9 +129,7 @@ export class Orchestrator implements Startable {
   #onNode(nodeId: string): void {
     const ids = this.#components.store.view((tx) => [
       ...tx.find('task', { nodeId }).map(({ serviceId }) => serviceId),
-      ...Array.from(tx.all('service')).flatMap((service) =>
-        isGlobal(service) ? [service.id] : [],
-      ),
+      ...this.#globals,
     ]);
     for (const id of new Set(ids)) this.#mark(id);
   }

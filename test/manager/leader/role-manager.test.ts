@@ -53,9 +53,13 @@ test('a removal that is refused is tried again after 5 s', async (t) => {
   await store.update((tx) => tx.create('node', node('m', MANAGER, WORKER)));
   let members = [member(7, 'm')];
   let refused = 0;
+  let membersChanged = () => {};
   const consensus = {
     members: () => members,
-    onMembers: () => () => undefined,
+    onMembers: (listener: () => void) => {
+      membersChanged = listener;
+      return () => undefined;
+    },
     removeMember: async (raftId: number) => {
       assert.equal(raftId, 7);
       if (refused++ < 2) throw new SwarmError('SWM_FAILED_PRECONDITION', 'loss of quorum');
@@ -73,8 +77,7 @@ test('a removal that is refused is tried again after 5 s', async (t) => {
   assert.equal(refused, 2);
   await clock.advance(5_100);
   assert.equal(refused, 3);
-  // The members changed; consensus would say so, and the next look finds the demotion.
-  await store.update((tx) => tx.create('node', node('other', WORKER, WORKER)));
+  membersChanged();
   await settle();
   assert.equal(
     store.view((tx) => tx.get('node', 'm')?.role),
