@@ -67,8 +67,9 @@ export class ImageCopies implements Startable {
     const changed = new Trigger();
     // Others may have been lost while this node was away.
     changed.fire();
+    let hasImages = false;
     const stops = [
-      manager.subscribe((commit) => mayLackCopies(commit) && changed.fire()),
+      manager.subscribe((commit) => mayLackCopies(commit, hasImages) && changed.fire()),
       // Somebody may prune images here.
       node.engine.onEvent(({ type, action }) => {
         if (type === 'image' && action === 'delete') changed.fire();
@@ -78,7 +79,9 @@ export class ImageCopies implements Startable {
       for (;;) {
         await changed.wait(signal);
         await sleep(clock, SETTLE_MS, signal);
-        for (const image of manager.readLocal(localOnlyImages)) void this.#expect(image, signal);
+        const images = manager.readLocal(localOnlyImages);
+        hasImages = images.length > 0;
+        for (const image of images) void this.#expect(image, signal);
       }
     } catch (error) {
       if (!signal.aborted)

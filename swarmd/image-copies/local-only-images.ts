@@ -52,13 +52,13 @@ export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
   }));
 }
 
-/** Whether a local-only image may have lost a copy, or be new. */
-export function mayLackCopies({ changes, restored }: Commit): boolean {
+/** Whether a local-only image may be new or, if there is any, have lost a copy. */
+export function mayLackCopies({ changes, restored }: Commit, hasImages: boolean): boolean {
   return (
     restored ||
     changes.some((change) => {
       if (change.kind === 'task') return bytesOf(change.object) > 0;
-      if (change.kind !== 'node') return false;
+      if (change.kind !== 'node' || !hasImages) return false;
       if (change.type !== 'update') return true;
       const { object, old } = change;
       return (

@@ -68,4 +68,10 @@ function clusterNode({ id, spec, description, managerStatus, status }: Node): Cl
   };
 }
 
-const compare = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+let collator: Intl.Collator | undefined;
+
+/** `localeCompare` with options would create a collator for each comparison. */
+function compare(a: string, b: string): number {
+  collator ??= new Intl.Collator('en', { numeric: true });
+  return collator.compare(a, b);
+}
