@@ -43,6 +43,7 @@ export function readAuthConfig(json: unknown): RegistryAuth | undefined {
 
 /** The credentials in an X-Registry-Auth header; undefined if it has none or is malformed. */
 export function decodeRegistryAuth(header: string): RegistryAuth | undefined {
+  if (header === '') return undefined;
   return readAuthConfig(decodeAuthHeader(header, 'X-Registry-Auth'));
 }
 
