@@ -17,26 +17,15 @@ if (process.argv[2] === 'relay') {
   process.exit();
 }
 
-const { limitArenas, processMemory } = await import('./machine/process-memory.ts');
+const { limitArenas } = await import('./machine/process-memory.ts');
 limitArenas();
 
 const { systemClock } = await import('../common/async/clock.ts');
 const { raisePriority } = await import('../common/process/priority.ts');
 raisePriority();
 
-// Modules are loaded into memory that stays: for that the young generation would grow to its 48 MiB, and a
-// daemon at rest would keep 20 MiB more than it needs. Under load it may grow, which spares a third of the time.
-const { setFlagsFromString } = await import('node:v8');
-setFlagsFromString('--semi-space-growth-factor=1');
-
-// Node.js 20 optimizes early and at great cost: a fifth of the processor time while tasks start. What is busy all
-// the time is optimized four times later as well. Since version 22 it has a cheaper compiler in between.
-if (Number.parseInt(process.versions.node, 10) < 22)
-  setFlagsFromString('--interrupt-budget=540000');
-
-// The only WebAssembly is undici's HTTP parser. Optimizing it takes 30 MiB and longer than it ever runs.
-setFlagsFromString('--no-wasm-tier-up');
-setFlagsFromString('--no-wasm-dynamic-tiering');
+const { tuneForServing, tuneForStartup } = await import('./machine/v8-tuning.ts');
+tuneForStartup();
 
 // Prints help, the version or what is wrong with the command line, and ends, before all of the daemon is loaded.
 const { createDaemonCommand } = await import('./options/options.ts');
@@ -59,9 +48,6 @@ if (action === 'shutdown') {
 
 const { run } = await import('./run.ts');
 await run(process.argv);
-setFlagsFromString('--semi-space-growth-factor=2');
-// After a rest V8 lets the heap grow by 30 % before it collects all of it, and counts what passes through buffers:
-// 20 collections for an image of 60 MB, which took two thirds of the processor time.
-setFlagsFromString('--heap-growing-percent=100');
-const { reclaimWhenIdle } = await import('./machine/reclaim.ts');
-void reclaimWhenIdle({ clock: systemClock, memory: processMemory });
+tuneForServing();
+const { economizeWhenIdle } = await import('./machine/idle.ts');
+economizeWhenIdle(systemClock);

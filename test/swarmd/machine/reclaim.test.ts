@@ -5,26 +5,18 @@ import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
-const ALL_STEPS = ['shrink', 'trim', 'unmap'];
+const ALL_STEPS = ['shrink', 'trim'];
 
-function start(cpuShare: number) {
+function start(isIdle: boolean) {
   const clock = new VirtualClock();
-  const state = { cpuShare, rss: 100 * MIB };
+  const state = { isIdle, rss: 100 * MIB };
   const steps: string[] = [];
-  let cpuMs = 0;
-  let askedAt = clock.monotonic();
   const memory: ProcessMemory = {
-    cpuMs() {
-      cpuMs += (clock.monotonic() - askedAt) * state.cpuShare;
-      askedAt = clock.monotonic();
-      return cpuMs;
-    },
     rss: () => state.rss,
     shrinkHeap: async () => void steps.push('shrink'),
     trim: async () => void steps.push('trim'),
-    unmapExecutable: async () => void steps.push('unmap'),
   };
-  void reclaimWhenIdle({ clock, memory });
+  void reclaimWhenIdle({ clock, isIdle: () => state.isIdle, memory });
   const stepsWithin = async (ms: number) => {
     await clock.advance(ms);
     return steps.splice(0);
@@ -33,14 +25,14 @@ function start(cpuShare: number) {
 }
 
 test('memory is reclaimed once the daemon is idle', async () => {
-  const { state, stepsWithin } = start(0.5);
+  const { state, stepsWithin } = start(false);
   assert.deepEqual(await stepsWithin(2 * MINUTE_MS), []);
-  state.cpuShare = 0.01;
+  state.isIdle = true;
   assert.deepEqual(await stepsWithin(MINUTE_MS), ALL_STEPS);
 });
 
 test('the heap shrinks again only after growth, and at most every ten minutes', async () => {
-  const { state, stepsWithin } = start(0.01);
+  const { state, stepsWithin } = start(true);
   assert.deepEqual(await stepsWithin(MINUTE_MS), ALL_STEPS);
   assert.deepEqual(await stepsWithin(11 * MINUTE_MS), ['trim']);
   state.rss += 20 * MIB;
@@ -49,6 +41,6 @@ test('the heap shrinks again only after growth, and at most every ten minutes', 
 });
 
 test('a daemon that stays busy keeps its heap, and only trims', async () => {
-  const { stepsWithin } = start(0.5);
+  const { stepsWithin } = start(false);
   assert.deepEqual(await stepsWithin(11 * MINUTE_MS), ['trim']);
 });
