@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** A build of swarm-ts to measure. */
@@ -25,7 +26,12 @@ export function nodeOf(build: Build): string {
 /** The command line that starts `swarmctl`. */
 export function swarmctlOf(build: Build): string[] {
   const program = build.package
-    ? `${build.package}/usr/lib/swarm-ts/swarmctl.mjs`
+    ? launcherIn(`${build.package}/usr/lib/swarm-ts`)
     : fileURLToPath(new URL('../../../dist/npm/swarmctl.mjs', import.meta.url));
   return [nodeOf(build), program];
+}
+
+/** The target of /usr/bin/swarmctl. Packages without the directory of chunks start an ES module. */
+function launcherIn(library: string): string {
+  return `${library}/swarmctl.${existsSync(`${library}/swarmctl`) ? 'cjs' : 'mjs'}`;
 }
