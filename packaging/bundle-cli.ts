@@ -21,7 +21,7 @@ const CHUNK = {
 export async function bundleCli(root: string, directory: string): Promise<string[]> {
   const options = { ...CHUNK, absWorkingDir: root, outdir: join(directory, 'swarmctl') };
   const entryPoints: Record<string, string> = {};
-  const corePlugins = [splitDynamicImports(root, entryPoints), lazyChildProcess];
+  const corePlugins = [splitDynamicImports(root, entryPoints)];
   const trial = await build({
     ...options,
     entryPoints: [ENTRY],
@@ -87,19 +87,6 @@ function coreEntry(shared: readonly string[]): string {
   const exports = shared.map((id) => `export * as 'core:${id}' from '${id}';`);
   return [...exports, `import './${ENTRY}';`].join('\n');
 }
-
-/** Commander loads node:child_process, for 2 ms, to run executable subcommands, which `swarmctl` lacks. */
-const lazyChildProcess: Plugin = {
-  name: 'lazy-child-process',
-  setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^node:child_process$/, namespace: 'file' }, ({ path, importer }) =>
-      importer.includes('/node_modules/commander/') ? { path, namespace: 'lazy' } : undefined,
-    );
-    onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
-      contents: `exports.spawn = (...args) => require('${path}').spawn(...args);`,
-    }));
-  },
-};
 
 async function writeLaunchers(root: string, directory: string): Promise<void> {
   await build({

@@ -9,6 +9,17 @@ import { compileCacheDirectory } from '../swarmctl/compile-cache.ts';
 type Exports = Readonly<Record<string, unknown>>;
 type Chunk = (module: { exports: Exports }, require: (id: string) => unknown) => void;
 
+/** Take up to 5 ms each to load. Chunks import them for paths that most runs do not take. */
+const LAZY_BUILTINS = new Set([
+  'node:child_process',
+  'node:crypto',
+  'node:fs/promises',
+  'node:os',
+  'node:readline/promises',
+  'node:stream/consumers',
+  'node:timers/promises',
+]);
+
 const cacheDirectory = compileCacheDirectory(process.env);
 const chunks = new Map<string, Exports>();
 const core = load('core');
@@ -16,7 +27,18 @@ const core = load('core');
 function requireModule(id: string): unknown {
   if (id.startsWith('core:')) return core[id];
   if (id.startsWith('chunk:')) return load(id.slice('chunk:'.length));
-  return process.getBuiltinModule(id);
+  return LAZY_BUILTINS.has(id) ? lazyBuiltin(id) : process.getBuiltinModule(id);
+}
+
+/** Loads the module when an export is first read, which esbuild's output does at each use. */
+function lazyBuiltin(id: string): object {
+  const builtin = () => process.getBuiltinModule(id) as Exports;
+  return new Proxy(Object.create(null), {
+    get: (_, name: string) => builtin()[name],
+    // For `import()`, which copies the exports.
+    ownKeys: () => Object.keys(builtin()),
+    getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
+  });
 }
 
 function load(name: string): Exports {
@@ -36,7 +58,9 @@ function compile(name: string): Script {
   const cache = readCache(path);
   if (cache?.subarray(0, source.length).equals(source)) {
     const script = new Script(code, { filename, cachedData: cache.subarray(source.length) });
-    if (!script.cachedDataRejected) return script;
+    // V8 has now compiled it lazily, and would reuse that: the next run writes the new cache.
+    if (script.cachedDataRejected) unlink(path, () => {});
+    return script;
   }
   const script = compileEagerly(code, filename);
   writeCache(path, Buffer.concat([source, script.createCachedData()]));

@@ -14,6 +14,9 @@ interface Group {
 /** Where commands are defined, by their names and aliases. */
 type Table = Readonly<Record<string, Load | Group>>;
 
+/** Help lists a group without its commands. */
+const HELP_FLAGS = ['-h', '--help'];
+
 const MEMBERSHIP: Table = {
   'init join join-token leave': () => import('./commands/swarm/swarm.ts'),
   ca: () => import('./commands/swarm/ca.ts'),
@@ -159,7 +162,7 @@ export async function addCommands(
     if (typeof entry === 'function') (await entry()).register(program, context);
     else {
       const group = program.command(names).description(entry.description);
-      await addCommands(group, context, below, entry.commands);
+      if (!HELP_FLAGS.includes(name)) await addCommands(group, context, below, entry.commands);
     }
   }
 }

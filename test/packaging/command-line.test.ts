@@ -52,6 +52,15 @@ test('a short command loads none of the expensive modules of Node.js', async () 
   assert.doesNotMatch(stderr, /NativeModule (http|tls|crypto|child_process|zlib)\b/);
 });
 
+test('modules of Node.js that are loaded on first use work', async () => {
+  // The path of a Docker context has a hash of its name.
+  const env = { HOME: newHome(), DOCKER_CONTEXT: 'missing' };
+  const args = [join(directory, 'swarmctl.cjs'), 'node', 'ls'];
+  await assert.rejects(promisify(execFile)(process.execPath, args, { env }), {
+    stderr: /\.docker\/contexts\/meta\/[\da-f]{64}\/meta\.json is missing/,
+  });
+});
+
 test('the code cache is written once, and replaced when it is truncated', async () => {
   const home = newHome();
   const first = await swarmctl(home, 'node ls');
@@ -61,9 +70,12 @@ test('the code cache is written once, and replaced when it is truncated', async 
   assert.deepEqual(await swarmctl(home, 'node ls'), first);
   assert.deepEqual(cacheInodes(home), written);
 
-  for (const path of written.keys()) fs.truncateSync(path, fs.statSync(path).size - 1000);
-  assert.deepEqual(await swarmctl(home, 'node ls'), first);
-  for (const [path, inode] of cacheInodes(home)) assert.notEqual(inode, written.get(path));
+  const sizes = [...written.keys()].map((path) => [path, fs.statSync(path).size] as const);
+  for (const [path, size] of sizes) fs.truncateSync(path, size - 10_000);
+  for (const _ of ['removes', 'writes']) assert.deepEqual(await swarmctl(home, 'node ls'), first);
+  for (const [path, size] of sizes) {
+    assert.ok(fs.statSync(path).size > size - 10_000, `${path} has every function again`);
+  }
 });
 
 test('an upgrade invalidates the code cache, even if a chunk keeps its length', async (t) => {
