@@ -149,6 +149,8 @@ export interface TaskObject extends Versioned {
       readonly ContainerID: string;
       readonly PID: number;
       readonly ExitCode: number;
+      /** Not Docker's: the running task was seen healthy, or listening on an expected port. */
+      readonly Ready?: boolean;
     };
     readonly PortStatus?: { readonly Ports?: readonly EndpointPort[] };
   };

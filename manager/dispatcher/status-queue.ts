@@ -3,8 +3,12 @@ import { SwarmError } from '../../common/errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { confirmClaims, withdrawClaims } from '../store/claim-lifecycle.ts';
+import { supportsLevel } from '../store/cluster-level.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
+
+/** Older managers would drop `ContainerStatus.ready`. */
+const READY_FEATURE_LEVEL = 2;
 
 export interface StatusQueueComponents {
   readonly store: Store;
@@ -72,9 +76,16 @@ export class StatusQueue {
     const { reports, waiters } = this.#batch;
     this.#batch = newBatch();
     const appliedAt = new Date(this.#clock.now());
+    // At most once per batch, because it scans the nodes.
+    let storesReady: boolean | undefined;
     this.#store
       .batch(reports.values(), (tx, report) => {
-        const status = { ...report.status, appliedBy: this.#appliedBy, appliedAt };
+        let { container } = report.status;
+        if (container?.ready) {
+          storesReady ??= supportsLevel(tx, READY_FEATURE_LEVEL);
+          if (!storesReady) container = { ...container, ready: undefined };
+        }
+        const status = { ...report.status, container, appliedBy: this.#appliedBy, appliedAt };
         write(tx, { ...report, status });
       })
       .then(

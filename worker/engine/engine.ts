@@ -180,7 +180,7 @@ export class Engine implements EngineApi {
     return this.#parts.lifecycle.start(this.#entry(ref), signal);
   }
 
-  serves(ref: string): Promise<void> {
+  serves(ref: string): Promise<boolean> {
     return this.#parts.health.serves(this.#entry(ref));
   }
 

@@ -305,10 +305,10 @@ export interface EngineApi {
   /** False when it ran already. As everywhere here, `signal` ends a wait for a remote mount. */
   startContainer(ref: string, signal?: AbortSignal): Promise<boolean>;
   /**
-   * Resolves when the services' traffic was let in to a container without a health check: its server
-   * listens, or was not waited for any longer. At once where nobody waits.
+   * Resolves when service traffic is enabled for a container without a health check: with true if it
+   * listens, and with false after the timeout or if no port is expected.
    */
-  serves(ref: string): Promise<void>;
+  serves(ref: string): Promise<boolean>;
   /** Stop signal, then SIGKILL after the grace (seconds). False when it did not run. */
   stopContainer(ref: string, options?: { timeout?: number; signal?: string }): Promise<boolean>;
   restart(ref: string, options?: { timeout?: number; signal?: string }): Promise<void>;

@@ -69,6 +69,7 @@ function statusToApi(status: TaskStatus | undefined) {
         ContainerID: container.containerId,
         PID: container.pid,
         ExitCode: container.exitCode,
+        ...optional('Ready', container.ready),
       },
     ),
     PortStatus: nonEmptyList('Ports', status?.portStatus?.ports.map(portToApi) ?? []),

@@ -110,7 +110,9 @@ export class FakeEngine implements EngineApi {
     return true;
   }
 
-  async serves(): Promise<void> {}
+  async serves(): Promise<boolean> {
+    return false;
+  }
 
   async restart(ref: string): Promise<void> {
     await this.stopContainer(ref);

@@ -32,6 +32,7 @@ test('an assigned task runs within 100 ms, is in its service, and is reported', 
   assert.equal(status?.container?.containerId, world.engine.ofTask('t1')?.id);
   assert.equal(status?.container?.pid, 4001);
   assert.equal(status?.message, 'started');
+  assert.equal(status?.container?.ready, undefined);
   assert.deepEqual(world.netCalls, ['enable t1']);
   assert.equal(world.engine.created[0]?.name, 'web.1.t1');
   await world.agent.stop({ leave: false });
@@ -170,6 +171,7 @@ test('with a health check the task runs, and serves, once it is healthy', async 
   world.engine.health('t1', 'healthy');
   await world.reaches('t1', TaskState.RUNNING);
   assert.deepEqual(world.netCalls, ['enable t1']);
+  assert.equal(world.manager.task('t1').status?.container?.ready, true);
   world.engine.failProbe('t1', 7, 'connection\nrefused\n');
   world.engine.health('t1', 'unhealthy');
   await world.reaches('t1', TaskState.FAILED);

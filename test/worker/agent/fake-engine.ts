@@ -60,7 +60,7 @@ export class FakeEngine {
         this.hangsIn === 'create' ? hang(options.signal) : this.#create(body, options),
       startContainer: async (id, signal) =>
         this.hangsIn === 'start' ? hang(signal) : this.#start(id),
-      serves: async () => undefined,
+      serves: async () => false,
       stopContainer: async (id, options) => this.#stop(id, options?.timeout),
       remove: async (id) => this.#remove(id),
       wait: (id, _condition, signal) => this.#wait(id, signal),

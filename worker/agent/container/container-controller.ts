@@ -51,6 +51,7 @@ export class ContainerController implements Controller {
   readonly #spec: ContainerSpec;
   #containerId = '';
   #localOnlyImageBytes = 0;
+  #isListening = false;
   #startAttempted = false;
 
   constructor(
@@ -99,7 +100,7 @@ export class ContainerController implements Controller {
     }
     this.#localOnlyImageBytes = await localOnlyImageBytes;
     if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
-    else await unlessAborted(engine.serves(container.id), signal);
+    else this.#isListening = await unlessAborted(engine.serves(container.id), signal);
     if (await this.#enableService(container.id)) return 'running';
     // An exited task must not pass through RUNNING: a start-first update would stop its predecessor.
     await this.wait(signal, () => {});
@@ -153,13 +154,15 @@ export class ContainerController implements Controller {
   status(): { container: ContainerStatus; ports: PortStatus | undefined } | undefined {
     const container = this.#find();
     if (!container) return undefined;
-    const { pid, exitCode, status } = container.state;
+    const { pid, exitCode, status, health } = container.state;
+    const isReady = status === 'running' && (health === 'healthy' || this.#isListening);
     return {
       container: {
         containerId: container.id,
         pid,
         exitCode: status === 'running' ? 0 : exitCode,
         homemadeImageBytes: this.#localOnlyImageBytes,
+        ...(isReady ? { ready: true } : {}),
       },
       ports: portStatus(this.#task, container),
     };

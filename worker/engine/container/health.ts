@@ -38,7 +38,8 @@ interface Schedule extends HealthPlan {
 export class HealthChecks {
   readonly #parts: HealthChecksComponents;
   readonly #running = new Map<ContainerEntry, AbortController>();
-  readonly #opening = new Map<ContainerEntry, Promise<void>>();
+  /** Whether each container's latest run was seen listening. */
+  readonly #listening = new WeakMap<ContainerEntry, Promise<boolean>>();
   readonly #stopped = new AbortController();
 
   constructor(components: HealthChecksComponents) {
@@ -54,8 +55,8 @@ export class HealthChecks {
   }
 
   /** See EngineApi.serves. */
-  serves(entry: ContainerEntry): Promise<void> {
-    return this.#opening.get(entry) ?? Promise.resolve();
+  serves(entry: ContainerEntry): Promise<boolean> {
+    return this.#listening.get(entry) ?? Promise.resolve(false);
   }
 
   /** Resumes checks for a container adopted from a previous daemon run. */
@@ -92,20 +93,14 @@ export class HealthChecks {
   async #enableWhenReady(entry: ContainerEntry): Promise<void> {
     const server = expectedServer(entry.record);
     if (!server) return this.#enable(entry);
-    const opening = this.#whenListening(entry, server)
-      .catch((err: unknown) => {
-        this.#parts.logger.debug(
-          { err, id: entry.id },
-          'container was not added to load balancing',
-        );
-      })
-      .finally(() => {
-        if (this.#opening.get(entry) === opening) this.#opening.delete(entry);
-      });
-    this.#opening.set(entry, opening);
+    const listening = this.#whenListening(entry, server).catch((err: unknown) => {
+      this.#parts.logger.debug({ err, id: entry.id }, 'container was not added to load balancing');
+      return false;
+    });
+    this.#listening.set(entry, listening);
   }
 
-  async #whenListening(entry: ContainerEntry, server: ExpectedServer): Promise<void> {
+  async #whenListening(entry: ContainerEntry, server: ExpectedServer): Promise<boolean> {
     const { clock, logger, netdriver } = this.#parts;
     const { run } = entry;
     await netdriver.enableService(entry.id, { starting: true });
@@ -120,13 +115,15 @@ export class HealthChecks {
           { id: entry.id, name, ports: server.ports },
           'task is not listening on any expected port',
         );
-        break;
+        await this.#enable(entry);
+        return false;
       }
       await sleep(clock, pause, this.#stopped.signal);
-      if (isOver()) return;
+      if (isOver()) return false;
       pause = Math.min(pause * 1.5, LISTENING_LAST_MS);
     }
     await this.#enable(entry);
+    return true;
   }
 
   #schedule(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): void {

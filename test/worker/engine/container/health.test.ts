@@ -131,6 +131,7 @@ describe('a task without a health check', () => {
     task.listens = true;
     await task.clock.advance(250);
     await serving;
+    assert.equal(await task.checks.serves(task.entry), true);
     assert.deepEqual(task.calls, ['starting', 'serving']);
     assert.equal(task.clock.pending, 0);
   });
@@ -139,7 +140,7 @@ describe('a task without a health check', () => {
     const task = new Starting();
     await task.checks.begin(task.entry);
     await task.clock.advance(10_500);
-    await task.checks.serves(task.entry);
+    assert.equal(await task.checks.serves(task.entry), false);
     assert.deepEqual(task.calls, ['starting', 'serving']);
   });
 
@@ -150,7 +151,7 @@ describe('a task without a health check', () => {
     task.drain();
     task.listens = true;
     await task.clock.advance(11_000);
-    await task.checks.serves(task.entry);
+    assert.equal(await task.checks.serves(task.entry), false);
     assert.deepEqual(task.calls, ['starting']);
   });
 });
