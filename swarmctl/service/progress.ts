@@ -8,11 +8,11 @@ import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
+import { verifyPeriodMs } from './verify-period.ts';
 import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
 
 const POLL_MS = 200;
 const POLL_PAUSE_FACTOR = 2;
-const DEFAULT_MONITOR_NS = 5e9;
 const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 const ROLLING_BACK = new Set(['rollback_started', 'rollback_paused', 'rollback_completed']);
 
@@ -23,7 +23,7 @@ interface Count {
 }
 
 /**
- * Follows a service until it has what its spec asks for and kept it for the monitoring time.
+ * Follows a service until it has what its spec asks for and kept it for `verifyPeriodMs`.
  * Throws when its update is paused, or when it is a job that has failed for good.
  */
 export async function waitUntilConverged(
@@ -63,8 +63,7 @@ export async function waitUntilConverged(
         convergedAt = undefined;
       } else {
         convergedAt ??= performance.now();
-        const monitorMs = (service.Spec.UpdateConfig?.Monitor ?? DEFAULT_MONITOR_NS) / 1e6;
-        const left = convergedAt + monitorMs - performance.now();
+        const left = convergedAt + verifyPeriodMs(service, tasks) - performance.now();
         if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
           screen.show([overall, `verify: Service ${serviceId} converged`]);
           const named = tasks.map((task) => ({ task, name: `${service.Spec.Name}.${task.Slot}` }));

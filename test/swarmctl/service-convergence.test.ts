@@ -91,3 +91,24 @@ test('an update that is paused is an error, also when nothing but errors is aske
     });
   }
 });
+
+test('a ready task that crashes during the verification is not reported as converged', async () => {
+  const ready = (id: string) => task(id, 1, 'running', { ContainerStatus: { Ready: true } });
+  const polls = [[ready('a')], [task('a', 1, 'failed')], [task('a', 1, 'failed'), ready('b')]];
+  const single = { ...service, Spec: { ...spec, Mode: { Replicated: { Replicas: 1 } } } };
+  engine.serve({
+    'POST /services/create': created,
+    // Ends the command, which would go on waiting.
+    'GET /services/svc1': () =>
+      polls.length > 0 ? { json: single } : { status: 404, json: { message: 'removed' } },
+    'GET /tasks': () => ({ json: polls.shift() }),
+    'GET /nodes': { json: [{ ID: 'n1', Status: { State: 'ready' } }] },
+  });
+  const { stdout, code } = await run(engine, ['service', 'create', '--no-resolve-image', 'nginx']);
+  assert.deepEqual(stdout.match(/^verify: .*/gm), [
+    'verify: Waiting 2 seconds to verify that tasks are stable...',
+    'verify: Detected task failure',
+    'verify: Waiting 5 seconds to verify that tasks are stable...',
+  ]);
+  assert.equal(code, 1);
+});
