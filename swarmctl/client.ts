@@ -1,11 +1,10 @@
-import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { stringify } from 'node:querystring';
 import type { Duplex, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { Caller } from '../common/access.ts';
 import { CliError } from './cli-error.ts';
-import type { Connection, Credentials } from './connection.ts';
-import { type EncodedRequest, isPlainAscii, requestOverSocket } from './socket-request.ts';
+import { type Connection, type Credentials, connectionTo } from './connection.ts';
 
 export const DEFAULT_HOST = 'unix:///run/swarm/swarmd.sock';
 
@@ -18,8 +17,6 @@ interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
 }
-
-type Status = Pick<IncomingMessage, 'statusCode' | 'statusMessage'>;
 
 interface ApiOptions extends Credentials {
   /** The host serves the engines of all nodes as one. */
@@ -81,7 +78,7 @@ export class ApiClient {
     path: string,
     options: RequestOptions = {},
   ): Promise<IncomingMessage> {
-    const request = await this.#send(encode(method, path, options));
+    const request = await this.#open(method, path, options);
     return this.#answer(request, options.signal);
   }
 
@@ -96,7 +93,7 @@ export class ApiClient {
     // Else the server closes right after its answer, and with what it did not read, the answer is lost.
     const open = { Connection: 'keep-alive' };
     const headers = { 'Content-Type': 'application/x-tar', ...open, ...extraHeaders };
-    const request = await this.#send(encode(method, path, { query, headers }), body);
+    const request = await this.#open(method, path, { query, headers }, body);
     try {
       return await this.#answer(request);
     } catch (error) {
@@ -111,7 +108,7 @@ export class ApiClient {
    */
   async hijack(path: string, options: RequestOptions = {}): Promise<Duplex> {
     const headers = { ...options.headers, Connection: 'Upgrade', Upgrade: 'tcp' };
-    const request = await this.#send(encode('POST', path, { body: {}, ...options, headers }));
+    const request = await this.#open('POST', path, { body: {}, ...options, headers });
     return new Promise((resolve, reject) => {
       request.once('upgrade', (_response, socket, head) => {
         if (head.length > 0) socket.unshift(head);
@@ -151,47 +148,41 @@ export class ApiClient {
   }
 
   #connect(): Promise<Connection> {
-    this.#connection ??= import('./connection.ts').then(({ connectionTo }) =>
-      connectionTo(this.host, this.#options),
-    );
+    this.#connection ??= connectionTo(this.host, this.#options);
     return this.#connection;
   }
 
   async #json<T>(method: string, path: string, options: RequestOptions): Promise<T> {
-    const { signal } = options;
-    const body = await this.#text(method, path, options).catch((error) => {
-      throw signal?.aborted ? signal.reason : this.#explain(error);
+    const request = await this.#open(method, path, options);
+    const answer = await this.#answer(request, options.signal);
+    const body = await readText(answer).catch((error) => {
+      throw options.signal?.aborted ? options.signal.reason : error;
     });
     return (body.trim() === '' ? undefined : JSON.parse(body)) as T;
   }
 
-  async #text(method: string, path: string, options: RequestOptions): Promise<string> {
-    const request = encode(method, path, options);
-    if (!this.host.startsWith('unix:///') || this.#options.token || !isPlainAscii(request)) {
-      return readText(await this.#answer(await this.#send(request), options.signal));
-    }
-    const response = await requestOverSocket(this.host.slice('unix://'.length), request);
-    if (isFailure(response)) throw apiErrorOf(response, response.body);
-    this.#reportWarnings(response.headers['warning']);
-    return response.body;
-  }
-
-  /** Sends the request with node:http: with `upload`, with its own body, or without one. */
-  async #send(
-    { body, signal, ...head }: EncodedRequest,
+  /** Sends the request: with `upload`, with `options.body` as JSON, or without a body. */
+  async #open(
+    method: string,
+    path: string,
+    { query = {}, body, headers, signal }: RequestOptions,
     upload?: Readable,
   ): Promise<ClientRequest> {
     const { options, request: send } = await this.#connect();
+    const given = Object.entries(query).filter(([, value]) => value !== undefined);
+    const search = stringify(Object.fromEntries(given) as Record<string, string>);
+    const json = body === undefined ? undefined : Buffer.from(JSON.stringify(body));
     const request = send({
       ...options,
-      ...head,
-      headers: { ...options.headers, ...head.headers },
+      method,
+      path: search ? `${path}?${search}` : path,
+      headers: { ...options.headers, ...headers, ...(json ? jsonHeaders(json) : {}) },
       ...(signal ? { signal } : {}),
     });
     if (upload) {
       upload.once('error', (error) => request.destroy(error));
       upload.pipe(request);
-    } else request.end(body);
+    } else request.end(json);
     return request;
   }
 
@@ -202,20 +193,17 @@ export class ApiClient {
         reject(signal?.aborted ? signal.reason : this.#explain(error)),
       );
       request.once('response', (answer) => {
-        if (isFailure(answer)) {
-          readText(answer).then((body) => reject(apiErrorOf(answer, body)), reject);
+        const { statusCode = 0 } = answer;
+        if (statusCode >= 300 && statusCode !== 304) {
+          readApiError(answer).then(reject, reject);
           return;
         }
-        this.#reportWarnings(answer.headers.warning);
+        for (const [, text = ''] of (answer.headers.warning ?? '').matchAll(/299 - "([^"]*)"/g)) {
+          this.#options.onWarning?.(text);
+        }
         resolve(answer);
       });
     });
-  }
-
-  #reportWarnings(header = ''): void {
-    if (!header) return;
-    for (const [, text = ''] of header.matchAll(/299 - "([^"]*)"/g))
-      this.#options.onWarning?.(text);
   }
 
   #explain(error: NodeJS.ErrnoException): Error {
@@ -237,28 +225,11 @@ const UNREACHABLE: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'connection timed out',
 };
 
-function encode(method: string, path: string, options: RequestOptions): EncodedRequest {
-  const given = Object.entries(options.query ?? {}).filter(([, value]) => value !== undefined);
-  const search = stringify(Object.fromEntries(given) as Record<string, string>);
-  const body = options.body === undefined ? undefined : Buffer.from(JSON.stringify(options.body));
-  const content = body && {
-    'Content-Type': 'application/json',
-    'Content-Length': `${body.length}`,
-  };
-  return {
-    method,
-    path: search ? `${path}?${search}` : path,
-    headers: { ...options.headers, ...content },
-    body,
-    signal: options.signal,
-  };
+function jsonHeaders(body: Buffer): OutgoingHttpHeaders {
+  return { 'Content-Type': 'application/json', 'Content-Length': body.length };
 }
 
-function isFailure({ statusCode = 0 }: Status): boolean {
-  return statusCode >= 300 && statusCode !== 304;
-}
-
-/** Like `text` of node:stream/consumers, whose async iterator and decoder take longer than a request. */
+/** Like `text` of node:stream/consumers, whose async iterator and decoder are slow to warm up. */
 function readText(response: IncomingMessage): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -273,8 +244,9 @@ function readText(response: IncomingMessage): Promise<string> {
 const RPC_CODE = /^rpc error: code = \w+ desc = /;
 
 /** A body that is not JSON comes from an intermediary, such as a proxy. */
-function apiErrorOf({ statusCode = 0, statusMessage = '' }: Status, text: string): ApiError {
-  const body = text.trim();
+async function readApiError(answer: IncomingMessage): Promise<ApiError> {
+  const { statusCode = 0, statusMessage = '' } = answer;
+  const body = (await readText(answer)).trim();
   try {
     const { message, code } = JSON.parse(body) as { message?: string; code?: unknown };
     return new ApiError(statusCode, (message ?? body).replace(RPC_CODE, ''), code);
