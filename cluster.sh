@@ -136,15 +136,20 @@ install_programs() { # install_programs HOST [CHECKOUT]
   done
 }
 
+# A program that is bundled as a directory of chunks has a faster, CommonJS launcher.
+launcher_of() { # launcher_of FILE
+  if [ -d "${1%.mjs}" ]; then realpath "${1%.mjs}.cjs"; else realpath "$1"; fi
+}
+
 command_of() { # command_of PROGRAM [CHECKOUT]
   local checkout=${2:-$REPO} library=${SWARM_PACKAGE:-}/usr/lib/swarm-ts file
   if [ -z "$2" ] && [ -n "${SWARM_PACKAGE:-}" ]; then
-    echo "$(realpath "$library/node") $(realpath "$library/$1.mjs")"
+    echo "$(realpath "$library/node") $(launcher_of "$library/$1.mjs")"
     return
   fi
   # dist/npm is all that an npm installation has; the first release has no bundle.
   for file in "$checkout"/dist/{programs,npm}/"$1.mjs" "$checkout/dist/$1/main.js"; do
-    [ ! -f "$file" ] || { echo "node $(realpath "$file")"; return; }
+    [ ! -f "$file" ] || { echo "node $(launcher_of "$file")"; return; }
   done
   die "$checkout has no built $1; run there: npm install && npm run build"
 }

@@ -98,7 +98,7 @@ async function writeLaunchers(root: string, directory: string): Promise<void> {
     banner: { js: SHEBANG },
   });
   chmodSync(join(directory, 'swarmctl.cjs'), 0o755);
-  // The path that releases up to 0.2.0 installed.
+  // Earlier packages installed the program at this path.
   writeFileSync(join(directory, 'swarmctl.mjs'), `${SHEBANG}\nimport './swarmctl.cjs';\n`, {
     mode: 0o755,
   });
