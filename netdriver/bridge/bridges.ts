@@ -12,6 +12,7 @@ import { addressesOf, hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { hostVeth } from '../base/names.ts';
+import { createIpv6Device } from '../kernel/ipv6-device.ts';
 import {
   HOST,
   isKernelError,
@@ -190,9 +191,9 @@ export class Bridges {
 
   async #wire(network: NetworkConfig, endpoint: BridgeEndpointRequest): Promise<void> {
     const { netns, ifname, linkLocal = [] } = endpoint;
-    await this.#kernel.apply(HOST, [pairOp(network, endpoint)]);
+    const create = () => this.#kernel.apply(HOST, [pairOp(network, endpoint)]);
     const needsIpv6 = hasIpv6(network) || linkLocal.some((address) => address.includes(':'));
-    if (needsIpv6) this.#kernel.setSysctls(netns, ipv6Sysctls(ifname));
+    await (needsIpv6 ? createIpv6Device(this.#kernel, endpoint, create) : create());
     const configured = { ...endpointOf(network, endpoint), ifname };
     await this.#kernel.apply(netns, [
       ...configureOps(network, configured),

@@ -2,8 +2,9 @@ import type { Clock } from '../../common/async/clock.ts';
 import { IPV6_MTU_MIN, MTU_OPTION } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { carriesIpv6, overlayMtu } from '../../common/net/overlay-mtu.ts';
-import { hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
+import { hasIpv6 } from '../base/dual-stack.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
+import { createIpv6Device } from '../kernel/ipv6-device.ts';
 import { HOST, isKernelError, type Kernel, type LinkOp, type Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
@@ -169,11 +170,10 @@ export class OverlayDevices {
   }
 
   async attach(endpoint: LocalEndpoint): Promise<void> {
-    const { ifname, netns } = endpoint;
-    await this.#kernel.apply(this.netns, attachOps(this.#network, endpoint));
+    const create = () => this.#kernel.apply(this.netns, attachOps(this.#network, endpoint));
+    await (hasIpv6(this.#network) ? createIpv6Device(this.#kernel, endpoint, create) : create());
     this.#security.add(endpoint);
-    if (hasIpv6(this.#network)) this.#kernel.setSysctls(netns, ipv6Sysctls(ifname));
-    await this.#kernel.apply(netns, configureOps(this.#network, endpoint));
+    await this.#kernel.apply(endpoint.netns, configureOps(this.#network, endpoint));
   }
 
   /** Takes over an endpoint that is attached already. `repairRules` writes what it may send. */
