@@ -93,6 +93,11 @@ export function changeElements(
     : change(MESSAGE.DELSETELEM, 0, table, ...attributes);
 }
 
+export function isDeletion({ type }: NetlinkRequest): boolean {
+  const message = type & 0xff;
+  return [MESSAGE.DELCHAIN, MESSAGE.DELRULE, MESSAGE.DELSETELEM].some((one) => one === message);
+}
+
 /** `data` is a `valueData` or `verdictData`, for a map. */
 export function element(key: Buffer, data?: Buffer): Buffer {
   return nested(1, nested(1, valueData(key)), ...(data ? [nested(2, data)] : []));

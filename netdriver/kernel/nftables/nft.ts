@@ -19,6 +19,7 @@ import {
   listTables,
   SUBSYSTEM,
 } from '../netlink/nftables.ts';
+import { isDeletion } from '../netlink/nftables-changes.ts';
 import { NETLINK, NetlinkSocket } from '../netlink/socket.ts';
 import { ProgramCrash, type ProgramRunner } from '../process/programs.ts';
 import { HOST, type HookedPacket, isKernelError, KernelError, type Netns } from '../types.ts';
@@ -173,7 +174,8 @@ export class Nft {
       if (error instanceof KernelError) return false;
       throw error;
     } finally {
-      await socket?.closeAsync();
+      if (requests.some(isDeletion)) await socket?.closeAsync();
+      else socket?.close();
     }
   }
 
