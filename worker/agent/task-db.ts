@@ -45,7 +45,8 @@ export class LevelTaskDb implements TaskDb {
   /** A write failed, e.g. for want of room: what LevelDB would append next could not be read again. */
   #spoiled = false;
   /** Writes are made one after the other. */
-  #writing: Promise<unknown> = Promise.resolve();
+  #writing: Promise<void> = Promise.resolve();
+  readonly #queued: Operation[] = [];
 
   private constructor(level: Level<string, Buffer>, logger: Logger) {
     this.#level = level;
@@ -119,10 +120,14 @@ export class LevelTaskDb implements TaskDb {
     return this.#write([{ type: 'put', key, value: encodeRecord(key, data) }]);
   }
 
+  /** Operations that arrive before a write begins share it. */
   #write(operations: Operation[]): Promise<void> {
-    const writing = this.#writing.catch(() => undefined).then(() => this.#writeNow(operations));
-    this.#writing = writing;
-    return writing;
+    if (this.#queued.length === 0) {
+      const next = () => this.#writeNow(this.#queued.splice(0));
+      this.#writing = this.#writing.then(next, next);
+    }
+    this.#queued.push(...operations);
+    return this.#writing;
   }
 
   /** Opening it anew begins another file, with all that can be read of the one before. */

@@ -1,3 +1,4 @@
+import { nextTurn } from '../../../common/async/yield-turn.ts';
 import { candidatesHint } from '../../../common/candidates.ts';
 import { canonicalName } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
@@ -62,6 +63,7 @@ export class ImageStore {
   readonly #content: ContentStore;
   /** Content never changes, so what was read once by digest stays true. */
   readonly #loaded = new Map<string, Promise<StoredImage>>();
+  readonly #unsent = new Map<string, Promise<StoredImage>>();
 
   constructor(components: ImageStoreComponents) {
     this.#client = components.client;
@@ -98,7 +100,20 @@ export class ImageStore {
   }
 
   /** By reference, id or unique id prefix. Throws SWM_NOT_FOUND `No such image: …`. */
-  async resolve(text: string): Promise<StoredImage> {
+  resolve(text: string): Promise<StoredImage> {
+    // The replicas of a service ask together. They share a lookup until it is sent, so none is stale.
+    let lookup = this.#unsent.get(text);
+    if (!lookup) {
+      lookup = nextTurn().then(() => {
+        this.#unsent.delete(text);
+        return this.#resolve(text);
+      });
+      this.#unsent.set(text, lookup);
+    }
+    return lookup;
+  }
+
+  async #resolve(text: string): Promise<StoredImage> {
     const named = await this.#byName(text);
     if (named) return named;
     const prefix = text.startsWith('sha256:') ? text : `sha256:${text}`;
