@@ -90,12 +90,9 @@ function plainText(details: string): string {
   const failed = NO_CONNECTION.exec(details);
   if (!failed) return details;
   const [, code = '', addr] = CONNECT.exec(failed[1] as string) ?? [];
-  return addr ? noConnectionText(addr, code) : `No connection established: ${failed[1]}`;
-}
-
-/** The details of a call that `neverConnected`. `code` is that of the system error. */
-export function noConnectionText(address: string, code: string): string {
-  return `No connection to ${address}: ${REASONS[code] ?? code}`;
+  return addr
+    ? `No connection to ${addr}: ${REASONS[code] ?? code}`
+    : `No connection established: ${failed[1]}`;
 }
 
 function codeOfStatus(grpc: status | undefined): ErrorCode {

@@ -15,8 +15,7 @@ import {
 import type { Mount } from '../../proto/gen/containerd/types.ts';
 import { killCgroup } from './cgroup.ts';
 import { endAbandonedShim } from './containerd/abandoned-shim.ts';
-import type { Method } from './containerd/call.ts';
-import type { ContainerdClient } from './containerd/client.ts';
+import type { ContainerdClient, Method } from './containerd/client.ts';
 import { BUNDLES_DIR } from './containerd/config.ts';
 import {
   callMessage,

@@ -65,14 +65,15 @@ describe('a download that an earlier one left unfinished', { skip: skipReason },
   });
 
   /** Writes without a commit; resolves with what lets go of it. */
-  const write = async (digest: string, data: Buffer) => {
-    const { client } = runtime;
-    const call = await client.open(client.content.write);
-    const action = { action: WriteAction.WRITE, ref: `layer-${digest}`, data, offset: 0 };
-    call.send(WriteContentRequest.fromPartial(action));
-    await call.responses().next();
-    return () => call.discard();
-  };
+  const write = (digest: string, data: Buffer) =>
+    new Promise<() => void>((resolve) => {
+      const { client } = runtime;
+      const call = client.duplex(client.content.write);
+      call.on('error', () => {});
+      call.once('data', () => resolve(() => call.cancel()));
+      const action = { action: WriteAction.WRITE, ref: `layer-${digest}`, data, offset: 0 };
+      call.write(WriteContentRequest.fromPartial(action));
+    });
 
   /** Fetches `blob` from a registry that answers so; gives the ranges that it was asked for. */
   const fetched = (blob: Buffer, handler: Answer) =>

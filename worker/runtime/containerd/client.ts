@@ -1,6 +1,7 @@
-import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
+import { Client, type ClientDuplexStream, credentials, Metadata } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
+import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
 import { ContainersService } from '../../../proto/gen/containerd/containers.ts';
 import { ContentService } from '../../../proto/gen/containerd/content.ts';
 import { DiffService } from '../../../proto/gen/containerd/diff.ts';
@@ -12,9 +13,8 @@ import { NamespacesService } from '../../../proto/gen/containerd/namespaces.ts';
 import { SnapshotsService } from '../../../proto/gen/containerd/snapshots.ts';
 import { TasksService } from '../../../proto/gen/containerd/tasks.ts';
 import { VersionService } from '../../../proto/gen/containerd/version.ts';
-import { Call, type Method } from './call.ts';
-import { Connection } from './connection.ts';
 
+const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 const RETURN_TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
 const DRAIN_TIMEOUT_MS = 10_000;
@@ -27,6 +27,13 @@ export interface CallInit {
   readonly namespace?: string;
   /** Its answer comes when something has happened, which may be never. */
   readonly isOpenEnded?: boolean;
+}
+
+/** An entry of a generated service definition. */
+export interface Method<Request, Response> {
+  readonly path: string;
+  readonly requestSerialize: (request: Request) => Buffer;
+  readonly responseDeserialize: (data: Buffer) => Response;
 }
 
 /** One connection to a containerd, and the services used, all in one namespace. */
@@ -45,7 +52,7 @@ export class ContainerdClient {
   readonly tasks = TasksService;
   readonly version = VersionService;
   readonly #clock: Clock;
-  readonly #connection: Connection;
+  readonly #grpc: Client;
   #hasAnswered = false;
   #awaited = 0;
   #paused: Promise<unknown> | undefined;
@@ -54,7 +61,15 @@ export class ContainerdClient {
     this.#clock = components.clock;
     this.address = init.address;
     this.namespace = init.namespace;
-    this.#connection = new Connection(init.address);
+    this.#grpc = new Client(`unix://${init.address}`, credentials.createInsecure(), {
+      ...GRPC_OPTIONS,
+      'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
+      'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
+      'grpc.initial_reconnect_backoff_ms': 50,
+      'grpc.max_reconnect_backoff_ms': 1000,
+      // `call` retries by itself, and the retry layer costs CPU time in every call.
+      'grpc.enable_retries': 0,
+    });
   }
 
   /** Whether a call is under way that is not open-ended. */
@@ -89,10 +104,10 @@ export class ContainerdClient {
   }
 
   close(): void {
-    this.#connection.close();
+    this.#grpc.close();
   }
 
-  /** A unary call. Rejects with a `CallError`. While containerd restarts, the call waits for it. */
+  /** A unary call. Rejects with the `ServiceError`. While containerd restarts, the call waits for it. */
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -101,39 +116,43 @@ export class ContainerdClient {
     const deadline = this.#clock.monotonic() + RETURN_TIMEOUT_MS;
     for (;;) {
       if (this.#paused) await this.#paused;
-      const awaited = init.isOpenEnded ? 0 : 1;
-      this.#awaited += awaited;
       try {
         const response = await this.#call(method, request, init);
         this.#hasAnswered = true;
         return response;
       } catch (error) {
-        init.signal?.throwIfAborted();
         const mayReturn = this.#hasAnswered && this.#clock.monotonic() < deadline;
         if (!mayReturn || !neverConnected(fromServiceError(error))) throw error;
-      } finally {
-        this.#awaited -= awaited;
       }
       await sleep(this.#clock, RETRY_MS, init.signal);
     }
   }
 
-  async #call<Request, Response>(
+  #call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     init: CallInit,
   ): Promise<Response> {
-    const call = await this.open(method, init);
-    const forget = init.signal && onAbort(init.signal, () => call.discard());
-    try {
-      call.sendLast(request);
-      return await call.response();
-    } catch (error) {
-      call.discard();
-      throw error;
-    } finally {
-      forget?.();
-    }
+    return new Promise((resolve, reject) => {
+      if (init.signal?.aborted) return reject(init.signal.reason);
+      const onAbort = () => call.cancel();
+      const awaited = init.isOpenEnded ? 0 : 1;
+      const call = this.#grpc.makeUnaryRequest(
+        method.path,
+        method.requestSerialize,
+        method.responseDeserialize,
+        request,
+        this.#metadata(init),
+        (error, response) => {
+          this.#awaited -= awaited;
+          init.signal?.removeEventListener('abort', onAbort);
+          if (!error) resolve(response as Response);
+          else reject(init.signal?.aborted ? init.signal.reason : error);
+        },
+      );
+      this.#awaited += awaited;
+      init.signal?.addEventListener('abort', onAbort, { once: true });
+    });
   }
 
   /** The messages of a server stream. */
@@ -143,35 +162,37 @@ export class ContainerdClient {
     init: CallInit = {},
   ): AsyncGenerator<Response> {
     if (this.#paused) await this.#paused;
-    const call = await this.open(method, init);
-    const forget = init.signal && onAbort(init.signal, () => call.discard());
+    init.signal?.throwIfAborted();
+    const call = this.#grpc.makeServerStreamRequest(
+      method.path,
+      method.requestSerialize,
+      method.responseDeserialize,
+      request,
+      this.#metadata(init),
+    );
+    const onAbort = () => call.cancel();
+    init.signal?.addEventListener('abort', onAbort, { once: true });
     try {
-      call.sendLast(request);
-      yield* call.responses();
+      yield* call as AsyncIterable<Response>;
     } finally {
-      forget?.();
-      call.discard();
+      init.signal?.removeEventListener('abort', onAbort);
+      call.cancel();
     }
   }
 
-  /** Begins a call, which the caller must finish or discard. `signal` only cancels connecting. */
-  async open<Request, Response>(
-    method: Method<Request, Response>,
-    { lease, namespace = this.namespace, signal }: CallInit = {},
-  ): Promise<Call<Request, Response>> {
-    signal?.throwIfAborted();
-    while (!this.#connection.isReady) {
-      const connected = this.#connection.connect();
-      await (signal ? unlessAborted(connected, signal) : connected);
-    }
-    const stream = this.#connection.request({
-      ':method': 'POST',
-      ':path': method.path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-      'containerd-namespace': namespace,
-      ...(lease ? { 'containerd-lease': lease } : {}),
-    });
-    return new Call(stream, method);
+  /** A bidirectional stream, which the caller must end or cancel. */
+  duplex<Request, Response>(
+    { path, requestSerialize, responseDeserialize }: Method<Request, Response>,
+    init: Pick<CallInit, 'lease'> = {},
+  ): ClientDuplexStream<Request, Response> {
+    const metadata = this.#metadata(init);
+    return this.#grpc.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);
+  }
+
+  #metadata(init: CallInit): Metadata {
+    const metadata = new Metadata();
+    metadata.set('containerd-namespace', init.namespace ?? this.namespace);
+    if (init.lease) metadata.set('containerd-lease', init.lease);
+    return metadata;
   }
 }

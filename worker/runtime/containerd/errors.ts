@@ -1,20 +1,8 @@
-import { status } from '@grpc/grpc-js';
-
-/** A failed gRPC call, in the shape of grpc-js's `ServiceError`. */
-export class CallError extends Error {
-  readonly code: status;
-  readonly details: string;
-
-  constructor(code: status, details: string) {
-    super(`${code} ${status[code]}: ${details}`);
-    this.code = code;
-    this.details = details;
-  }
-}
+import { type ServiceError, status } from '@grpc/grpc-js';
 
 /** True for a failed gRPC call with one of `codes`. */
 function hasStatus(error: unknown, ...codes: status[]): boolean {
-  const code = (error as Partial<CallError> | undefined)?.code;
+  const code = (error as Partial<ServiceError> | undefined)?.code;
   return typeof code === 'number' && codes.includes(code);
 }
 
@@ -40,7 +28,7 @@ export const isInterrupted = (error: unknown): boolean => isUnavailable(error) |
 
 /** The call was made, and failed. */
 export const isCallFailure = (error: unknown): boolean =>
-  typeof (error as Partial<CallError> | undefined)?.code === 'number';
+  typeof (error as Partial<ServiceError> | undefined)?.code === 'number';
 
 /** For clean-up, where the thing may be gone already. */
 export async function ignoreNotFound(promise: Promise<unknown>): Promise<void> {
@@ -53,6 +41,6 @@ export async function ignoreNotFound(promise: Promise<unknown>): Promise<void> {
 
 /** The text of a failed call, without gRPC's "2 UNKNOWN: ". */
 export function callMessage(error: unknown): string {
-  const details = (error as Partial<CallError> | undefined)?.details;
+  const details = (error as Partial<ServiceError> | undefined)?.details;
   return details || (error instanceof Error ? error.message : String(error));
 }

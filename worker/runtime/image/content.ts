@@ -8,7 +8,6 @@ import {
   WriteContentRequest,
   type WriteContentResponse,
 } from '../../../proto/gen/containerd/content.ts';
-import type { Call } from '../containerd/call.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { callMessage, isAlreadyExists, isNotFound, isRefused } from '../containerd/errors.ts';
 import { parseDocument, readDocument } from './documents.ts';
@@ -189,19 +188,20 @@ export function sha256(data: Uint8Array): string {
 /** One bidirectional Write call, in lock step: each message is answered before the next. */
 class Writer {
   readonly #client: ContainerdClient;
+  readonly #call;
+  readonly #answers;
   readonly #options: WriteOptions;
-  #call: Call<WriteContentRequest, WriteContentResponse> | undefined;
-  #answers: AsyncIterator<WriteContentResponse> | undefined;
 
   constructor(client: ContainerdClient, options: WriteOptions) {
     this.#client = client;
     this.#options = options;
+    this.#call = client.duplex(client.content.write, options);
+    // An error is thrown by the iterator; without a listener it would end the process as well.
+    this.#call.on('error', () => {});
+    this.#answers = this.#call[Symbol.asyncIterator]() as AsyncIterator<WriteContentResponse>;
   }
 
-  async open(): Promise<number> {
-    const client = this.#client;
-    this.#call = await client.awaiting(client.open(client.content.write, this.#options));
-    this.#answers = this.#call.responses();
+  open(): Promise<number> {
     return this.#send({ action: WriteAction.STAT });
   }
 
@@ -227,14 +227,14 @@ class Writer {
   }
 
   close(): void {
-    this.#call?.discard();
+    this.#call.end();
+    this.#call.cancel();
   }
 
   async #send(part: Parameters<typeof WriteContentRequest.fromPartial>[0]): Promise<number> {
     const { ref, expected } = this.#options;
     const whole = { ref, total: expected?.size ?? 0, expected: expected?.digest ?? '' };
-    if (!this.#call || !this.#answers) throw new Error(`the write of ${ref} is not open`);
-    this.#call.send(WriteContentRequest.fromPartial({ ...whole, ...part }));
+    this.#call.write(WriteContentRequest.fromPartial({ ...whole, ...part }));
     const answer = await this.#client.awaiting(this.#answers.next());
     if (answer.done) throw new Error(`containerd closed the write of ${ref} prematurely`);
     return answer.value.offset;
