@@ -11,7 +11,7 @@ import type { Random } from '../../common/random.ts';
 import { TaskOOM } from '../../proto/gen/containerd/task_events.ts';
 import { AppArmor } from './apparmor.ts';
 import { kill } from './cgroup.ts';
-import { binaryIdentity, binaryVersion, versionIn } from './containerd/binary.ts';
+import { Binary, binaryVersion, versionIn } from './containerd/binary.ts';
 import { ContainerdClient } from './containerd/client.ts';
 import { PrivateContainerd } from './containerd/daemon.ts';
 import { isAlreadyExists, isUnavailable } from './containerd/errors.ts';
@@ -84,6 +84,7 @@ export class Runtime implements Startable {
   /** Of the running containerd and the installed runc; '' if unknown. */
   readonly versions = { containerd: '', runc: '' };
   readonly #mobyRecords: MobyRecords | undefined;
+  readonly #runc = new Binary('runc');
   readonly #upgradeLock = new Mutex();
   #features: Omit<HostFeatures, 'apparmor'> | undefined;
   #runcBinary: string | undefined;
@@ -172,7 +173,7 @@ export class Runtime implements Startable {
     ]);
   }
 
-  /** Applies upgrades of containerd and runc. Costs a few stat(2) calls when there is none. */
+  /** Applies upgrades of containerd and runc. Costs two stat(2) calls when there is none. */
   applyUpgrades(): Promise<void> {
     return this.#upgradeLock.run(async () => {
       if (this.#stopping.signal.aborted) return;
@@ -193,9 +194,9 @@ export class Runtime implements Startable {
   }
 
   async #readRunc(): Promise<void> {
-    const binary = binaryIdentity('runc');
+    const binary = await this.#runc.identity();
     if (this.#features && binary === this.#runcBinary) return;
-    const version = binaryVersion('runc').catch(() => '');
+    const version = binaryVersion(this.#runc.program).catch(() => '');
     [this.#features, this.versions.runc] = await Promise.all([hostFeatures(), version]);
     this.#runcBinary = binary;
   }
@@ -268,6 +269,8 @@ export class Runtime implements Startable {
     while (!signal.aborted) {
       try {
         await sleep(clock, UPGRADE_CHECK_MS, signal);
+        this.#runc.forgetPath();
+        this.#daemon?.binary.forgetPath();
         // A restart could interrupt a long call, and the next container start checks anyway.
         if (!this.client.isAwaited) await this.applyUpgrades();
       } catch (err) {

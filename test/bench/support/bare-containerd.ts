@@ -121,7 +121,7 @@ class Containers {
     const io = new ProcessIo({ dir: join(runDir, 'io', id), stdin: false, terminal: false });
     this.#ioById.set(id, io);
     const rootfs = await snapshots.prepare(id, parent, { now: Date.now(), labels: {} });
-    io.create();
+    await io.create();
     io.open(() => {}, { fresh: true });
     await tasks.define(id, this.#spec(id), {}, { shim: RUNC_SHIM, binary });
     await tasks.create(id, { rootfs, fifos: io.paths, terminal: false });

@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import type { AccountFiles } from '../../runtime/oci/user.ts';
 import {
@@ -23,7 +23,7 @@ export class Accounts {
 
   /** Reads the files of a stopped container. `mountDir` is created temporarily. */
   async read(rootfs: readonly Mount[], mountDir: string): Promise<AccountFiles> {
-    const image = isUnchanged(rootfs) ? layersBelow(rootfs) : '';
+    const image = (await isUnchanged(rootfs)) ? layersBelow(rootfs) : '';
     const known = this.#ofImages.get(image);
     if (known) return known;
     const root = openRootfs(readOnlyMounts(rootfs), mountDir);
@@ -45,9 +45,9 @@ export class Accounts {
 }
 
 /** Whether the writable layer has only the marker file, as it does before the first start. */
-function isUnchanged(rootfs: readonly Mount[]): boolean {
+async function isUnchanged(rootfs: readonly Mount[]): Promise<boolean> {
   const layer = upperLayer(rootfs);
-  return layer !== undefined && readdirSync(layer).every((name) => `/${name}` === MARKER_FILE);
+  return layer !== undefined && (await readdir(layer)).every((name) => `/${name}` === MARKER_FILE);
 }
 
 /** '' for an image without layers. */

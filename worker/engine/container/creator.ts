@@ -1,5 +1,4 @@
-import { mkdirSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { UndoStack } from '../../../common/async/undo.ts';
@@ -192,13 +191,13 @@ export class Creator {
 
     const dir = join(this.#dir, id);
     undo.push(() => rm(dir, { recursive: true, force: true }));
-    mkdirSync(dir, { recursive: true, mode: 0o710 });
+    await mkdir(dir, { recursive: true, mode: 0o710 });
     const parent = chainIds(image.config.rootfs.diff_ids).at(-1) ?? '';
     undo.push(() => runtime.snapshots.remove(id));
     const snapshot = { now: clock.now(), labels: this.#labels };
     const rootfs = await runtime.snapshots.prepare(id, parent, snapshot);
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
-    writeMarkerFile(rootfs);
+    await writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
     const mounts = await makeMountPoints(requests, context, undo);
     await populateVolumes(requests, mounts, { ...context, rootfs });

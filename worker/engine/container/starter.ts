@@ -158,8 +158,7 @@ export class Starter {
       const io = this.io(record);
       undo.push(() => io.remove());
       const labels = { ...this.#init.labels };
-      io.create();
-      await runtime.tasks.define(record.id, spec, labels, ociRuntime);
+      await Promise.all([io.create(), runtime.tasks.define(record.id, spec, labels, ociRuntime)]);
       const log = await this.openLog(record);
       undo.push(() => log?.close());
       this.connect(entry, io, log, { fresh: true });

@@ -199,7 +199,7 @@ export class Execs {
     const io = new ProcessIo({ dir, stdin: exec.config.AttachStdin ?? false, terminal });
     let prepared = false;
     try {
-      io.create();
+      await io.create();
       exec.output.setFlow(io);
       io.open((stream, chunk) => exec.output.push(stream, chunk), { fresh: true });
       const process = this.#process(run, exec);

@@ -1,7 +1,8 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs';
+import { mkdir, readFile } from 'node:fs/promises';
 import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { UndoStack } from '../../../common/async/undo.ts';
 import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
@@ -11,6 +12,7 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { linkLocalCidr } from '../../../common/net/link-local.ts';
 import type { Random } from '../../../common/random.ts';
+import { errorCode } from '../../../common/system-errors.ts';
 import type {
   EndpointConfig,
   LocalNetwork,
@@ -39,6 +41,8 @@ import {
 import type { SwarmAttachments } from './swarm-attachments.ts';
 
 const SHORT_ID = 12;
+/** Costs less CPU time than the function of node:fs/promises, which makes a FileHandle. */
+const write = promisify(writeFile);
 /** Docker's defaults: in a private network namespace, any user may bind low ports and ping. */
 export const UNPRIVILEGED_SYSCTLS = {
   'net.ipv4.ip_unprivileged_port_start': '0',
@@ -185,11 +189,17 @@ export class Sandboxes {
     const dir = this.filesDir(record);
     const links = linkedHosts(record, this.#table.recordOf);
     const inherited = sandboxMode(record.hostConfig) === 'host' ? await hostsOfHost() : '';
-    mkdirSync(dir, { recursive: true, mode: 0o710 });
-    // These writes only reach the page cache; the thread pool would cost three round trips for each.
-    writeFileSync(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`);
-    writeFileSync(join(dir, 'hosts'), inherited + info.hosts + links);
-    writeFileSync(join(dir, 'resolv.conf'), info.resolvConf);
+    const writeAll = () =>
+      Promise.all([
+        write(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`),
+        write(join(dir, 'hosts'), inherited + info.hosts + links),
+        write(join(dir, 'resolv.conf'), info.resolvConf),
+      ]);
+    await writeAll().catch(async (error: unknown) => {
+      if (errorCode(error) !== 'ENOENT') throw error;
+      await mkdir(dir, { recursive: true, mode: 0o710 });
+      await writeAll();
+    });
   }
 
   /** Finds a node-local network by ID, name or ID prefix. */

@@ -1,33 +1,49 @@
 import { execFile } from 'node:child_process';
-import { type BigIntStats, statSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const RUN_TIMEOUT_MS = 30_000;
 
-/**
- * Identifies the executable that `program`, a path or a name on the PATH, refers to now. An upgrade
- * changes the result. Undefined if there is no such file.
- */
-export function binaryIdentity(program: string): string | undefined {
-  const directories = (process.env['PATH'] ?? '').split(':').filter(Boolean);
-  const paths = program.includes('/') ? [program] : directories.map((dir) => join(dir, program));
-  for (const path of paths) {
-    const file = statOf(path);
-    if (file?.isFile() && file.mode & 0o111n) {
-      return [file.dev, file.ino, file.size, file.mtimeNs].join(':');
-    }
-  }
-  return undefined;
-}
+/** An executable, by its path or its name on the PATH. */
+export class Binary {
+  readonly program: string;
+  /** Where it was last found. Every container start checks it, and a PATH search is many stat(2) calls. */
+  #path: string | undefined;
 
-/** Synchronous: every container start walks the PATH, and the thread pool costs more than the call. */
-function statOf(path: string): BigIntStats | undefined {
-  try {
-    return statSync(path, { bigint: true, throwIfNoEntry: false });
-  } catch {
+  constructor(program: string) {
+    this.program = program;
+  }
+
+  /** Identifies the installed file; an upgrade changes the result. Undefined if there is none. */
+  async identity(): Promise<string | undefined> {
+    return (this.#path && (await fileIdentity(this.#path))) || this.#search();
+  }
+
+  /** Makes the next `identity` search the PATH, where an earlier directory may have the program by now. */
+  forgetPath(): void {
+    this.#path = undefined;
+  }
+
+  async #search(): Promise<string | undefined> {
+    const program = this.program;
+    const directories = (process.env['PATH'] ?? '').split(':').filter(Boolean);
+    const paths = program.includes('/') ? [program] : directories.map((dir) => join(dir, program));
+    for (const path of paths) {
+      const identity = await fileIdentity(path);
+      if (identity === undefined) continue;
+      this.#path = path;
+      return identity;
+    }
     return undefined;
   }
+}
+
+/** Undefined unless `path` is an executable file. */
+export async function fileIdentity(path: string): Promise<string | undefined> {
+  const file = await stat(path, { bigint: true }).catch(() => undefined);
+  if (!file?.isFile() || !(file.mode & 0o111n)) return undefined;
+  return [file.dev, file.ino, file.size, file.mtimeNs].join(':');
 }
 
 /** Runs `PROGRAM --version`. Rejects if the program fails. */

@@ -12,7 +12,7 @@ import type { Logger } from '../../../common/logger.ts';
 import { isSocketListening } from '../../../common/net/socket-probe.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
 import { kill } from '../cgroup.ts';
-import { binaryIdentity, binaryVersion } from './binary.ts';
+import { Binary, binaryVersion, fileIdentity } from './binary.ts';
 import { BUNDLES_DIR, type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
 
 /** An administrator wants to know then what the daemon waits for. */
@@ -31,9 +31,9 @@ export interface PrivateContainerdComponents {
  */
 export class PrivateContainerd {
   readonly paths: ContainerdPaths;
+  readonly binary: Binary;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #binary: string;
   readonly #lock = new Mutex();
   /** The identity of the binary, if this process started containerd. */
   #runningBinary: string | undefined;
@@ -46,7 +46,7 @@ export class PrivateContainerd {
   ) {
     this.#clock = components.clock;
     this.#logger = components.logger;
-    this.#binary = init.binary ?? 'containerd';
+    this.binary = new Binary(init.binary ?? 'containerd');
     this.paths = containerdPaths(init.stateDir, init.runDir);
   }
 
@@ -60,12 +60,12 @@ export class PrivateContainerd {
    * start the shims of a newer one.
    */
   async isOutdated(): Promise<boolean> {
-    const installed = binaryIdentity(this.#binary);
+    const installed = await this.binary.identity();
     if (installed === undefined || installed === this.#runningBinary) return false;
     const pid = await this.#runningPid();
     if (pid === undefined) return false;
     const running = `/proc/${pid}/exe`;
-    if (installed === (this.#runningBinary ?? binaryIdentity(running))) return false;
+    if (installed === (this.#runningBinary ?? (await fileIdentity(running)))) return false;
     const obstacle = await this.#obstacle(running);
     if (obstacle && installed !== this.#reportedBinary) {
       this.#reportedBinary = installed;
@@ -89,7 +89,7 @@ export class PrivateContainerd {
   async #obstacle(running: string): Promise<string | undefined> {
     let next: string;
     try {
-      next = await binaryVersion(this.#binary);
+      next = await binaryVersion(this.binary.program);
     } catch (error) {
       return `the new one does not run: ${errorMessage(error)}`;
     }
@@ -144,19 +144,20 @@ export class PrivateContainerd {
     await mkdir(paths.root, { recursive: true, mode: 0o700 });
     await mkdir(paths.state, { recursive: true, mode: 0o700 });
     await writeFile(paths.configFile, containerdConfig(paths), { mode: 0o600 });
-    this.#runningBinary = binaryIdentity(this.#binary);
+    this.binary.forgetPath();
+    this.#runningBinary = await this.binary.identity();
     const log = openSync(paths.logFile, 'a', 0o600);
     try {
       // Containers have the priority of containerd.
       const child = atNormalPriority(() =>
-        spawn(this.#binary, ['--config', paths.configFile], {
+        spawn(this.binary.program, ['--config', paths.configFile], {
           detached: true,
           stdio: ['ignore', log, log],
           cwd: '/',
         }),
       );
       const failure = new Promise<never>((_, reject) => {
-        child.once('error', (cause) => reject(cannotStart(this.#binary, cause)));
+        child.once('error', (cause) => reject(cannotStart(this.binary.program, cause)));
       });
       const spawned = new Promise<void>((resolve) => child.once('spawn', resolve));
       await Promise.race([failure, spawned]);

@@ -1,5 +1,5 @@
-import { closeSync, constants, existsSync, mkdirSync, openSync, rmSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { closeSync, constants, existsSync, openSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { mkfifo, setPipeSize } from '../libc.ts';
@@ -61,10 +61,11 @@ export class ProcessIo {
     return existsSync(this.paths.stdout);
   }
 
-  create(): void {
+  async create(): Promise<void> {
     const { dir } = this.#init;
-    if (existsSync(dir)) rmSync(dir, { recursive: true });
-    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    const makeDir = () => mkdir(dir, { recursive: true, mode: 0o700 });
+    const isLeftover = (await makeDir()) === undefined;
+    if (isLeftover) await rm(dir, { recursive: true, force: true }).then(makeDir);
     for (const path of Object.values(this.paths)) if (path) mkfifo(path, 0o600);
   }
 

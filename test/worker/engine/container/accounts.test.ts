@@ -20,7 +20,7 @@ describe('the users and groups that containers name', () => {
       await mkdir(join(dir, container), { recursive: true });
       const options = [`upperdir=${join(dir, container)}`, `lowerdir=${join(dir, image)}`];
       const rootfs = [{ type: 'overlay', source: 'overlay', target: '', options }];
-      if (!existsSync(join(dir, container, MARKER_FILE))) writeMarkerFile(rootfs);
+      if (!existsSync(join(dir, container, MARKER_FILE))) await writeMarkerFile(rootfs);
       return (await accounts.read(rootfs, join(dir, 'mount'))).passwd.split(':')[0];
     };
     await write('image', 'first');
