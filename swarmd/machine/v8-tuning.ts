@@ -11,6 +11,8 @@ export function tuneForStartup(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   // Without Maglev, early optimization takes a fifth of the CPU time of a task start.
   if (!HAS_MAGLEV) setFlagsFromString('--interrupt-budget=540000');
+  // Inlining is most of Maglev's compile time while tasks start. TurboFan still inlines hot code.
+  else setFlagsFromString('--no-maglev-inlining');
   // The only WebAssembly is undici's HTTP parser, which is too little used to be worth optimizing.
   setFlagsFromString('--no-wasm-tier-up');
   setFlagsFromString('--no-wasm-dynamic-tiering');
