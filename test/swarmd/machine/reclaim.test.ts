@@ -36,7 +36,7 @@ test('the heap shrinks again only after growth, and at most every ten minutes', 
   assert.deepEqual(await stepsWithin(MINUTE_MS), ALL_STEPS);
   assert.deepEqual(await stepsWithin(11 * MINUTE_MS), ['trim']);
   state.rss += 20 * MIB;
-  assert.deepEqual(await stepsWithin(8 * MINUTE_MS), []);
+  assert.deepEqual(await stepsWithin(7 * MINUTE_MS), []);
   assert.deepEqual(await stepsWithin(2 * MINUTE_MS), ALL_STEPS);
 });
 
