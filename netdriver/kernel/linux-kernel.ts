@@ -10,6 +10,7 @@ import { Ipvs } from './ipvs.ts';
 import { Namespaces, type NamespacesInit } from './namespaces.ts';
 import { ChangeFeed, nftablesChanges, routeChanges } from './netlink/changes.ts';
 import { decodePeerEntries, dumps } from './netlink/dumps.ts';
+import type { NetlinkRequest } from './netlink/message.ts';
 import { readLinks, readState } from './netlink/namespace-state.ts';
 import { deleteLinkRequest, requestsOf } from './netlink/requests.ts';
 import { NetlinkSocket } from './netlink/socket.ts';
@@ -49,8 +50,8 @@ import { WireguardKeys } from './wireguard.ts';
 /** Not there (any more), which is what a removal wants. */
 const GONE = ['ENODEV', 'ENOENT', 'ESRCH', 'EADDRNOTAVAIL', 'EEXIST'];
 
-/** Up to this many quick operations are applied without the thread pool. */
-const SYNC_OPS_MAX = 32;
+/** Bounds the time for which a batch is encoded without yielding. */
+const BATCH_OPS_MAX = 64;
 
 /** The real thing. Needs CAP_SYS_ADMIN and CAP_NET_ADMIN. */
 export class LinuxKernel implements Kernel {
@@ -328,8 +329,8 @@ export class LinuxKernel implements Kernel {
    */
   async #apply(netns: Netns, ops: readonly LinkOp[], forgiven: readonly string[]): Promise<void> {
     if (ops.length === 0) return;
-    if (ops.length <= SYNC_OPS_MAX && ops.every(isQuick))
-      return this.#applySync(netns, ops, forgiven);
+    if (ops.length <= BATCH_OPS_MAX && ops.every(isBatchable))
+      return this.#applyBatch(netns, ops, forgiven);
     const open = new Map<Netns, number>();
     let socket: NetlinkSocket | undefined;
     try {
@@ -357,18 +358,35 @@ export class LinuxKernel implements Kernel {
     }
   }
 
-  #applySync(netns: Netns, ops: readonly LinkOp[], forgiven: readonly string[]): void {
+  /** Sends all requests in one round trip. Later ones are made even if an earlier one fails. */
+  async #applyBatch(
+    netns: Netns,
+    ops: readonly LinkOp[],
+    forgiven: readonly string[],
+  ): Promise<void> {
     const lookup = { index: interfaceIndex, netns: () => -1 };
-    this.#socket(netns, (socket) => {
+    const isForgiven = (error: unknown) => forgiven.length > 0 && isKernelError(error, ...forgiven);
+    const batch: { op: LinkOp; request: NetlinkRequest }[] = [];
+    const socket = this.#namespaces.inside(netns, () => {
       for (const op of ops) {
         try {
-          for (const request of requestsOf(op, lookup))
-            socket.requestSync(request, describeIn(netns, op));
+          for (const request of requestsOf(op, lookup)) batch.push({ op, request });
         } catch (error) {
-          if (forgiven.length === 0 || !isKernelError(error, ...forgiven)) throw error;
+          if (!isForgiven(error)) throw error;
         }
       }
+      return new NetlinkSocket();
     });
+    try {
+      const errors = await socket.requests(
+        batch.map(({ request }) => request),
+        (index) => describeIn(netns, batch[index]?.op as LinkOp),
+      );
+      const failure = errors.find((error) => error && !isForgiven(error));
+      if (failure) throw failure;
+    } finally {
+      socket.close();
+    }
   }
 
   #socket<T>(netns: Netns, use: (socket: NetlinkSocket) => T): T {
@@ -383,8 +401,8 @@ export class LinuxKernel implements Kernel {
   }
 }
 
-/** Takes the kernel microseconds. Creating devices takes longer, and removals may wait for RCU. */
-function isQuick(op: LinkOp): boolean {
+/** Configures an existing device, so its lookups do not depend on earlier operations. */
+function isBatchable(op: LinkOp): boolean {
   if (op.op === 'set-link') return op.up === true && !op.master;
   return ['add-address', 'set-route', 'set-neighbour', 'set-fdb'].includes(op.op);
 }

@@ -65,14 +65,6 @@ export class NetlinkSocket {
     this.#checkAck(seq, what);
   }
 
-  /** The same on this thread, for work that takes the kernel less time than a thread switch. */
-  requestSync(request: NetlinkRequest, what: string): void {
-    const seq = ++this.#seq;
-    const message = encodeMessage({ ...request, flags: request.flags | NLM_F_ACK }, seq);
-    syscall('send', this.#fd, message, message.length, 0);
-    this.#checkAck(seq, what);
-  }
-
   /**
    * Several requests at once. All are made, whatever becomes of the others; resolves with what went wrong,
    * in their order.
