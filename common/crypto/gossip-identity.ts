@@ -22,13 +22,23 @@ export function peerIdOf(key: KeyObject): string {
 
 /** The public key in a peer id; undefined when it is not the usual form of an Ed25519 key's id. */
 export function publicKeyOf(peerId: string): KeyObject | undefined {
+  const key = rawKeyOf(peerId);
+  return key && publicKeyFrom(key);
+}
+
+/** Whether `publicKeyOf` returns a key, without the cost of importing it. */
+export function isPeerId(peerId: string): boolean {
+  return rawKeyOf(peerId) !== undefined;
+}
+
+function rawKeyOf(peerId: string): Buffer | undefined {
   if (peerId.length > 2 * (PEER_ID_PREFIX.length + KEY_BYTES)) return undefined;
   try {
     const bytes = Buffer.from(base58btc.baseDecode(peerId));
     const key = bytes.subarray(PEER_ID_PREFIX.length);
     const prefix = bytes.subarray(0, PEER_ID_PREFIX.length);
     if (!prefix.equals(PEER_ID_PREFIX) || key.length !== KEY_BYTES) return undefined;
-    return publicKeyFrom(key);
+    return key;
   } catch {
     return undefined;
   }

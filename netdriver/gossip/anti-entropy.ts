@@ -1,13 +1,17 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { SyncRequest, SyncResponse } from '../../proto/gen/swarm/gossip.ts';
+import { SyncRequest, SyncResponse, type SyncSummary } from '../../proto/gen/swarm/gossip.ts';
 import { hashOf } from './entry.ts';
+import type { FailureDetector } from './failure-detector.ts';
 import type { FirstSyncs } from './first-syncs.ts';
+import type { Buckets } from './hash-tree.ts';
 import type { Intake } from './intake.ts';
 import type { Announcement, NetworkMembership } from './network-membership.ts';
+import type { Prober } from './prober.ts';
 import type { Requests } from './requests.ts';
 import type { SyncRelay } from './sync-relay.ts';
+import { diffOf, type SyncScope, scopeOf, summarize } from './sync-summary.ts';
 import type { Tables } from './tables.ts';
 import { TokenBuckets } from './token-bucket.ts';
 
@@ -17,6 +21,7 @@ const FETCH_TIMEOUT_MS = 500;
 /** What others may ask for, in requests for this node's own rows: some whenever they join a network. */
 const REQUESTS = { burst: 150, perSecond: 6 };
 const EXCHANGE_COST = 3;
+const SUMMARY_COST = 0.5;
 
 export interface AntiEntropyComponents {
   readonly clock: Clock;
@@ -27,9 +32,11 @@ export interface AntiEntropyComponents {
   readonly firstSyncs: FirstSyncs;
   readonly requests: Requests;
   readonly relay: SyncRelay;
+  readonly detector: Pick<FailureDetector, 'down' | 'relayOf'>;
+  readonly prober: Pick<Prober, 'compareVerdicts'>;
 }
 
-/** Exchanges between two nodes after which both have the rows of both: a digest, then what lacks. */
+/** Exchanges after which two nodes have each other's entries: hashes, digests where those differ, then entries. */
 export class AntiEntropy {
   readonly #parts: AntiEntropyComponents;
   readonly #rateLimit: TokenBuckets;
@@ -67,9 +74,9 @@ export class AntiEntropy {
    * Learns what a node says today that was away. It may not have all that it had: what it lacks it takes
    * back when it is shown it, and the second time it says so. Never rejects.
    */
-  async catchUp(nodeId: string): Promise<void> {
+  async catchUp(nodeId: string, { wasDown = false } = {}): Promise<void> {
     try {
-      await this.#exchange(nodeId);
+      await this.#exchange(nodeId, { wasDown });
       await this.#exchange(nodeId);
     } catch (error) {
       this.#parts.logger.debug({ nodeId, error: errorMessage(error) }, 'gossip sync failed');
@@ -91,6 +98,7 @@ export class AntiEntropy {
   async answer(from: string, request: SyncRequest): Promise<Uint8Array> {
     const { membership, intake, relay, tables } = this.#parts;
     if (request.targets.length > 0) return relay.forward(from, request);
+    if (request.summary) return this.#answerSummary(from, request.summary);
     const cost = request.ownOnly ? 1 : EXCHANGE_COST;
     if (request.push || request.hops > 0) relay.charge(from, request);
     else if (!this.#rateLimit.spend(from, cost)) throw new Error('sync rate limit exceeded');
@@ -99,12 +107,17 @@ export class AntiEntropy {
     if (request.push) return new Uint8Array();
     const told = new Set(request.members.map((sealed) => sealed.length >= 4 && hashOf(sealed)));
     const isPull = request.rows.length === 0 && !request.leaving;
-    const news = membership.all.filter(({ sealed }) => isPull && !told.has(hashOf(sealed)));
-    const { more, rows } = tables.missingIn(request.networks, request);
+    const buckets = bucketsOf(request);
+    const known = isPull ? membership.inBuckets(buckets) : [];
+    const news = known.filter(({ sealed }) => !told.has(hashOf(sealed)));
+    const { more, rows } = tables.missingIn(request.networks, {
+      ownOnly: request.ownOnly,
+      buckets,
+    });
     const asked = request.ownOnly ? [] : request.networks.map((network) => network.networkId);
     return SyncResponse.encode({
       members: news.map(({ sealed }) => sealed),
-      networks: tables.digest(asked),
+      networks: tables.digest(asked, buckets),
       rows: await intake.provable(rows),
       more,
     }).finish();
@@ -123,19 +136,45 @@ export class AntiEntropy {
     );
   }
 
-  async #exchange(nodeId: string): Promise<void> {
-    const { membership, firstSyncs, intake, relay, tables } = this.#parts;
-    const networks = tables.joined();
+  #answerSummary(from: string, summary: SyncSummary): Uint8Array {
+    if (!this.#rateLimit.spend(from, SUMMARY_COST)) throw new Error('sync rate limit exceeded');
+    const diff = { trees: diffOf(this.#parts, summary), down: [...this.#parts.detector.down] };
+    return SyncResponse.encode({ members: [], networks: [], rows: [], more: false, diff }).finish();
+  }
+
+  async #exchange(nodeId: string, { wasDown = false } = {}): Promise<void> {
+    const { firstSyncs, intake, membership, relay, tables } = this.#parts;
+    const joined = tables.joined();
+    const scope = await this.#compare(nodeId, wasDown);
+    if (!scope) return firstSyncs.synced(joined);
+    const buckets = bucketsOf(scope);
     let answer: SyncResponse & { readonly from: string };
     let news: number;
     do {
-      const members = membership.all.map(({ sealed }) => sealed);
-      answer = await relay.ask(nodeId, { members, networks: tables.digest() });
+      const members = membership.inBuckets(buckets).map(({ sealed }) => sealed);
+      const networks = tables.digest(scope.networkIds, buckets);
+      answer = await relay.ask(nodeId, { members, networks, buckets: scope.buckets });
       await intake.statements(answer.from, answer.members);
       news = await intake.rows(answer.from, answer.rows);
     } while (answer.more && news > 0);
-    firstSyncs.synced(networks);
-    const { rows } = tables.missingIn(answer.networks, { ownOnly: false });
+    firstSyncs.synced(joined);
+    const { rows } = tables.missingIn(answer.networks, { ownOnly: false, buckets });
     if (rows.length > 0) await relay.ask(nodeId, { rows: await intake.provable(rows) });
   }
+
+  /** Undefined if the peer has the same entries. Relays and release 0.1.0 know only full exchanges. */
+  async #compare(nodeId: string, wasDown: boolean): Promise<SyncScope | undefined> {
+    const { detector, prober, relay, tables } = this.#parts;
+    if (detector.relayOf(nodeId)) return { networkIds: tables.joined(), buckets: [] };
+    // With `ownOnly`, a node that ignores the summary charges the least.
+    const request = { summary: summarize(this.#parts), wasDown, ownOnly: true };
+    const { diff } = await relay.ask(nodeId, request);
+    if (!diff) return { networkIds: tables.joined(), buckets: [] };
+    prober.compareVerdicts(diff.down, nodeId);
+    return scopeOf(this.#parts, diff);
+  }
+}
+
+function bucketsOf({ buckets }: { readonly buckets: readonly number[] }): Buckets {
+  return buckets.length > 0 ? new Set(buckets) : undefined;
 }

@@ -20,6 +20,10 @@ export const RECONNECT_MAX_MS = 10_000;
 /** How often a node checks others, and how many of them: each of a few, or some of many. */
 export const PROBE_INTERVAL_MS = 1_000;
 export const CHECKS_PER_TURN = 5;
+/** With more peers than CHECKS_PER_TURN, a node probes only this many in every turn. */
+export const MONITORED_PEERS = 2;
+/** How long an accused node has to refute, before all that are not its neighbours connect to probe it. */
+export const REFUTATION_MS = 300;
 /** How long an answer may take before others are asked to try. */
 export const PROBE_TIMEOUT_MS = 500;
 export const INDIRECT_PROBES = 3;
@@ -69,9 +73,10 @@ export const ENTRY_COST_BYTES = 256;
 export const NETWORKS_MAX = 1_000;
 export const ANNOUNCEMENT_BYTES_MAX = 64 * 1024;
 
-/** Up to this many nodes everyone is connected to everyone; above, each dials PEERS_DIALED. */
+/** Up to this many peers, all are neighbours. With more, a node picks some, and some on each network. */
 export const FULL_MESH_MAX = 50;
-export const PEERS_DIALED = 16;
+export const NEIGHBOURS = 12;
+export const NEIGHBOURS_PER_NETWORK = 6;
 
 export const CLUSTER_TOPIC = 'cluster';
 export const networkTopic = (networkId: string): string => `net/${networkId}`;

@@ -1,17 +1,17 @@
 import { type Random, shuffled } from '../../common/random.ts';
+import { AckLatencies } from './ack-latencies.ts';
 import {
-  CHECKS_PER_TURN,
   COALESCE_MS,
   CONFIRMATIONS,
   CONFIRMED_SILENCE_MS,
-  FAST_ACK_MS,
   INDIRECT_PROBES,
   LONE_SILENCE_MS,
   PROBE_INTERVAL_MS,
   PROBE_TIMEOUT_MS,
-  TIMEOUT_MULTIPLIER_MAX,
+  REFUTATION_MS,
   URGENT_CHECKS_MAX,
 } from './constants.ts';
+import { ProbeSchedule } from './probe-schedule.ts';
 
 export type Effect =
   | { readonly type: 'ping'; readonly seq: number; readonly target: string }
@@ -31,15 +31,13 @@ const CONFIRMERS = 4 * CONFIRMATIONS;
 /** One connection may end while its question is under way; twice in a row nobody listens there. */
 const REFUSALS = 2;
 
-/** What remains of a slow answer with each one that follows: half of it after seven seconds. */
-const FORGETTING = 0.9;
-/** After so many answers in a row within this time, slow ones came of a cut cable, and not of busy machines. */
-const CALM = { answers: 3, ms: 50 } as const;
-
 interface Check {
   readonly seq: number;
   readonly sentAt: number;
   indirectSent: boolean;
+  /** When to publish its timeout, unless a helper reaches the peer first. */
+  reportAt: number;
+  isReported: boolean;
 }
 
 interface Silence {
@@ -53,15 +51,14 @@ interface Silence {
   readonly doubters: Set<string>;
   /** Until then nobody's doubts count: another one has just reached it. */
   vouchedUntil: number;
+  /** When the next check is due, if none is under way. */
   recheckAt: number;
 }
 
 interface Member {
   readonly nodeId: string;
   alive: boolean;
-  /** What its slowest answer took of late, milliseconds. */
-  slowestMs: number;
-  calmAnswers: number;
+  hasAcked: boolean;
   check: Check | undefined;
   /** The last direct probe has no ack. */
   awaitsAck: boolean;
@@ -72,62 +69,104 @@ interface Member {
 }
 
 /**
- * SWIM's failure detector (Das et al. 2002) with two ideas of Lifeguard (Dadgar et al. 2017): who finds a node
- * silent doubts himself until others confirm it, and until then waits longer; and who is starved of
- * processor time waits longer too, since time in which he could hear nobody does not count.
+ * SWIM's failure detector (Das et al. 2002) with two ideas of Lifeguard (Dadgar et al. 2017): a node waits
+ * longer until others confirm its suspicion, and time in which it got no CPU does not count.
  *
- * One difference: members are not trusted to tell the truth of each other. Who hears that a node does not answer
- * checks it for himself, at once, and only what he finds counts. A pure state machine: time is an
- * argument, what is to be done is returned.
+ * Unlike in SWIM, members are not trusted: an accusation only triggers a probe, and no peer is marked down
+ * without a failed probe of this node. Probing a peer that is no neighbour takes a new connection, so an
+ * accused one first gets the time to refute.
  *
- * Who is a member is not decided here: the managers' list is. This decides who lives.
+ * A pure state machine: time is an argument, and effects are returned. The managers decide who is a member.
  */
 export class FailureDetector {
   readonly #random: Random;
   readonly #selfId: string;
   readonly #members = new Map<string, Member>();
-  /** Always the same one, so that the time between two checks of a node is. */
-  #order: string[] = [];
-  #managers: ReadonlySet<string> = new Set();
+  readonly #schedule: ProbeSchedule;
+  readonly #latencies = new AckLatencies();
+  #managers: readonly string[] = [];
+  #neighbours: ReadonlySet<string> = new Set();
+  /** The members with a check or a silence: all that a tick looks at. */
+  readonly #pending = new Set<Member>();
+  readonly #down = new Set<string>();
+  readonly #relayed = new Set<string>();
+  #isSweepStale = false;
   readonly #urgent = new Set<string>();
   #lastTick: number | undefined;
   /** Time in which this node could have heard the others, milliseconds; slower while all of them are. */
   #now = 0;
-  #timeoutMultiplier = 1;
+  #lastAckAt = 0;
   #nextTurnAt = 0;
   #nextSeq = 1;
 
   constructor(components: { random: Random }, init: { selfId: string }) {
     this.#random = components.random;
     this.#selfId = init.selfId;
+    this.#schedule = new ProbeSchedule(components, init);
   }
 
-  /** Members start alive: a newcomer is innocent until a probe says otherwise. */
+  /** Members start alive, and all are neighbours until `setNeighbours`. */
   setMembers(nodeIds: readonly string[], managers: readonly string[] = []): void {
-    this.#managers = new Set(managers);
     const wanted = new Set(nodeIds.filter((id) => id !== this.#selfId));
-    const before = this.#members.size;
-    for (const id of [...this.#members.keys()]) if (!wanted.has(id)) this.#members.delete(id);
-    const isSame = this.#members.size === before && wanted.size === before;
+    if (this.#members.size === 0) this.#lastAckAt = this.#now;
+    for (const [nodeId, member] of this.#members) {
+      if (wanted.has(nodeId)) continue;
+      this.#judge(member, true);
+      this.#setRelay(member, undefined);
+      this.#latencies.forget(nodeId);
+      this.#members.delete(nodeId);
+    }
     for (const nodeId of wanted) {
       if (this.#members.has(nodeId)) continue;
       this.#members.set(nodeId, {
         nodeId,
         alive: true,
-        slowestMs: 0,
-        calmAnswers: 0,
+        hasAcked: false,
         check: undefined,
         awaitsAck: false,
         relay: undefined,
         silence: undefined,
       });
     }
-    if (!isSame) this.#order = shuffled(this.#random, [...wanted]);
+    this.#managers = managers;
+    this.#schedule.setPeers(wanted);
+    this.setNeighbours(wanted);
+  }
+
+  setNeighbours(nodeIds: ReadonlySet<string>): void {
+    this.#neighbours = nodeIds;
+    this.#isSweepStale = true;
+  }
+
+  get neighbours(): ReadonlySet<string> {
+    return this.#neighbours;
+  }
+
+  isNeighbour(nodeId: string): boolean {
+    return this.#neighbours.has(nodeId);
+  }
+
+  /** Every peer is a neighbour. */
+  get isFullMesh(): boolean {
+    return this.#neighbours.size === this.#members.size;
+  }
+
+  /** Every peer is probed in every turn. */
+  get probesAll(): boolean {
+    return this.#schedule.probesAll;
+  }
+
+  get down(): ReadonlySet<string> {
+    return this.#down;
+  }
+
+  get relayedPeers(): ReadonlySet<string> {
+    return this.#relayed;
   }
 
   /** How many times longer than usual an answer may take: most of the others are that slow. */
   get timeoutMultiplier(): number {
-    return this.#timeoutMultiplier;
+    return this.#latencies.multiplier;
   }
 
   isAlive(nodeId: string): boolean {
@@ -140,7 +179,10 @@ export class FailureDetector {
 
   /** No peer answers this node directly. */
   get isIsolated(): boolean {
-    return ![...this.#members.values()].some(answersDirectly);
+    // Neighbours that are down are replaced by peers that are presumed alive.
+    if (!this.isFullMesh && this.#now - this.#lastAckAt >= LONE_SILENCE_MS) return true;
+    for (const nodeId of this.#neighbours) if (this.#answers(nodeId)) return false;
+    return true;
   }
 
   list(): readonly { nodeId: string; alive: boolean }[] {
@@ -159,13 +201,21 @@ export class FailureDetector {
     const silence = this.#silenceOf(member);
     const isNews = silence.doubters.size < CONFIRMATIONS && this.#now >= silence.vouchedUntil;
     if (isNews) silence.doubters.add(by);
-    if (silence.failures === 0) this.hint(nodeId);
+    if (silence.failures === 0 && this.isNeighbour(nodeId)) this.hint(nodeId);
+  }
+
+  /** It has just published a new announcement, which cannot be a replay. A neighbour must answer a probe. */
+  refuted(nodeId: string): Effect[] {
+    const member = this.#members.get(nodeId);
+    if (!member || this.isNeighbour(nodeId)) return [];
+    this.#urgent.delete(nodeId);
+    return this.#judge(member, true);
   }
 
   /** Somebody else has just reached it: if this node cannot, the fault may be its own. */
   vouched(nodeId: string): void {
     const member = this.#members.get(nodeId);
-    if (!member?.alive) return;
+    if (!member?.alive || !this.#pending.has(member)) return;
     const silence = this.#silenceOf(member);
     silence.doubters.clear();
     silence.vouchedUntil = this.#now + PROBE_INTERVAL_MS;
@@ -176,13 +226,16 @@ export class FailureDetector {
     const member = this.#members.get(nodeId);
     if (!member?.awaitsAck) return [];
     const effects: Effect[] = member.relay === helper ? [] : [{ type: 'relayed', nodeId }];
-    member.relay = helper;
+    this.#setRelay(member, helper);
     return [...effects, ...this.#judge(member, true)];
   }
 
   /** It said goodbye. */
   left(nodeId: string): Effect[] {
-    return this.#judge(this.#members.get(nodeId), false);
+    const effects = this.#judge(this.#members.get(nodeId), false);
+    // Its goodbye reaches only the peers that it is connected to.
+    if (effects.length > 0 && !this.isFullMesh) effects.push({ type: 'unreachable', nodeId });
+    return effects;
   }
 
   /** It answered, after `tookMs`. */
@@ -190,13 +243,10 @@ export class FailureDetector {
     const member = this.#members.get(nodeId);
     if (!member) return [];
     member.awaitsAck = false;
-    member.relay = undefined;
-    member.calmAnswers = tookMs <= CALM.ms ? member.calmAnswers + 1 : 0;
-    const rememberedMs = member.calmAnswers < CALM.answers ? member.slowestMs * FORGETTING : 0;
-    member.slowestMs = Math.max(tookMs, rememberedMs);
-    const slowest = [...this.#members.values()].map((each) => each.slowestMs).sort((a, b) => a - b);
-    const usual = slowest[Math.floor((slowest.length - 1) / 2)] ?? 0;
-    this.#timeoutMultiplier = Math.min(TIMEOUT_MULTIPLIER_MAX, Math.max(1, usual / FAST_ACK_MS));
+    member.hasAcked = true;
+    this.#setRelay(member, undefined);
+    this.#lastAckAt = this.#now;
+    this.#latencies.add(nodeId, tookMs, { now: this.#now, peers: this.#members.size });
     return this.#judge(member, true);
   }
 
@@ -213,22 +263,22 @@ export class FailureDetector {
   /** For how long nothing is to be done but to wait for answers, milliseconds. */
   get restMs(): number {
     if (this.#urgent.size > 0) return 0;
-    let until = this.#order.length > 0 ? this.#nextTurnAt : Number.POSITIVE_INFINITY;
-    for (const { check, silence } of this.#members.values()) {
+    let until = this.#members.size > 0 ? this.#nextTurnAt : Number.POSITIVE_INFINITY;
+    for (const { check, silence } of this.#pending) {
       if (silence || check?.indirectSent) return 0;
       if (check) until = Math.min(until, check.sentAt + PROBE_TIMEOUT_MS);
     }
-    return Math.max(0, until - this.#now) * this.#timeoutMultiplier;
+    return Math.max(0, until - this.#now) * this.timeoutMultiplier;
   }
 
   /** `restedMs` is how long it was meant to be since the last one: what is more was lost to this node. */
   tick(now: number, restedMs = COALESCE_MS): Effect[] {
     const heardMs = Math.min(now - (this.#lastTick ?? now), restedMs + COALESCE_MS);
-    this.#now += heardMs / this.#timeoutMultiplier;
+    this.#now += heardMs / this.timeoutMultiplier;
     this.#lastTick = now;
-    const effects = [...this.#members.values()].flatMap((member) => this.#advance(member));
+    const effects = [...this.#pending].flatMap((member) => this.#advance(member));
     effects.push(...this.#takeTurn());
-    let running = [...this.#members.values()].filter(({ check }) => check).length;
+    let running = [...this.#pending].filter(({ check }) => check).length;
     for (const nodeId of this.#urgent) {
       if (running++ >= URGENT_CHECKS_MAX) break;
       this.#urgent.delete(nodeId);
@@ -243,9 +293,19 @@ export class FailureDetector {
     if (this.#now < this.#nextTurnAt - COALESCE_MS / 2) return [];
     const due = Math.max(this.#nextTurnAt, this.#now - COALESCE_MS);
     this.#nextTurnAt = due + PROBE_INTERVAL_MS;
-    const turn = this.#order.splice(0, CHECKS_PER_TURN);
-    this.#order.push(...turn);
-    return turn.flatMap((nodeId) => this.#check(nodeId));
+    if (this.#isSweepStale) {
+      this.#schedule.setSweep(new Set([...this.#neighbours, ...this.#relayed, ...this.#down]));
+      this.#isSweepStale = false;
+    }
+    const turn = this.#schedule.nextTurn({
+      isDegraded: this.#relayed.size > 0 || this.#now - this.#lastAckAt > 2 * PROBE_INTERVAL_MS,
+      answers: (nodeId) => this.#answers(nodeId),
+      isInDoubt: (nodeId) =>
+        this.isNeighbour(nodeId) && !(this.#answers(nodeId) && this.#members.get(nodeId)?.hasAcked),
+    });
+    // A probe of a manager opens the tunnel to it.
+    const managers = !this.probesAll && this.isIsolated ? this.#managers : [];
+    return [...turn, ...managers].flatMap((nodeId) => this.#check(nodeId));
   }
 
   #advance(member: Member): Effect[] {
@@ -254,14 +314,22 @@ export class FailureDetector {
     if (check) {
       const waited = this.#now - check.sentAt;
       if (waited >= PROBE_TIMEOUT_MS && !check.indirectSent) {
+        // Where few nodes monitor a peer, the others start their probes only when they hear of this.
+        const isNews = !this.probesAll && member.alive && !member.silence;
+        if (isNews) check.reportAt = this.#now + COALESCE_MS / 2;
         effects.push(...this.#askHelpers(member));
+      }
+      if (this.#now >= Math.max(check.reportAt, member.silence?.vouchedUntil ?? 0)) {
+        check.reportAt = Infinity;
+        check.isReported = true;
+        effects.push({ type: 'unreachable', nodeId: member.nodeId });
       }
       if (waited >= PROBE_INTERVAL_MS) effects.push(...this.#fail(member, false));
     }
     const { silence } = member;
-    if (!silence || silence.failures === 0) return effects;
-    if (this.#isOver(silence)) effects.push(...this.#judge(member, false));
-    else if (this.#now >= silence.recheckAt) this.hint(member.nodeId);
+    if (!silence) return effects;
+    if (silence.failures > 0 && this.#isOver(silence)) effects.push(...this.#judge(member, false));
+    else if (!member.check && this.#now >= silence.recheckAt) this.hint(member.nodeId);
     return effects;
   }
 
@@ -269,7 +337,14 @@ export class FailureDetector {
     const member = this.#members.get(nodeId);
     if (!member || member.check) return [];
     const seq = this.#nextSeq++;
-    member.check = { seq, sentAt: this.#now, indirectSent: false };
+    member.check = {
+      seq,
+      sentAt: this.#now,
+      indirectSent: false,
+      reportAt: Infinity,
+      isReported: false,
+    };
+    this.#pending.add(member);
     member.awaitsAck = true;
     return [
       { type: 'ping', seq, target: nodeId },
@@ -287,21 +362,27 @@ export class FailureDetector {
 
   /** One helper for a relayed or dead node, so that a lasting fault costs one more request per check. */
   #helpersFor({ alive, nodeId, relay, silence }: Member): string[] {
-    const others = this.#answering().filter((id) => id !== nodeId);
-    if (relay && others.includes(relay) && !silence?.failures) return [relay];
-    const candidates = shuffled(this.#random, others);
-    if (!alive) return candidates.slice(0, 1);
+    if (relay && this.#answers(relay) && !silence?.failures) return [relay];
+    // The whole cluster is checking this accusation, and the peer's neighbours publish what they find.
+    if (silence?.failures === 0 && !this.isNeighbour(nodeId)) return [];
+    const isCandidate = (id: string) => id !== nodeId && this.#answers(id);
+    const candidates = shuffled(this.#random, [...this.#neighbours].filter(isCandidate));
     // Where workers are firewalled from each other, only a manager reaches the node.
-    const manager = candidates.find((id) => this.#managers.has(id));
-    return [...new Set(manager ? [manager, ...candidates] : candidates)].slice(0, INDIRECT_PROBES);
+    const managers = shuffled(this.#random, this.#managers.filter(isCandidate)).slice(0, 1);
+    if (!alive) return [...candidates, ...managers].slice(0, 1);
+    return [...new Set([...managers, ...candidates])].slice(0, INDIRECT_PROBES);
   }
 
   #fail(member: Member, refused: boolean): Effect[] {
-    const { alive, nodeId } = member;
+    const { alive, check, nodeId } = member;
     const silence = alive ? this.#silenceOf(member) : undefined;
     member.check = undefined;
-    if (!silence) return [];
-    const isNews = silence.failures === 0 && this.#shouldTell(silence);
+    if (!silence) {
+      this.#pending.delete(member);
+      return [];
+    }
+    const isNews =
+      silence.failures === 0 && !check?.isReported && this.#shouldTell(nodeId, silence);
     silence.failures += 1;
     silence.refusals = refused ? silence.refusals + 1 : 0;
     silence.recheckAt = this.#now + (silence.refusals >= REFUSALS ? PROBE_INTERVAL_MS : 0);
@@ -316,8 +397,9 @@ export class FailureDetector {
       refusals: 0,
       doubters: new Set(),
       vouchedUntil: 0,
-      recheckAt: 0,
+      recheckAt: this.#now + REFUTATION_MS,
     };
+    this.#pending.add(member);
     return member.silence;
   }
 
@@ -325,8 +407,9 @@ export class FailureDetector {
    * If all who find a node silent said so, one that died would become so many messages that others seem
    * to be dead. A few confirm what the first one says.
    */
-  #shouldTell({ doubters }: Silence): boolean {
-    return doubters.size === 0 || this.#random.float() < CONFIRMERS / this.#members.size;
+  #shouldTell(nodeId: string, { doubters }: Silence): boolean {
+    if (doubters.size === 0) return true;
+    return this.isNeighbour(nodeId) && this.#random.float() < CONFIRMERS / this.#neighbours.size;
   }
 
   #isOver({ since, refusals, doubters }: Silence): boolean {
@@ -335,25 +418,35 @@ export class FailureDetector {
     if (lasted < CONFIRMED_SILENCE_MS && refusals < REFUSALS) return false;
     if (this.#members.size === 1) return true;
     // Who hears nobody at all is probably the one that is cut off.
-    const others = this.#answering().length;
+    const others = [...this.#neighbours].filter((id) => this.#answers(id)).length;
     return others > 0 && doubters.size >= Math.min(CONFIRMATIONS, others);
   }
 
-  #answering(): string[] {
-    return [...this.#members.values()].filter(answersDirectly).map(({ nodeId }) => nodeId);
+  /** Whether it answers directly, as far as this node knows. */
+  #answers(nodeId: string): boolean {
+    const member = this.#members.get(nodeId);
+    return member?.alive === true && !member.relay && !member.silence?.failures;
+  }
+
+  #setRelay(member: Member, relay: string | undefined): void {
+    if (member.relay === relay) return;
+    member.relay = relay;
+    if (relay) this.#relayed.add(member.nodeId);
+    else this.#relayed.delete(member.nodeId);
+    this.#isSweepStale = true;
   }
 
   #judge(member: Member | undefined, alive: boolean): Effect[] {
     if (!member) return [];
     const changed = member.alive !== alive;
     member.alive = alive;
-    if (!alive) member.relay = undefined;
+    if (alive) this.#down.delete(member.nodeId);
+    else this.#down.add(member.nodeId);
+    if (!alive) this.#setRelay(member, undefined);
+    this.#isSweepStale ||= changed;
+    this.#pending.delete(member);
     member.check = undefined;
     member.silence = undefined;
     return changed ? [{ type: 'changed', nodeId: member.nodeId, alive }] : [];
   }
-}
-
-function answersDirectly({ alive, relay, silence }: Member): boolean {
-  return alive && !relay && !silence?.failures;
 }

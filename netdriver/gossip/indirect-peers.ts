@@ -73,15 +73,15 @@ export class IndirectPeers {
   }
 
   #all(): string[] {
-    const peers = this.#parts.detector.list();
-    return peers
-      .filter((one) => one.alive && this.#isIndirect(one.nodeId))
-      .map((one) => one.nodeId);
+    const { detector } = this.#parts;
+    const peers = new Set([...detector.neighbours, ...detector.relayedPeers]);
+    return [...peers].filter((nodeId) => detector.isAlive(nodeId) && this.#isIndirect(nodeId));
   }
 
   #isIndirect(nodeId: string): boolean {
     const { detector, transport } = this.#parts;
     if (detector.relayOf(nodeId) !== undefined) return true;
+    if (!detector.isNeighbour(nodeId)) return false;
     return transport.isConnected(nodeId) && !transport.hasPubsub(nodeId);
   }
 }

@@ -13,7 +13,8 @@ const SIGNATURE_BYTES = 64;
 
 interface Known {
   readonly peerId: string;
-  readonly key: KeyObject;
+  /** Imported on first use, which spreads the cost of a long member list. */
+  key: KeyObject | undefined;
 }
 
 /** What this node signs with, and by what it knows the signatures of the others: their peer ids. */
@@ -37,8 +38,8 @@ export class Keyring {
       changed.push(nodeId);
     }
     for (const [nodeId, peerId] of wanted) {
-      const key = this.#others.has(nodeId) ? undefined : publicKeyOf(peerId);
-      if (key && nodeId !== this.#selfId) this.#others.set(nodeId, { peerId, key });
+      if (nodeId === this.#selfId || this.#others.has(nodeId)) continue;
+      this.#others.set(nodeId, { peerId, key: undefined });
     }
     return changed;
   }
@@ -57,7 +58,7 @@ export class Keyring {
     content: Uint8Array,
     signature: Uint8Array,
   ): boolean {
-    const key = by === this.#selfId ? this.#key : this.#others.get(by)?.key;
+    const key = by === this.#selfId ? this.#key : this.#keyOf(by);
     return key !== undefined && isSignedFor(purpose, content, signature, key);
   }
 
@@ -69,6 +70,12 @@ export class Keyring {
   isSealed(purpose: SigningPurpose, by: string, sealed: Uint8Array): boolean {
     const signature = sealed.subarray(0, SIGNATURE_BYTES);
     return this.isSigned(purpose, by, contentOf(sealed), signature);
+  }
+
+  #keyOf(nodeId: string): KeyObject | undefined {
+    const known = this.#others.get(nodeId);
+    if (known) known.key ??= publicKeyOf(known.peerId);
+    return known?.key;
   }
 }
 

@@ -1,5 +1,6 @@
 import { MemberState } from '../../proto/gen/swarm/gossip.ts';
 import { ANNOUNCEMENT_BYTES_MAX, BLOCKED_PEERS_MAX, NETWORKS_MAX } from './constants.ts';
+import { type Buckets, HashTree } from './hash-tree.ts';
 import { contentOf, type Keyring } from './keyring.ts';
 
 /** A node's signed list of its networks. */
@@ -43,10 +44,21 @@ export function openAnnouncement(sealed: Uint8Array): Announcement {
 
 /** Which nodes are on which networks, from each node's latest announcement. */
 export class NetworkMembership {
+  readonly tree = new HashTree();
   readonly #statements = new Map<string, Announcement>();
+  #revision = 0;
+
+  /** Increases when any node's set of networks changes. */
+  get revision(): number {
+    return this.#revision;
+  }
 
   get all(): readonly Announcement[] {
     return [...this.#statements.values()];
+  }
+
+  inBuckets(buckets: Buckets): Announcement[] {
+    return this.tree.owners(buckets).flatMap(({ owner }) => this.#statements.get(owner) ?? []);
   }
 
   get(nodeId: string): Announcement | undefined {
@@ -58,7 +70,15 @@ export class NetworkMembership {
   }
 
   set(statement: Announcement): void {
-    this.#statements.set(statement.nodeId, statement);
+    const { networks, nodeId, sealed } = statement;
+    const before = this.#statements.get(nodeId);
+    if (before) this.tree.remove(nodeId, before.sealed);
+    this.tree.add(nodeId, sealed);
+    this.#statements.set(nodeId, statement);
+    const isSame =
+      before?.networks.size === networks.size &&
+      [...networks.keys()].every((networkId) => before.networks.has(networkId));
+    if (!isSame) this.#revision += 1;
   }
 
   /** The nodes that have the network. */
@@ -75,13 +95,11 @@ export class NetworkMembership {
     return said?.networks.get(networkId) ?? said?.version ?? 0;
   }
 
-  /** Forgets every node that is not in `nodeIds`. */
-  keep(nodeIds: ReadonlySet<string>): void {
-    for (const nodeId of this.#statements.keys())
-      if (!nodeIds.has(nodeId)) this.#statements.delete(nodeId);
-  }
-
   forget(nodeId: string): void {
+    const before = this.#statements.get(nodeId);
+    if (!before) return;
+    this.tree.remove(nodeId, before.sealed);
     this.#statements.delete(nodeId);
+    this.#revision += 1;
   }
 }

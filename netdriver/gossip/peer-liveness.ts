@@ -39,7 +39,7 @@ export class PeerLiveness {
   }
 
   changed(nodeId: string, alive: boolean): void {
-    const { antiEntropy, clock, logger } = this.#parts;
+    const { antiEntropy, clock, detector, logger } = this.#parts;
     logger.info({ nodeId, alive }, 'gossip: node liveness changed');
     if (!alive) {
       this.#disconnectUnlessBack(nodeId);
@@ -48,7 +48,10 @@ export class PeerLiveness {
     }
     this.#returning.add(nodeId);
     const welcome = () => this.#returning.delete(nodeId) && this.#report(nodeId, true);
-    void antiEntropy.catchUp(nodeId).then(welcome);
+    // Its corrections reach the others by gossipsub: a connection from each would swamp it.
+    if (detector.isNeighbour(nodeId)) {
+      void antiEntropy.catchUp(nodeId, { wasDown: true }).then(welcome);
+    }
     clock.setTimer(CATCH_UP_MS, welcome);
   }
 

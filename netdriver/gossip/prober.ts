@@ -1,5 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { Random } from '../../common/random.ts';
+import { type Random, shuffled } from '../../common/random.ts';
 import { Probe, ProbeAck } from '../../proto/gen/swarm/gossip.ts';
 import { LONE_SILENCE_MS, PROBE_TIMEOUT_MS, RELAY_HOPS_MAX, TICK_MAX_MS } from './constants.ts';
 import type { Effect, FailureDetector } from './failure-detector.ts';
@@ -113,8 +113,29 @@ export class Prober {
     const { detector } = this.#parts;
     for (const nodeId of nodeIds) {
       if (!detector.isAlive(nodeId)) continue;
-      if (!this.#accusations.spend(by)) return;
+      if (!this.mayAccuse(by)) return;
       detector.accused(nodeId, by);
+    }
+  }
+
+  /** Charges one accusation to `by`; false above its rate limit. */
+  mayAccuse(by: string): boolean {
+    return this.#accusations.spend(by);
+  }
+
+  /**
+   * Probes the nodes on which `by`'s verdict differs from ours. This repairs missed accusations and returns,
+   * where not every peer is probed anyway.
+   */
+  compareVerdicts(theirDown: readonly string[], by: string): void {
+    const { detector, random } = this.#parts;
+    if (detector.probesAll) return;
+    this.accused(theirDown, by);
+    const theirs = new Set(theirDown);
+    const disputed = [...detector.down].filter((nodeId) => !theirs.has(nodeId));
+    for (const nodeId of shuffled(random, disputed)) {
+      if (!this.mayAccuse(by)) return;
+      detector.hint(nodeId);
     }
   }
 

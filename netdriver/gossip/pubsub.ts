@@ -1,4 +1,5 @@
 import './polyfill.ts';
+import { setMaxListeners } from 'node:events';
 import type { TLSSocket } from 'node:tls';
 import {
   type GossipSub,
@@ -23,6 +24,8 @@ const PUBLISHED = { burst: 1_000, perSecond: 150 };
 /** Messages and requests by who passes them on. Each costs up to a millisecond, so more would be too much. */
 const PASSED_ON = { burst: 2_000, perSecond: 300 };
 
+/** How long a message may wait for a subscriber to connect. */
+const SUBSCRIBER_WAIT = { ms: 3_000, pollMs: 100 };
 const SIGNATURE_BYTES = 64;
 
 interface Rpc {
@@ -40,6 +43,7 @@ interface Router extends GossipSub {
   /** Runs `heartbeat` and schedules itself again. */
   runHeartbeat: () => void;
   heartbeat(): Promise<void>;
+  readonly streamsOutbound: ReadonlyMap<string, unknown>;
   /** `start` sets an interval for `background`, which decays the scores. */
   readonly score: { start: () => void; background(): void };
 }
@@ -58,6 +62,7 @@ export interface PubsubInit {
  * is read from as slowly as that takes, and nobody passes on what one publishes in excess.
  */
 export class Pubsub {
+  readonly #clock: Clock;
   readonly #router: Router;
   readonly #heartbeat: Heartbeat;
   readonly #stopped = new AbortController();
@@ -85,6 +90,11 @@ export class Pubsub {
       doPX: false,
       emitSelf: false,
       tagMeshPeers: false,
+      // Each offer of a message wakes a peer. Three a heartbeat suffice, with anti-entropy behind them.
+      Dlazy: 3,
+      gossipFactor: 0,
+      // Declining a smaller message costs as much as receiving it twice.
+      idontwantMinDataSize: 16 * 1024,
       // Without it peers are read from as fast as they send.
       awaitRpcHandler: true,
       // Without it, each copy of a message from each mesh peer is verified. Only valid ones are cached.
@@ -117,7 +127,10 @@ export class Pubsub {
     router.addEventListener('message', ({ detail }) => {
       if (detail.type === 'signed') init.message(detail.topic, detail.from.toString(), detail.data);
     });
+    this.#clock = clock;
     this.#router = router;
+    // One per waiting message or peer.
+    setMaxListeners(0, this.#stopped.signal);
     this.#publishLimit = publishLimit(clock, init);
   }
 
@@ -143,7 +156,12 @@ export class Pubsub {
     this.#router.topicValidators.delete(topic);
   }
 
-  async publish(topic: string, data: Uint8Array): Promise<void> {
+  /** gossipsub drops a message that has no recipient; `mayWait` gives one the time to connect. */
+  async publish(topic: string, data: Uint8Array, { mayWait = false } = {}): Promise<void> {
+    const { ms, pollMs } = SUBSCRIBER_WAIT;
+    for (let waited = 0; mayWait && waited < ms && !this.#hasRecipient(topic); waited += pollMs) {
+      await sleep(this.#clock, pollMs, this.#stopped.signal);
+    }
     this.#heartbeat.noteActivity();
     await this.#router.publish(topic, data);
   }
@@ -166,6 +184,11 @@ export class Pubsub {
   forget(peerId: string): void {
     this.#topology?.onDisconnect?.(peerIdFromString(peerId));
     this.#heartbeat.noteActivity();
+  }
+
+  #hasRecipient(topic: string): boolean {
+    const { streamsOutbound } = this.#router;
+    return this.#router.getSubscribers(topic).some((peer) => streamsOutbound.has(peer.toString()));
   }
 }
 

@@ -2,7 +2,7 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { parseIpPort } from '../../common/net/ip-port.ts';
-import { type Random, shuffled } from '../../common/random.ts';
+import { type Random, randomInt, shuffled } from '../../common/random.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { ClusterGossip, GossipRows, SyncRequest } from '../../proto/gen/swarm/gossip.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
@@ -22,6 +22,7 @@ import { FirstSyncs } from './first-syncs.ts';
 import { IndirectPeers } from './indirect-peers.ts';
 import { Intake } from './intake.ts';
 import { Keyring } from './keyring.ts';
+import { neighboursOf, rankPeers } from './neighbours.ts';
 import { type Announcement, NetworkMembership, sealAnnouncement } from './network-membership.ts';
 import { Outbox } from './outbox.ts';
 import { PeerLiveness } from './peer-liveness.ts';
@@ -79,7 +80,12 @@ export class GossipSession {
   readonly #relay: SyncRelay;
   readonly #indirect: IndirectPeers;
   readonly #liveness: PeerLiveness;
-  #peers: readonly GossipPeer[] = [];
+  /** By node id, this node included. */
+  #peers: ReadonlyMap<string, GossipPeer> = new Map();
+  /** The other nodes, in the order in which they become neighbours. */
+  #ranked: readonly string[] = [];
+  /** The membership revision that the neighbours were chosen for; undefined after a change of liveness. */
+  #neighboursRevision: number | undefined;
   #nextSyncAt: number;
   #nextReapAt: number;
   #leaving = false;
@@ -119,23 +125,19 @@ export class GossipSession {
       },
     });
     const relay = new SyncRelay({ ...shared, detector, intake });
-    const antiEntropy = new AntiEntropy({ ...shared, intake, relay });
-    const peerParts = {
-      ...shared,
-      antiEntropy,
-      detector,
-      hasDataPath,
-      relay,
-      transport: this.#transport,
-    };
+    const probing = { ...shared, detector, hasDataPath, relay, transport: this.#transport };
+    const prober = new Prober(probing, (effects) => this.#perform(effects));
+    const antiEntropy = new AntiEntropy({ ...probing, intake, prober });
+    const peerParts = { ...probing, antiEntropy };
     this.#relay = relay;
     this.#antiEntropy = antiEntropy;
     this.#indirect = new IndirectPeers(peerParts, { selfId });
     this.#liveness = new PeerLiveness(peerParts, (nodeId, alive) => {
       this.#announce(tables.setHidden(nodeId, !alive));
+      this.#neighboursRevision = undefined;
       events.liveness(nodeId, alive);
     });
-    this.#prober = new Prober(peerParts, (effects) => this.#perform(effects));
+    this.#prober = prober;
     this.#ticker = new Ticker(components, {
       act: (restedMs) => this.#tick(restedMs),
       restMs: () => (this.#outbox.isEmpty ? detector.restMs : 0),
@@ -157,9 +159,12 @@ export class GossipSession {
       request: (protocol, from, data) => this.#onRequest(protocol, from, data),
       connected: (nodeId) => {
         this.#heard(nodeId);
-        this.#antiEntropy.syncWith(nodeId);
+        if (this.detector.isNeighbour(nodeId)) this.#antiEntropy.syncWith(nodeId);
       },
-      disconnected: (nodeId) => this.#suspect(nodeId),
+      disconnected: (nodeId) => {
+        // Connections to other peers are closed when idle.
+        if (this.detector.isNeighbour(nodeId)) this.#suspect(nodeId);
+      },
     });
     this.#transport.subscribe(CLUSTER_TOPIC);
     this.#ticker.start();
@@ -170,7 +175,10 @@ export class GossipSession {
     if (options.leave) {
       this.#leaving = true;
       for (const networkId of this.tables.joined()) this.#forget(networkId);
-      await this.#antiEntropy.sayGoodbye(this.#state(), this.#reachable({ isDirect: true }));
+      const direct = this.#ranked.filter(
+        (nodeId) => this.#transport.isConnected(nodeId) && !this.detector.relayOf(nodeId),
+      );
+      await this.#antiEntropy.sayGoodbye(this.#state(), direct);
     }
     this.#liveness.stop();
     this.firstSyncs.stop();
@@ -181,10 +189,14 @@ export class GossipSession {
 
   setPeers(peers: readonly GossipPeer[], { isRemembered = false } = {}): void {
     const { nodeId: selfId } = this.identity;
-    const usable = usablePeers(peers, (nodeId, reason) => this.#rejections.add(nodeId, reason));
+    const usable = usablePeers(peers, this.#peers, (nodeId, reason) =>
+      this.#rejections.add(nodeId, reason),
+    );
     const others = usable.filter((peer) => peer.nodeId !== selfId);
-    const ids = new Set([selfId, ...others.map((peer) => peer.nodeId)]);
-    this.#peers = usable;
+    const otherIds = others.map((peer) => peer.nodeId);
+    const ids = new Set([selfId, ...otherIds]);
+    this.#peers = new Map(usable.map((peer) => [peer.nodeId, peer]));
+    this.#ranked = rankPeers(selfId, otherIds);
     const { clock } = this.#components;
     if (!isRemembered) this.firstSyncs.peersKnown(others.length, clock.monotonic());
     const managers = others.filter((peer) => peer.isManager).map((peer) => peer.nodeId);
@@ -196,6 +208,7 @@ export class GossipSession {
       this.#announce(this.tables.forget(nodeId));
     }
     this.#transport.setPeers(others);
+    this.#chooseNeighbours();
   }
 
   join(networkId: string): void {
@@ -205,19 +218,20 @@ export class GossipSession {
     this.firstSyncs.joined(networkId, now);
     this.#transport.subscribe(networkTopic(networkId));
     this.#announceMembership();
+    this.#chooseNeighbours();
     void this.#fetch(networkId);
   }
 
   /** Gets the rows of a network that was joined. */
   async #fetch(networkId: string): Promise<void> {
-    const connected = new Set(this.#reachable());
+    const { detector } = this;
+    // In a large cluster the network's neighbours were chosen just now, and the request dials them.
+    const reachable = detector.isFullMesh ? new Set(this.#reachable()) : detector.neighbours;
     const peers = this.#membership
       .of(networkId)
-      .filter((id) => connected.has(id) && this.detector.isAlive(id));
+      .filter((id) => reachable.has(id) && detector.isAlive(id));
     await this.#antiEntropy.fetch(networkId, peers);
-    const others = this.#peers.map((peer) => peer.nodeId);
-    const candidates =
-      peers.length > 0 ? peers : others.filter((id) => id !== this.identity.nodeId);
+    const candidates = peers.length > 0 ? peers : [...detector.neighbours];
     for (const nodeId of shuffled(this.#components.random, candidates).slice(0, SYNC_ON_JOIN)) {
       this.#antiEntropy.syncWith(nodeId);
     }
@@ -249,7 +263,7 @@ export class GossipSession {
   }
 
   warnings(): string[] {
-    const live = this.#peers.filter(({ nodeId }) => this.detector.isAlive(nodeId));
+    const live = [...this.#peers.values()].filter(({ nodeId }) => this.detector.isAlive(nodeId));
     return blockedPairWarnings(this.identity.nodeId, live, this.#membership.all);
   }
 
@@ -258,11 +272,13 @@ export class GossipSession {
     const self = this.tables.has(networkId)
       ? [{ nodeId: this.identity.nodeId, ip: this.identity.advertiseAddr }]
       : [];
-    const addresses = new Map(this.#peers.map((peer) => [peer.nodeId, parseIpPort(peer.addr)?.ip]));
     const others = this.#membership
       .of(networkId)
       .filter((nodeId) => nodeId !== this.identity.nodeId && this.detector.isAlive(nodeId))
-      .map((nodeId) => ({ nodeId, ip: addresses.get(nodeId) ?? '' }));
+      .map((nodeId) => ({
+        nodeId,
+        ip: parseIpPort(this.#peers.get(nodeId)?.addr ?? '')?.ip ?? '',
+      }));
     return [...self, ...others];
   }
 
@@ -271,11 +287,22 @@ export class GossipSession {
     this.#tombstoneGc.leave(networkId);
   }
 
-  #reachable({ isDirect = false } = {}): string[] {
-    const nodeIds = this.detector.list().map(({ nodeId }) => nodeId);
-    return nodeIds.filter((id) =>
-      this.detector.relayOf(id) ? !isDirect : this.#transport.isConnected(id),
+  #reachable(): string[] {
+    const { detector } = this;
+    return [...detector.neighbours].filter(
+      (nodeId) => detector.relayOf(nodeId) || this.#transport.isConnected(nodeId),
     );
+  }
+
+  #chooseNeighbours(): void {
+    const neighbours = neighboursOf(this.#ranked, {
+      networks: this.tables.joined(),
+      networksOf: (nodeId) => this.#membership.get(nodeId)?.networks.keys() ?? [],
+      isAlive: (nodeId) => this.detector.isAlive(nodeId),
+    });
+    this.#neighboursRevision = this.#membership.revision;
+    this.detector.setNeighbours(neighbours);
+    this.#transport.setNeighbours(neighbours);
   }
 
   #flush(): void {
@@ -287,12 +314,14 @@ export class GossipSession {
 
   #tick(restedMs: number): void {
     const now = this.#components.clock.monotonic();
+    if (this.#neighboursRevision !== this.#membership.revision) this.#chooseNeighbours();
     this.#perform(this.detector.tick(now, restedMs));
     this.#flush();
     this.firstSyncs.tick(now);
     if (now >= this.#nextSyncAt) {
       this.#nextSyncAt = now + SYNC_INTERVAL_MS;
-      const [peer] = shuffled(this.#components.random, this.#reachable());
+      const peers = this.#reachable();
+      const peer = peers[randomInt(this.#components.random, 0, peers.length - 1)];
       if (peer) this.#antiEntropy.syncWith(peer);
     }
     if (now >= this.#nextReapAt) {
@@ -335,7 +364,7 @@ export class GossipSession {
   }
 
   #onMessage(topic: string, from: string, data: Uint8Array): void {
-    this.#heard(from);
+    if (this.detector.isNeighbour(from)) this.#heard(from);
     this.#read(topic, from, data).catch((error: unknown) => {
       this.#rejections.add(from, errorMessage(error));
     });
@@ -350,7 +379,15 @@ export class GossipSession {
     const { members, unreachable } = ClusterGossip.decode(data);
     this.#prober.accused(unreachable, from);
     if (unreachable.length > 0) this.#ticker.soon();
+    if (unreachable.includes(this.identity.nodeId)) this.#refute(from);
+    const before = this.#membership.get(from);
     await this.#intake.statements(from, members);
+    if (this.#membership.get(from) !== before) this.#perform(this.detector.refuted(from));
+  }
+
+  /** A new announcement shows the peers that are not neighbours that this node lives. */
+  #refute(accuser: string): void {
+    if (!this.detector.isFullMesh && this.#prober.mayAccuse(accuser)) this.#announceMembership();
   }
 
   async #onRequest(protocol: RequestProtocol, from: string, data: Uint8Array): Promise<Uint8Array> {
@@ -360,6 +397,7 @@ export class GossipSession {
       if (protocol === '/swarm/probe/1') return await this.#prober.answer(from, data);
       const request = SyncRequest.decode(data);
       const answer = await this.#antiEntropy.answer(from, request);
+      if (request.wasDown) this.#refute(from);
       if (request.leaving && request.targets.length === 0) this.#perform(this.detector.left(from));
       return answer;
     } catch (error) {

@@ -78,7 +78,7 @@ export class SyncRelay {
    */
   async forward(from: string, request: SyncRequest): Promise<Uint8Array> {
     const { detector, intake } = this.#parts;
-    const { networks, ownOnly, push } = request;
+    const { buckets, networks, ownOnly, push } = request;
     const hops = request.hops + 1;
     if (hops > RELAY_HOPS_MAX) throw new Error('too many relay hops');
     this.charge(from, request);
@@ -91,7 +91,7 @@ export class SyncRelay {
     }
     const [target] = targets;
     if (!target) throw new Error('the target is unreachable');
-    const response = await this.ask(target, { hops, members, networks, ownOnly, rows });
+    const response = await this.ask(target, { buckets, hops, members, networks, ownOnly, rows });
     return SyncResponse.encode({
       ...response,
       members: await intake.verifiedStatements(response.from, response.members),

@@ -1,6 +1,7 @@
-import type { NetworkDigest, OwnerDigest } from '../../proto/gen/swarm/gossip.ts';
+import type { NetworkDigest } from '../../proto/gen/swarm/gossip.ts';
 import { ENTRY_COST_BYTES, OWNER_BYTES_MAX, SYNC_ENTRIES_BYTES } from './constants.ts';
-import { type Entry, hashOf } from './entry.ts';
+import type { Entry } from './entry.ts';
+import { type Buckets, HashTree } from './hash-tree.ts';
 import type { GossipChange, GossipTable, GossipTableEntry } from './types.ts';
 
 /** Changes by network. */
@@ -21,6 +22,11 @@ export interface TablesInit {
   readonly startTime: number;
 }
 
+interface Selection {
+  readonly ownOnly: boolean;
+  readonly buckets?: Buckets;
+}
+
 /** Owner, then table and key: nobody's row can be in the place of another's. */
 type Rows = Map<string, Map<string, Entry>>;
 
@@ -33,6 +39,7 @@ export class Tables {
   readonly #components: TablesComponents;
   readonly #selfId: string;
   readonly #networks = new Map<string, Rows>();
+  readonly #trees = new Map<string, HashTree>();
   readonly #hidden = new Set<string>();
   /** What the rows of an owner cost, in bytes. */
   readonly #costs = new Map<string, number>();
@@ -67,6 +74,7 @@ export class Tables {
   join(networkId: string): boolean {
     if (this.#networks.has(networkId)) return false;
     this.#networks.set(networkId, new Map());
+    this.#trees.set(networkId, new HashTree());
     return true;
   }
 
@@ -76,6 +84,7 @@ export class Tables {
       for (const row of [...rows.values()]) this.#drop(row);
     }
     this.#networks.delete(networkId);
+    this.#trees.delete(networkId);
   }
 
   put(networkId: string, table: GossipTable, key: string, value: Uint8Array): Entry {
@@ -176,10 +185,15 @@ export class Tables {
     return changes;
   }
 
-  digest(networkIds: readonly string[] = this.joined()): NetworkDigest[] {
-    return [...new Set(networkIds)]
-      .filter((networkId) => this.has(networkId))
-      .map((networkId) => ({ networkId, owners: this.#ownerDigests(networkId) }));
+  treeOf(networkId: string): HashTree | undefined {
+    return this.#trees.get(networkId);
+  }
+
+  digest(networkIds: readonly string[] = this.joined(), buckets?: Buckets): NetworkDigest[] {
+    return [...new Set(networkIds)].flatMap((networkId) => {
+      const owners = this.#trees.get(networkId)?.owners(buckets);
+      return owners ? [{ networkId, owners }] : [];
+    });
   }
 
   /**
@@ -187,10 +201,10 @@ export class Tables {
    * SYNC_ROWS_BYTES waits for the next time, and `more` says so. Owners with few rows come first: nobody
    * can keep the others' rows back by having many.
    */
-  missingIn(digest: readonly NetworkDigest[], which: { ownOnly: boolean }) {
+  missingIn(digest: readonly NetworkDigest[], which: Selection) {
     // Who names a network a thousand times does not get it a thousand times.
     const asked = new Map(digest.map((theirs) => [theirs.networkId, theirs]));
-    const groups = [...asked.values()].flatMap((theirs) => this.#differing(theirs, which.ownOnly));
+    const groups = [...asked.values()].flatMap((theirs) => this.#differing(theirs, which));
     const rows: Entry[] = [];
     let bytes = 0;
     for (const group of groups.sort((a, b) => a.size - b.size)) {
@@ -203,24 +217,16 @@ export class Tables {
     return { rows, more: false };
   }
 
-  #differing({ networkId, owners }: NetworkDigest, ownOnly: boolean): ReadonlyMap<string, Entry>[] {
+  #differing({ networkId, owners }: NetworkDigest, which: Selection): ReadonlyMap<string, Entry>[] {
     const known = new Map(owners.map((owner) => [owner.owner, owner]));
     const rows = this.#networks.get(networkId);
-    return this.#ownerDigests(networkId)
+    return (this.#trees.get(networkId)?.owners(which.buckets) ?? [])
       .filter(({ owner, hash, rows }) => {
-        if (ownOnly && owner !== this.#selfId) return false;
+        if (which.ownOnly && owner !== this.#selfId) return false;
         const theirs = known.get(owner);
         return theirs?.hash !== hash || theirs.rows !== rows;
       })
       .map(({ owner }) => rows?.get(owner) ?? new Map());
-  }
-
-  #ownerDigests(networkId: string): OwnerDigest[] {
-    return [...(this.#networks.get(networkId) ?? [])].map(([owner, rows]) => {
-      let hash = 0;
-      for (const row of rows.values()) hash ^= hashOf(row.sealed);
-      return { owner, rows: rows.size, hash: hash >>> 0 };
-    });
   }
 
   *#of(owner: string): Generator<Entry> {
@@ -255,9 +261,10 @@ export class Tables {
     const rows = network.get(row.owner) ?? new Map<string, Entry>();
     network.set(row.owner, rows);
     const stored = rows.get(rowId(row));
-    if (stored) this.#charge(row.owner, -costOf(stored));
+    if (stored) this.#uncount(stored);
     rows.set(rowId(row), row);
     this.#charge(row.owner, costOf(row));
+    this.#trees.get(row.networkId)?.add(row.owner, row.sealed);
     return row;
   }
 
@@ -265,8 +272,13 @@ export class Tables {
     const network = this.#networks.get(row.networkId);
     const rows = network?.get(row.owner);
     if (!rows?.delete(rowId(row))) return;
-    this.#charge(row.owner, -costOf(row));
+    this.#uncount(row);
     if (rows.size === 0) network?.delete(row.owner);
+  }
+
+  #uncount(row: Entry): void {
+    this.#charge(row.owner, -costOf(row));
+    this.#trees.get(row.networkId)?.remove(row.owner, row.sealed);
   }
 
   #charge(owner: string, bytes: number): void {

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { unlessAborted } from '../../common/async/abort.ts';
@@ -19,7 +20,6 @@ import {
   type MemberSocketsInit,
   type Purpose,
 } from './member-sockets.ts';
-import { peersToDial } from './peers-to-dial.ts';
 import { Pubsub } from './pubsub.ts';
 import { RejectedPeerLog } from './rejected-peer-log.ts';
 import { RequestLink } from './request-link.ts';
@@ -30,11 +30,13 @@ import type { GossipTransport, RequestProtocol, TransportHandlers } from './tran
 const DIAL_TIMEOUT_MS = 5_000;
 /** The node with the greater id waits this long for the other to dial, so that one connection comes. */
 const DIAL_YIELD_MS = 2_000;
+/** A connection to a peer that is no neighbour is closed after one or two such periods without a request. */
+const IDLE_MS = 15_000;
 /** Connections with a worker for what is no gossip. Managers ask as much as people ask them. */
 const LINKS_MAX = 256;
 /** Frames of requests and answers that a peer may send. */
 const FRAMES = { burst: 1_000, perSecond: 300 };
-/** The idle time before TCP keepalive starts. It grows with the peers, so that the total cost does not. */
+/** The idle time before TCP keepalive starts. It grows with the neighbours, so that the total cost does not. */
 const KEEPALIVE = { minMs: 2_000, perPeerMs: 200 };
 
 interface Peer {
@@ -42,6 +44,8 @@ interface Peer {
   readonly peerId: string;
   readonly addr: string;
   record: GossipPeer;
+  /** A request was sent or received since the last search for idle connections. */
+  isUsed: boolean;
   /** Connections for what is no gossip. */
   readonly others: Set<TLSSocket>;
   /** For requests, the newest last: there are two when both sides dialled. */
@@ -79,16 +83,22 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   readonly #sockets: Sockets;
   readonly #pubsub: Pubsub;
   readonly #frames: TokenBuckets;
-  readonly #peers = new Map<string, Peer>(); // by node id
+  #records: ReadonlyMap<string, GossipPeer> = new Map(); // by node id
+  /** The peers that were ever connected or dialled, by node id. */
+  readonly #peers = new Map<string, Peer>();
+  #neighbours: ReadonlySet<string> = new Set();
   readonly #nodeIds = new Map<string, string>(); // by peer id
   readonly #stopped = new AbortController();
   #handlers: TransportHandlers | undefined;
   #retry: Timer | undefined;
+  #idleCheck: Timer | undefined;
 
   constructor(components: TlsTransportComponents, init: { identity: SwarmIdentity }) {
     const { gossipKey, gossipListen: listen } = init.identity;
     this.#components = components;
     this.#identity = init.identity;
+    // One per dial under way.
+    setMaxListeners(0, this.#stopped.signal);
     this.#frames = new TokenBuckets(components.clock, FRAMES);
     const rejectedPeers = new RejectedPeerLog(components);
     const { sockets = (options) => new MemberSockets(options) } = components;
@@ -118,7 +128,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     await this.#pubsub.start();
     this.#components.links.follow(this);
     this.#components.tunnels?.acceptWith((nodeId, stream) => {
-      const peer = this.#peers.get(nodeId);
+      const peer = this.#peer(nodeId);
       if (peer && this.#handlers) this.#useTunnel(peer, stream);
       else stream.destroy();
     });
@@ -127,6 +137,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   async stop(): Promise<void> {
     this.#handlers = undefined;
     this.#retry?.cancel();
+    this.#idleCheck?.cancel();
     this.#stopped.abort(new Error('the gossip transport stopped'));
     for (const { tunnel } of this.#peers.values()) tunnel?.close();
     await this.#pubsub.stop();
@@ -135,6 +146,11 @@ export class TlsTransport implements GossipTransport, LinkDialer {
 
   setPeers(peers: readonly GossipPeer[]): void {
     const wanted = new Map(peers.filter((p) => p.peerId !== '').map((peer) => [peer.nodeId, peer]));
+    for (const { nodeId, peerId } of this.#records.values()) {
+      if (wanted.get(nodeId)?.peerId !== peerId) this.#nodeIds.delete(peerId);
+    }
+    for (const { nodeId, peerId } of wanted.values()) this.#nodeIds.set(peerId, nodeId);
+    this.#records = wanted;
     for (const [nodeId, peer] of this.#peers) {
       const { addr, others, peerId } = peer;
       const now = wanted.get(nodeId);
@@ -145,13 +161,15 @@ export class TlsTransport implements GossipTransport, LinkDialer {
       }
       this.disconnect(nodeId);
       this.#peers.delete(nodeId);
-      this.#nodeIds.delete(peerId);
-    }
-    for (const peer of wanted.values()) {
-      if (!this.#peers.has(peer.nodeId)) this.#addPeer(peer);
     }
     this.#frames.keep(new Set(wanted.keys()));
     this.#connect();
+  }
+
+  setNeighbours(nodeIds: ReadonlySet<string>): void {
+    this.#neighbours = nodeIds;
+    this.#connect();
+    this.#closeIdleLater();
   }
 
   isConnected(nodeId: string): boolean {
@@ -165,7 +183,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   }
 
   tunnelTo(nodeId: string): void {
-    const peer = this.#peers.get(nodeId);
+    const peer = this.#peer(nodeId);
     if (!peer?.record.isManager || peer.tunnel || !peer.tunnelling.isDue) return;
     peer.tunnelling.now().catch((error: unknown) => this.#onFailure(peer, error));
   }
@@ -185,7 +203,9 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   }
 
   publish(topic: string, data: Uint8Array): void {
-    this.#pubsub.publish(topic, data).catch((error: unknown) => {
+    // In a full mesh, every peer syncs with this node when it connects.
+    const mayWait = this.#neighbours.size < this.#records.size;
+    this.#pubsub.publish(topic, data, { mayWait }).catch((error: unknown) => {
       this.#components.logger.debug({ topic, error: errorMessage(error) }, 'publish failed');
     });
   }
@@ -196,15 +216,16 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     data: Uint8Array,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
-    const peer = this.#peers.get(nodeId);
+    const peer = this.#peer(nodeId);
     if (!peer) throw new Error(`node ${nodeId} is not a peer`);
+    peer.isUsed = true;
     const link =
       peer.tunnel ?? peer.links.at(-1)?.link ?? (await unlessAborted(peer.linking.now(), signal));
     return link.request(protocol, data, signal);
   }
 
   async dialLink(nodeId: string, protocol: LinkProtocol, signal: AbortSignal): Promise<TLSSocket> {
-    const peer = this.#peers.get(nodeId);
+    const peer = this.#peer(nodeId);
     if (!peer) throw new Error('the peer is not a swarm member');
     const connection = await unlessAborted(this.#dial(peer, protocol), signal);
     return keepIn(peer.others, connection);
@@ -216,12 +237,17 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     this.#pubsub.forget(peer.peerId);
   }
 
-  #addPeer(record: GossipPeer): void {
+  #peer(nodeId: string): Peer | undefined {
+    const record = this.#records.get(nodeId);
+    return record && (this.#peers.get(nodeId) ?? this.#addPeer(record));
+  }
+
+  #addPeer(record: GossipPeer): Peer {
     const { nodeId, peerId, addr } = record;
     const yieldMs = this.#identity.nodeId > nodeId ? DIAL_YIELD_MS : 0;
     const peer: Peer = {
       ...{ nodeId, peerId, addr, record, others: new Set(), links: [], voice: undefined },
-      ...{ inbound: undefined, tunnel: undefined },
+      ...{ inbound: undefined, tunnel: undefined, isUsed: false },
       tunnelling: new RetrySchedule(this.#components, {
         afterMs: 0,
         attempt: () => this.#dialTunnel(peer),
@@ -236,24 +262,42 @@ export class TlsTransport implements GossipTransport, LinkDialer {
       }),
     };
     this.#peers.set(nodeId, peer);
-    this.#nodeIds.set(peerId, nodeId);
+    return peer;
   }
 
   /** Makes the connections that are missing, and looks again soon if one still is. */
   #connect(): void {
     this.#retry?.cancel();
     if (this.#stopped.signal.aborted) return;
-    const dialled = new Set(peersToDial(this.#identity.nodeId, [...this.#peers.keys()]));
+    for (const nodeId of this.#neighbours) this.#peer(nodeId);
     let isComplete = true;
     for (const peer of this.#peers.values()) {
       const isLinked = peer.links.length > 0;
-      if (isLinked ? peer.voice : !dialled.has(peer.nodeId)) continue;
+      // A peer that has this node as its neighbour needs gossipsub in both directions too.
+      const isWanted = this.#neighbours.has(peer.nodeId) || (isLinked && peer.inbound);
+      if (!isWanted || (isLinked && peer.voice)) continue;
       isComplete = false;
       const attempts = isLinked ? peer.speaking : peer.linking;
       if (attempts.isDue) attempts.now().catch((error: unknown) => this.#onFailure(peer, error));
     }
     if (isComplete) return;
     this.#retry = this.#components.clock.setTimer(RECONNECT_MIN_MS, () => this.#connect());
+  }
+
+  /** Only the dialler closes a connection: a peer that still wants it dials its own, which stays. */
+  #closeIdleLater(): void {
+    if (this.#idleCheck || this.#stopped.signal.aborted) return;
+    const isTemporary = ({ links, nodeId }: Peer) =>
+      !this.#neighbours.has(nodeId) && links.some(({ isOurs }) => isOurs);
+    if (![...this.#peers.values()].some(isTemporary)) return;
+    this.#idleCheck = this.#components.clock.setTimer(IDLE_MS, () => {
+      this.#idleCheck = undefined;
+      for (const peer of [...this.#peers.values()].filter(isTemporary)) {
+        if (!peer.isUsed) peer.links.find(({ isOurs }) => isOurs)?.link.close();
+        peer.isUsed = false;
+      }
+      this.#closeIdleLater();
+    });
   }
 
   #onFailure({ nodeId }: Peer, error: unknown): void {
@@ -305,7 +349,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   }
 
   #admits(peerId: string, purpose: Purpose): boolean {
-    const peer = this.#peers.get(this.#nodeIds.get(peerId) ?? '');
+    const peer = this.#peer(this.#nodeIds.get(peerId) ?? '');
     if (!peer || !isLinkProtocol(purpose)) return peer !== undefined;
     const isBelowLimit = peer.record.isManager || peer.others.size < LINKS_MAX;
     return isBelowLimit && this.#components.links.takes(purpose);
@@ -319,13 +363,15 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     else this.#components.links.accept(purpose, peer.record, keepIn(peer.others, socket));
   }
 
-  #requestLink({ nodeId }: Peer, socket: Duplex, closed: (link: RequestLink) => void): RequestLink {
+  #requestLink(peer: Peer, socket: Duplex, closed: (link: RequestLink) => void): RequestLink {
+    const { nodeId } = peer;
     const link = new RequestLink(
       { clock: this.#components.clock, socket },
       {
         mayRead: () => this.#frames.spend(nodeId),
         answer: async (protocol, data) => {
           if (!this.#handlers) throw new Error('the gossip transport stopped');
+          peer.isUsed = true;
           return this.#handlers.request(protocol, nodeId, data);
         },
         closed: () => closed(link),
@@ -343,7 +389,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     lost?.link.close();
     peer.tunnel?.close();
     if (isFirst) this.#handlers?.connected(peer.nodeId);
-    this.#connect();
+    if (this.#neighbours.has(peer.nodeId) || peer.inbound) this.#connect();
+    if (isOurs) this.#closeIdleLater();
     return link;
   }
 
@@ -353,13 +400,16 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     this.#pubsub.forget(peer.peerId);
     if (this.#peers.get(peer.nodeId) !== peer) return;
     this.#handlers?.disconnected(peer.nodeId);
-    this.#connect();
+    if (this.#neighbours.has(peer.nodeId)) this.#connect();
   }
 
   /** A firewall may block this connection alone, and its sender would retransmit for minutes. */
   #listen(peer: Peer, socket: TLSSocket): void {
     peer.inbound = socket;
-    socket.setKeepAlive(true, Math.max(KEEPALIVE.minMs, KEEPALIVE.perPeerMs * this.#peers.size));
+    socket.setKeepAlive(
+      true,
+      Math.max(KEEPALIVE.minMs, KEEPALIVE.perPeerMs * this.#neighbours.size),
+    );
     socket.once('error', (error) => {
       if (peer.inbound === socket && errorCode(error) === 'ETIMEDOUT') this.#closeDirect(peer);
     });
@@ -367,6 +417,7 @@ export class TlsTransport implements GossipTransport, LinkDialer {
       if (peer.inbound === socket) peer.inbound = undefined;
     });
     this.#pubsub.listenTo(peer.peerId, socket);
+    if (!peer.voice) this.#connect();
   }
 
   #speak(peer: Peer, socket: TLSSocket): void {

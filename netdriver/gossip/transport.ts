@@ -15,8 +15,10 @@ export interface TransportHandlers {
 export interface GossipTransport {
   start(handlers: TransportHandlers): Promise<void>;
   stop(): Promise<void>;
-  /** Connections are kept to these and accepted from these only. */
+  /** Connections are made to these and accepted from these only. */
   setPeers(peers: readonly GossipPeer[]): void;
+  /** Keeps connections, with gossipsub, to these peers. Others are dialled for a request, and closed when idle. */
+  setNeighbours(nodeIds: ReadonlySet<string>): void;
   isConnected(nodeId: string): boolean;
   /** Whether gossipsub is connected in both directions. With one, it works in neither. */
   hasPubsub(nodeId: string): boolean;

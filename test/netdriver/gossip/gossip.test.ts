@@ -334,3 +334,18 @@ test('always converges: whatever happened, the nodes agree once it stops', async
     { numRuns: 25 },
   );
 });
+
+test('where only two nodes monitor each, a silent one is still down for all within three seconds', async () => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const cluster = await onNetwork(seed, 9);
+    await cluster.clock.advance(3_000 + seed * 333);
+    cluster.network.unplug('n8');
+    const others = [...cluster.nodes.keys()].slice(0, -1);
+    await cluster.clock.until(() => deaths(cluster, others).length === others.length, 3_000);
+    assert.deepEqual(
+      deaths(cluster, others),
+      others.map((id) => `${id}: n8`),
+    );
+    await cluster.stop();
+  }
+});

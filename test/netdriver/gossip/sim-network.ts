@@ -184,6 +184,8 @@ export class SimTransport implements GossipTransport {
 
   setPeers(_peers: readonly GossipPeer[]): void {}
 
+  setNeighbours(_nodeIds: ReadonlySet<string>): void {}
+
   isConnected(nodeId: string): boolean {
     return this.#network.reaches(this.nodeId, nodeId);
   }

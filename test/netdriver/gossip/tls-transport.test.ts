@@ -165,6 +165,7 @@ test('a connection that breaks under a request ends the request, and another one
   const [a, b] = nodes as [StartedTransport, StartedTransport];
   onEnd(t, () => Promise.all(nodes.map((node) => node.transport.stop())));
   for (const node of nodes) node.transport.setPeers(nodes.map((other) => other.peer));
+  a.transport.setNeighbours(new Set(['b']));
   await eventually(() => assert.equal(a.transport.isConnected('b'), true));
   const request = a.transport.request(
     'b',
@@ -220,6 +221,7 @@ test('members have connections of their own, until one is a manager no longer', 
   });
   assert.equal(await text(await dial('b')), 'a is a manager');
   b.links.serve('swarm-engine/1', () => {});
+  await a.transport.request('b', '/swarm/probe/1', Buffer.from('x'), signal);
   const open = await dial('b');
   b.transport.setPeers([{ ...a.peer, isManager: false }, b.peer]);
   assert.equal(await text(open), '');
