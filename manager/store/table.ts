@@ -75,18 +75,16 @@ export class Table<K extends Kind> {
     return isFile ? fileBytes((object as ObjectTypes[FileKind] | undefined)?.spec) : 0;
   }
 
-  *find(by: Selector): Iterable<ObjectTypes[K]> {
+  find(by: Selector): ObjectTypes[K][] {
     const { key, accept } = lookupOf(this.#kind, by);
-    const candidates = key === undefined ? this.#objects.values() : this.#under(key);
-    for (const object of candidates) if (!accept || accept(object)) yield object;
+    const candidates = key === undefined ? [...this.#objects.values()] : this.#under(key);
+    return accept ? candidates.filter(accept) : candidates;
   }
 
-  *#under(key: string): Iterable<ObjectTypes[K]> {
-    const bucket = this.#index.get(key);
-    if (bucket === undefined) return;
-    for (const id of typeof bucket === 'string' ? [bucket] : bucket) {
-      yield this.#objects.get(id) as ObjectTypes[K];
-    }
+  #under(key: string): ObjectTypes[K][] {
+    const bucket = this.#index.get(key) ?? [];
+    const ids = typeof bucket === 'string' ? [bucket] : [...bucket];
+    return ids.map((id) => this.#objects.get(id) as ObjectTypes[K]);
   }
 
   #reindex(id: string, old: AnyObject | undefined, next: AnyObject | undefined): void {

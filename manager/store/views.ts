@@ -18,7 +18,7 @@ export class CommittedView implements ReadTx {
   }
 
   find<K extends Kind>(kind: K, by: Selector): readonly ObjectTypes[K][] {
-    return [...tableOf(this.#tables, kind).find(by)];
+    return tableOf(this.#tables, kind).find(by);
   }
 
   all<K extends Kind>(kind: K): Iterable<ObjectTypes[K]> {
@@ -58,14 +58,14 @@ export class ProposedView implements ReadTx {
 
   find<K extends Kind>(kind: K, by: Selector): readonly ObjectTypes[K][] {
     const committed = tableOf(this.#tables, kind).find(by);
-    if (this.#overlay.isEmpty(kind)) return [...committed];
-    return [...this.#unchanged(kind, committed), ...this.#overlay.table(kind).find(by)];
+    if (this.#overlay.isEmpty(kind)) return committed;
+    return this.#unchanged(kind, committed).concat(this.#overlay.table(kind).find(by));
   }
 
   /** A copy: the callback may write while it goes through it. */
   all<K extends Kind>(kind: K): Iterable<ObjectTypes[K]> {
-    const committed = tableOf(this.#tables, kind).values();
-    if (this.#overlay.isEmpty(kind)) return [...committed];
+    const committed = [...tableOf(this.#tables, kind).values()];
+    if (this.#overlay.isEmpty(kind)) return committed;
     return [...this.#unchanged(kind, committed), ...this.#overlay.table(kind).values()];
   }
 
@@ -94,7 +94,7 @@ export class ProposedView implements ReadTx {
     return shadowed;
   }
 
-  *#unchanged<T extends AnyObject>(kind: Kind, objects: Iterable<T>): Iterable<T> {
-    for (const object of objects) if (!this.#overlay.get(kind, object.id)) yield object;
+  #unchanged<T extends AnyObject>(kind: Kind, objects: readonly T[]): T[] {
+    return objects.filter(({ id }) => !this.#overlay.get(kind, id));
   }
 }
