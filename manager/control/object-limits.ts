@@ -49,7 +49,7 @@ export function* nodeOverLimits(spec: NodeSpec | undefined): Violations {
 export function* fileOverLimits(spec: SecretSpec | ConfigSpec): Violations {
   const metadata = { ...spec, data: Buffer.alloc(0) };
   yield* fieldsOver(metadata);
-  yield* sizeOver(LIMITS.metadataBytes, 'Spec', metadata, sizeOf(SecretSpec, metadata));
+  yield* sizeOver(LIMITS.metadataBytes, 'Spec', metadata, SecretSpec.encode(metadata).len);
 }
 
 /** The limits on all secrets or all configs together, with `spec` as the spec of `id`. */

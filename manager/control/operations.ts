@@ -41,6 +41,8 @@ const HANDLERS: Handlers = {
   releaseVolumeHold,
 };
 
+const NAMES = Object.keys(HANDLERS) as OperationName[];
+
 export function isOperation(name: string): name is OperationName {
   return Object.hasOwn(HANDLERS, name);
 }
@@ -49,9 +51,9 @@ export function isOperation(name: string): name is OperationName {
 export function operationsVia(
   call: (name: OperationName, request: never) => Promise<unknown>,
 ): OperationApi {
-  const names = Object.keys(HANDLERS) as OperationName[];
-  const entries = names.map((name) => [name, (request: never) => call(name, request)]);
-  return Object.fromEntries(entries) as OperationApi;
+  const operations: Record<string, unknown> = { ...HANDLERS };
+  for (const name of NAMES) operations[name] = (request: never) => call(name, request);
+  return operations as OperationApi;
 }
 
 export function leaderOperations(context: ControlContext): OperationApi {

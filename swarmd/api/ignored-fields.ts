@@ -174,8 +174,8 @@ export function warnOfIgnoredFields(reply: FastifyReply, route: string, body?: J
 }
 
 function warningsOf(route: string, valuesOf: (field: string) => unknown[]): string[] {
-  return IGNORED_FIELDS.flatMap(({ routes, fields, reason, harmless }) => {
-    if (!routes.includes(route)) return [];
+  const groups = IGNORED_FIELDS.filter(({ routes }) => routes.includes(route));
+  return groups.flatMap(({ fields, reason, harmless }) => {
     const asks = (value: unknown) => (harmless ? !harmless.includes(value) : !isZero(value));
     const set = fields.filter((field) => valuesOf(field).some(asks));
     if (set.length === 0) return [];

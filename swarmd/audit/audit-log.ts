@@ -93,19 +93,25 @@ export class AuditLog implements AuditRecorder, Startable {
     const fields = bounded(event);
     const Time = new Date(now).toISOString();
     this.#logs[category].append({ Time, Node: hostname(), Sequence: this.#sequence, ...fields });
-    const { Action, Outcome, ...rest } = fields;
-    const details = Object.entries(rest).map(([key, value]) => [key.toLowerCase(), value]);
+    const { Action, Outcome } = fields;
+    const details: Record<string, unknown> = {};
+    for (const key of Object.keys(fields) as (keyof AuditEvent)[]) {
+      if (key !== 'Action' && key !== 'Outcome') details[key.toLowerCase()] = fields[key];
+    }
     const level = Outcome === 'refused' ? 'warn' : 'info';
-    logger[level](Object.fromEntries(details), `${Action} ${Outcome}`);
+    logger[level](details, `${Action} ${Outcome}`);
   }
 }
 
 /** Truncates long fields, and escapes control characters, which a terminal or the journal would act on. */
 function bounded(event: AuditEvent): AuditEvent {
   const { max } = AUDIT_LIMITS.field;
-  const given = Object.entries(event).filter(([key, value]) => value || key === 'User');
-  const texts = given.map(([key, text]) => [key, abbreviate(escaped(abbreviate(text, max)), max)]);
-  return Object.fromEntries(texts) as AuditEvent;
+  const fields: Record<string, string> = {};
+  for (const key of Object.keys(event) as (keyof AuditEvent)[]) {
+    const text = event[key] ?? '';
+    if (text || key === 'User') fields[key] = abbreviate(escaped(abbreviate(text, max)), max);
+  }
+  return fields as unknown as AuditEvent;
 }
 
 function escaped(text: string): string {

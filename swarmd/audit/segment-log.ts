@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../common/async/clock.ts';
+import { nextTurn } from '../../common/async/yield-turn.ts';
 import type { AuditRecord } from '../../common/audit.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
@@ -138,6 +139,8 @@ export class SegmentLog {
   }
 
   async #drain(): Promise<void> {
+    // The records of one turn share a write.
+    await nextTurn();
     try {
       while (this.#queue.length > 0) {
         const batch = this.#queue.slice(0, BATCH_RECORDS);

@@ -13,11 +13,14 @@ const getsockopt = koffi
   .load(null as unknown as string)
   .func('int getsockopt(int fd, int level, int name, void *value, void *length)');
 
+const unixPeers = new WeakMap<Socket, string | undefined>();
+
 /** The client's IP address, or its user ID on a Unix socket. Undefined once the socket is closed. */
 export function peerOf(request: IncomingMessage): string | undefined {
   const { socket } = request;
+  if (unixPeers.has(socket)) return unixPeers.get(socket);
   const address = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
-  if (!address) return unixPeerOf(socket);
+  if (!address) return unixPeers.set(socket, unixPeerOf(socket)).get(socket);
   // Every client of the TLS option is root, so only its certificate tells them apart.
   const isRoot = socket instanceof TLSSocket && callerOf(request)?.Via === 'tls';
   const name = isRoot && socket.getPeerCertificate()?.subject?.CN;

@@ -72,7 +72,7 @@ export function createdSubject({ action, body, query, response }: Exchange): Ann
 export function requestDetails(exchange: Exchange): string[] {
   const { body, query } = exchange;
   const isSet = (key: string) => /^(1|true)$/i.test(query.get(key) ?? '');
-  const flags = Object.entries(FLAGS).filter(([key]) => isSet(key));
+  const flags = query.size > 0 ? Object.entries(FLAGS).filter(([key]) => isSet(key)) : [];
   return [
     query.get('rollback') === 'previous' && 'rollback',
     at(body, 'DryRun') === true && FLAGS.dryRun,

@@ -13,6 +13,7 @@ export function isOlderThan(version: string, request: FastifyRequest): boolean {
 
 export function checkVersion(request: FastifyRequest): void {
   const asked = askedVersion(request);
+  if (asked === API_VERSION) return;
   if (compare(asked, MIN_API_VERSION) < 0) {
     throw badRequest(
       `client version ${asked} is too old. Minimum supported API version is ${MIN_API_VERSION}, please upgrade your client to a newer version`,
