@@ -27,6 +27,7 @@ import type { LogTail } from '../log/tail.ts';
 import type { EntryId } from '../types.ts';
 import { AppendThread, type AppendThreadEvents } from './append-thread.ts';
 import { ApplyThread } from './apply-thread.ts';
+import { ProposalQueue } from './proposal-queue.ts';
 
 export interface RaftLoopComponents {
   readonly clock: Clock;
@@ -79,8 +80,8 @@ export class RaftLoop {
   readonly #events: RaftLoopEvents;
   readonly #append: AppendThread;
   readonly #apply: ApplyThread;
-  /** Proposals of this turn. Nothing else may be appended before them. */
-  #proposed: Uint8Array[] = [];
+  /** Their indexes are promised, so nothing else may be appended before them. */
+  readonly #proposed: ProposalQueue;
   /** From `learnCommit`, until the entry is on disk. */
   #learned: EntryId | undefined;
   #scheduled = false;
@@ -102,6 +103,7 @@ export class RaftLoop {
     this.#logger = components.logger;
     this.#events = events;
     this.#id = config.id;
+    this.#proposed = new ProposalQueue(clock, () => this.schedule());
     this.#appliedIndex = tail.manifest?.index ?? 0;
     this.#appliedTerm = tail.manifest?.term ?? 0;
     const { hardState, confState } = tail.initialState();
@@ -171,13 +173,12 @@ export class RaftLoop {
   }
 
   /**
-   * Returns the entry's index. The proposals of one turn reach the core together, so that they
-   * travel in one message; if it has stepped down by then, callers see a loss of leadership.
+   * Returns the entry's index. Proposals reach the core in batches, so that they travel in one
+   * message; if it has stepped down by then, callers see a loss of leadership.
    */
   propose(data: Uint8Array): number {
-    this.#proposed.push(data);
     this.schedule();
-    return this.#node.lastIndex() + this.#proposed.length;
+    return this.#node.lastIndex() + this.#proposed.push(data);
   }
 
   /** Throws ErrProposalDropped. */
@@ -272,7 +273,7 @@ export class RaftLoop {
 
   #turn(): void {
     this.#events.turn();
-    this.#flushProposals();
+    if (this.#areProposalsDue()) this.#flushProposals();
     this.#commitLearned();
     const deadline = this.#clock.monotonic() + APPLY_SLICE_MS;
     let idle = false;
@@ -287,11 +288,13 @@ export class RaftLoop {
       if (!all) this.schedule();
       idle = !all || this.#halted || !this.#node.hasReady();
     }
+    if (!this.#halted && this.#areProposalsDue()) this.schedule();
   }
 
   /** Stops at once, as if the process had exited. */
   halt(): void {
     this.#halted = true;
+    this.#proposed.take();
     this.#apply.stop();
   }
 
@@ -301,10 +304,13 @@ export class RaftLoop {
     await this.#append.stop();
   }
 
+  #areProposalsDue(): boolean {
+    return this.#proposed.isDue(this.isRaftLeader && this.#appliedIndex < this.#node.lastIndex());
+  }
+
   #flushProposals(): void {
-    if (this.#proposed.length === 0) return;
-    const payloads = this.#proposed;
-    this.#proposed = [];
+    const payloads = this.#proposed.take();
+    if (payloads.length === 0) return;
     try {
       this.#node.proposeBatch(payloads);
     } catch (error) {
@@ -368,6 +374,8 @@ export class RaftLoop {
     const { data, index } = entry;
     if (entry.type !== EntryType.Normal) {
       const change = decodeConfChange(entry);
+      // The core may append an entry of its own, to leave a joint configuration.
+      this.#flushProposals();
       // A snapshot that the core accepted meanwhile may already include this change.
       this.#confState = this.#node.applyConfChange(change, index);
       this.#events.changed(entry);
