@@ -1,6 +1,6 @@
 /**
- * Runs many worker nodes in one process. Each has its own certificate, task database, connection and
- * agent; its container engine and its network driver are fakes.
+ * Runs many worker nodes in one process. Each has its own certificate, connection and agent. Its
+ * container engine and its network driver are fakes, and its task database is in memory.
  */
 import { join } from 'node:path';
 import { systemClock as clock } from '../../../common/async/clock.ts';
@@ -18,8 +18,8 @@ import { describeNode } from '../../../swarmd/membership/node-description.ts';
 import { Agent, type AgentComponents } from '../../../worker/agent/agent.ts';
 import type { Dial } from '../../../worker/agent/connection.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
-import { LevelTaskDb } from '../../../worker/agent/task-db.ts';
 import { FakeEngine } from '../../worker/agent/fake-engine.ts';
+import { MemoryTaskDb } from '../../worker/agent/memory-task-db.ts';
 
 export interface AgentProcessInit {
   readonly token: string;
@@ -43,7 +43,9 @@ export interface AgentCounts {
 /** More would only queue in this process, until their calls time out. */
 const CONCURRENT_JOINS = 16;
 
-const logger = createLogger('warn');
+const logger = createLogger('error');
+/** Shows why a join is retried. */
+const joinLogger = createLogger('debug');
 const agents: Agent[] = [];
 const counts = { connected: 0, sessions: 0, started: 0, stopped: 0 };
 
@@ -72,7 +74,7 @@ async function startNode(
 ): Promise<void> {
   const stateDir = join(init.stateDir, hostname);
   const security = await SecurityConfig.join(
-    { clock, random, logger, remotes: () => remotes },
+    { clock, random, logger: joinLogger, remotes: () => remotes },
     { stateDir, remotes, token, availability: NodeSpec_Availability.ACTIVE },
   );
   const agent = new Agent(
@@ -80,7 +82,7 @@ async function startNode(
       engine: new FakeEngine().api(),
       netdriver,
       dial: counted(grpcDial(() => security.clientCredentials(NodeRole.MANAGER))),
-      db: await LevelTaskDb.open(join(stateDir, 'tasks'), { logger }),
+      db: new MemoryTaskDb(),
       clock,
       random,
       logger,

@@ -30,8 +30,6 @@ export interface RoundResult {
 const MANAGERS = 3;
 const EXTRA_SERVICES = 5;
 const EXTRA_REPLICAS = 10;
-/** Tasks in flight. The agents share the CPUs, and with a longer backlog their own calls time out. */
-const STARTING_MAX = 1_500;
 /** One heartbeat period. */
 const REST_MS = 5_000;
 const DEADLINE_MS = 600_000;
@@ -112,10 +110,9 @@ class Round {
   async #deploy(): Promise<void> {
     const tasks = this.#nodes * TASKS_PER_NODE;
     await this.#phase('all tasks run', async () => {
-      await deploy(this.#leader.api, this.#nodes, (created) =>
-        this.#untilAgents(({ started }) => created - started <= STARTING_MAX),
-      );
-      await this.#untilAgents(({ started }) => started >= tasks);
+      const started = (count: number) => this.#untilAgents((counts) => counts.started >= count);
+      await deploy(this.#leader.api, this.#nodes, started);
+      await started(tasks);
       await this.#until(async () => (await this.#leader.runningTasks()) >= tasks);
     });
   }
@@ -257,5 +254,6 @@ class Round {
 
   #add(what: string, unit: string, value: number, isBounded = false): void {
     this.#rows.push({ what, unit, value, isBounded });
+    console.error(`  ${what.trim()}: ${value.toFixed(2)} ${unit}`);
   }
 }

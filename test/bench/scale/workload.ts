@@ -5,6 +5,8 @@ export const TASKS_PER_NODE = 30;
 /** Has one replica per node and a published port. */
 export const FRONTEND = 'frontend';
 
+const WAVES = 10;
+
 interface ServiceShape {
   readonly name: string;
   /** A global service has none. */
@@ -30,31 +32,40 @@ export async function enlargeIngress(api: Api): Promise<void> {
 }
 
 /**
- * Creates `TASKS_PER_NODE` tasks per node: a global service, the frontend and the applications. `pace` is
- * awaited before each application, with the number of tasks so far.
+ * Creates `TASKS_PER_NODE` tasks per node: a global service and the frontend, then the applications in
+ * waves. The agents share the CPUs, and with the backlog of all tasks their own calls would time out, so a
+ * wave waits for half of the one before. `started` resolves when so many tasks have started.
  */
 export async function deploy(
   api: Api,
   nodes: number,
-  pace: (tasks: number) => Promise<void>,
+  started: (tasks: number) => Promise<void>,
 ): Promise<void> {
   await createService(api, { name: 'monitor' });
   await createService(api, frontend(nodes, 1));
-  for (let app = 0; app < nodes / 10; app++) {
-    await pace(2 * nodes + app * 10 * (TASKS_PER_NODE - 2));
-    const network = `app${app}`;
-    await api.call('POST', '/networks/create', { Name: network, Driver: 'overlay' });
-    const shapes = [
-      ...APPLICATION.plain.map((replicas, i) => ({ name: `${network}-worker${i}`, replicas })),
-      ...APPLICATION.onOverlay.map((replicas, i) => ({
-        name: `${network}-server${i}`,
-        replicas,
-        network,
-        ...(i === 1 && { port: 10_000 + app }),
-      })),
-    ];
-    await Promise.all(shapes.map((shape) => createService(api, shape)));
+  const pending = Array.from({ length: nodes / 10 }, (_, i) => i);
+  let [before, created] = [0, 2 * nodes];
+  for (const size = Math.ceil(pending.length / WAVES); pending.length > 0; ) {
+    await started((before + created) / 2);
+    const wave = pending.splice(0, size);
+    await Promise.all(wave.map((number) => createApplication(api, number)));
+    [before, created] = [created, created + wave.length * 10 * (TASKS_PER_NODE - 2)];
   }
+}
+
+async function createApplication(api: Api, number: number): Promise<void> {
+  const network = `app${number}`;
+  await api.call('POST', '/networks/create', { Name: network, Driver: 'overlay' });
+  const shapes = [
+    ...APPLICATION.plain.map((replicas, i) => ({ name: `${network}-worker${i}`, replicas })),
+    ...APPLICATION.onOverlay.map((replicas, i) => ({
+      name: `${network}-server${i}`,
+      replicas,
+      network,
+      ...(i === 1 && { port: 10_000 + number }),
+    })),
+  ];
+  await Promise.all(shapes.map((shape) => createService(api, shape)));
 }
 
 export async function createService(api: Api, shape: ServiceShape): Promise<void> {
