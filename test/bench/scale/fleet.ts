@@ -13,7 +13,6 @@ const PROCESSES = 2;
 const NICE = '10';
 /** Reserved for benchmarks (RFC 2544). The lab's switch, the managers' default gateway, owns all of it. */
 const SUBNET = '198.18.0.0/16';
-const FIRST_ADDRESS = 0xc6120001;
 const SOURCE = fileURLToPath(new URL('./agent-process.ts', import.meta.url));
 const BUNDLE = fileURLToPath(new URL('../../../dist/bench/agent-process.mjs', import.meta.url));
 
@@ -61,7 +60,7 @@ export class Fleet {
   join(token: string, remotes: readonly string[]): void {
     const all = Array.from({ length: this.#size }, (_, i) => ({
       hostname: `node-${i + 1}`,
-      address: [24, 16, 8, 0].map((shift) => ((FIRST_ADDRESS + i) >>> shift) & 0xff).join('.'),
+      address: addressOf(i),
     }));
     for (const [index, child] of this.#processes.entries()) {
       const nodes = all.filter((_, i) => i % PROCESSES === index);
@@ -97,11 +96,17 @@ export class Fleet {
   }
 }
 
+function addressOf(node: number): string {
+  return `198.18.${Math.floor(node / 250)}.${(node % 250) + 1}`;
+}
+
 /** Connections come from as many source addresses as there are nodes: managers rate-limit joins by address. */
 async function assignAddresses(lab: Lab, size: number): Promise<void> {
   await lab.verb('client', 'ip', 'route', 'add', 'local', SUBNET, 'dev', 'lo');
+  // With `offset` instead of a map, nft leaves the address in host byte order.
+  const map = Array.from({ length: size }, (_, i) => `${i} : ${addressOf(i)}`);
   const rules = `table ip scale { chain out { type nat hook postrouting priority srcnat;
-    tcp dport 2377 fib saddr type local snat to numgen inc mod ${size} offset ${FIRST_ADDRESS}; }; }`;
+    tcp dport 2377 fib saddr type local snat to numgen inc mod ${size} map { ${map.join(', ')} }; }; }`;
   await lab.verb('client', 'nft', rules);
 }
 
