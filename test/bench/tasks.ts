@@ -1,9 +1,10 @@
 /**
  * From `service create` to the last task running: 10 tasks on 3 hosts, then 30 more, and the CPU time
- * that each task costs. Arguments: [rounds]
+ * that each task costs. Bare containerd is the floor. Arguments: [rounds]
  */
 import type { Round } from './support/alternate.ts';
-import { compare } from './support/compare.ts';
+import { bareContainerd } from './support/bare-containerd.ts';
+import { compare, type Reference } from './support/compare.ts';
 import { argumentsOf, childrenOf, cpuMs, machineCpuMs } from './support/processes.ts';
 import type { Figure } from './support/report.ts';
 import {
@@ -21,7 +22,19 @@ const NETWORK = 'bench';
 /** Listing the tasks costs the manager CPU time, which counts against the tasks. */
 const POLL_MS = 50;
 
-await compare({ title: 'Tasks to running, 3 hosts', managers: 1, rounds: ROUNDS, prepare });
+await compare({
+  title: 'Tasks to running, 3 hosts',
+  managers: 1,
+  rounds: ROUNDS,
+  prepare,
+  references: [upFloor],
+});
+
+async function upFloor(): Promise<Reference> {
+  const floor = await bareContainerd();
+  await floor.round(0); // Warm-up.
+  return floor;
+}
 
 async function prepare(swarm: SwarmUnderTest): Promise<Round> {
   const api = swarm.api(swarm.hosts[0] as string);

@@ -15,6 +15,7 @@ import type { OciSpec } from '../../../worker/runtime/oci/types.ts';
 import { resolveUser } from '../../../worker/runtime/oci/user.ts';
 import { Runtime } from '../../../worker/runtime/runtime.ts';
 import { busyboxTar, once } from '../../worker/engine/rootfs.ts';
+import type { Reference } from './compare.ts';
 import { machineCpuMs } from './processes.ts';
 import type { Figure } from './report.ts';
 
@@ -22,17 +23,11 @@ const FIRST = 10;
 const ALL = 40;
 const SIGKILL = 9;
 
-export interface BareContainerd {
-  readonly name: string;
-  round(): Promise<Figure[]>;
-  down(): Promise<void>;
-}
-
 /**
  * The floor of the `tasks` bench: its containers on a private containerd, without a daemon. Each has
  * the daemon's OCI spec and seccomp filter, and an empty network namespace. `binary` is the OCI runtime.
  */
-export async function bareContainerd(binary = RUNC): Promise<BareContainerd> {
+export async function bareContainerd(binary = RUNC): Promise<Reference> {
   const stateDir = await mkdtemp('/var/tmp/bare-containerd-');
   const runDir = await mkdtemp('/var/tmp/bare-containerd-run-');
   const components = { clock: systemClock, random: systemRandom, logger: silentLogger };
