@@ -38,6 +38,8 @@ const NAMESPACE = 'swarm';
 const RETRY_MS = 100;
 const CONNECT_ATTEMPTS = 10;
 export const UPGRADE_CHECK_MS = 6_000;
+/** Upgrades replace a binary in place, so only one check in this many searches the whole PATH. */
+const CHECKS_PER_PATH_SEARCH = 10;
 
 export interface RuntimeComponents {
   readonly clock: Clock;
@@ -266,11 +268,13 @@ export class Runtime implements Startable {
   async #watchUpgrades(): Promise<void> {
     const { clock, logger } = this.#components;
     const { signal } = this.#stopping;
-    while (!signal.aborted) {
+    for (let check = 1; !signal.aborted; check++) {
       try {
         await sleep(clock, UPGRADE_CHECK_MS, signal);
-        this.#runc.forgetPath();
-        this.#daemon?.binary.forgetPath();
+        if (check % CHECKS_PER_PATH_SEARCH === 0) {
+          this.#runc.forgetPath();
+          this.#daemon?.binary.forgetPath();
+        }
         // A restart could interrupt a long call, and the next container start checks anyway.
         if (!this.client.isAwaited) await this.applyUpgrades();
       } catch (err) {
