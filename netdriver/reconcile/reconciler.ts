@@ -6,8 +6,8 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 
 /** The polling interval for kernel notifications. */
-const LOOK_MS = 1_000;
-/** Triggers come in bursts; those within this window are handled together. */
+const LOOK_MS = 500;
+/** Changes come in bursts; those within this window are handled together. */
 const GATHER_MS = 200;
 /** Under heavy change, as when many containers start, at most 1/REST of the time goes to comparing. */
 const REST = 50;
@@ -49,8 +49,8 @@ export class Reconciler implements Startable {
   #timer: Timer | undefined;
   #isGathering = false;
   #failure = '';
-  /** No triggered comparison starts before this time; see `REST`. */
-  #restsUntil = 0;
+  /** How long the last comparison took. */
+  #tookMs = 0;
 
   constructor(components: ReconcilerComponents) {
     this.#components = components;
@@ -74,21 +74,16 @@ export class Reconciler implements Startable {
   }
 
   trigger(): void {
-    this.#compareIn(GATHER_MS);
-  }
-
-  #compareIn(ms: number): void {
     if (this.#isGathering) return;
     this.#isGathering = true;
-    this.#loop.fireIn(Math.max(ms, this.#restsUntil - this.#components.clock.monotonic()));
+    this.#loop.fireIn(Math.max(GATHER_MS, Math.min(this.#tookMs * REST, REST_MAX_MS)));
   }
 
   #look(): void {
     const { clock, hasNews } = this.#components;
     this.#timer = clock.setTimer(untilNextTick(clock, LOOK_MS), () => this.#look());
     try {
-      // Polling has already gathered the notifications.
-      if (hasNews()) this.#compareIn(0);
+      if (hasNews()) this.trigger();
     } catch (error) {
       this.#failed(errorMessage(error));
     }
@@ -99,8 +94,7 @@ export class Reconciler implements Startable {
     this.#isGathering = false;
     const start = clock.monotonic();
     const repairs = await compare(signal);
-    const end = clock.monotonic();
-    this.#restsUntil = end + Math.min((end - start) * REST, REST_MAX_MS);
+    this.#tookMs = clock.monotonic() - start;
     for (const repair of repairs) {
       const { kind, what, netns } = repair;
       logger.warn({ kind, what, netns }, 'repaired the network of this node');
