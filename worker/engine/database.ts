@@ -25,6 +25,13 @@ interface Durability {
   readonly sync: boolean;
 }
 
+type Operation = { type: 'put'; key: string; value: Buffer } | { type: 'del'; key: string };
+
+interface Batch {
+  readonly ops: Operation[];
+  sync: boolean;
+}
+
 /**
  * The engine's memory across restarts: containers and volumes as JSON, each with a checksum.
  * `<path>.mark` is its `WriteMark`: a container without a record would be taken for one that was only
@@ -43,6 +50,8 @@ export class EngineDatabase {
   readonly #sums = new Map<string, number>();
   /** Writes count, so they are made one after the other. */
   readonly #writing = new Mutex();
+  /** The write that has not begun yet. */
+  #next: { readonly batch: Batch; readonly done: Promise<void> } | undefined;
   /** A write failed, e.g. for want of room: what LevelDB would append next could not be read again. */
   #spoiled = false;
 
@@ -140,29 +149,45 @@ export class EngineDatabase {
     return this.#write({ type: 'del', key }, { sync: true });
   }
 
-  #write(
-    op: { type: 'put'; key: string; value: Buffer } | { type: 'del'; key: string },
-    durability: Durability,
-  ): Promise<void> {
-    const writing = this.#writing.run(async () => {
-      if (this.#spoiled) await this.#reopen();
-      const before = this.#sums.get(op.key);
-      if (op.type === 'put') this.#sums.set(op.key, checksumOfRecord(op.value));
-      else this.#sums.delete(op.key);
-      const value = join(this.#mark.next(), this.#sum());
-      await this.#level
-        .batch([op, { type: 'put', key: COUNT_KEY, value }], durability)
-        .catch((error) => {
-          this.#spoiled = true;
-          if (before === undefined) this.#sums.delete(op.key);
-          else this.#sums.set(op.key, before);
-          throw error;
+  /** Operations that arrive before a write begins share it, and its sync. */
+  #write(op: Operation, { sync }: Durability): Promise<void> {
+    if (!this.#next) {
+      const batch: Batch = { ops: [], sync: false };
+      const done = this.#writing.run(async () => {
+        await Promise.resolve(); // `#next` is set by then.
+        this.#next = undefined;
+        await this.#writeBatch(batch).catch((error: Error) => {
+          throw this.#diskFullError(error) ?? error;
         });
-      this.#mark.wrote(durability);
-    });
-    return writing.catch((error: Error) => {
-      throw this.#diskFullError(error) ?? error;
-    });
+      });
+      this.#next = { batch, done };
+    }
+    const { batch, done } = this.#next;
+    batch.ops.push(op);
+    batch.sync ||= sync;
+    return done;
+  }
+
+  async #writeBatch({ ops, sync }: Batch): Promise<void> {
+    if (this.#spoiled) await this.#reopen();
+    const before = new Map(ops.map(({ key }) => [key, this.#sums.get(key)]));
+    const count = this.#mark.next();
+    for (const op of ops)
+      this.#setSum(op.key, op.type === 'put' ? checksumOfRecord(op.value) : undefined);
+    const value = join(count, this.#sum());
+    try {
+      await this.#level.batch([...ops, { type: 'put', key: COUNT_KEY, value }], { sync });
+    } catch (error) {
+      this.#spoiled = true;
+      for (const [key, sum] of before) this.#setSum(key, sum);
+      throw error;
+    }
+    this.#mark.wrote({ sync });
+  }
+
+  #setSum(key: string, sum: number | undefined): void {
+    if (sum === undefined) this.#sums.delete(key);
+    else this.#sums.set(key, sum);
   }
 
   /** LevelDB begins another file then, with all that can be read of the one before. */

@@ -89,6 +89,7 @@ export class Runtime implements Startable {
   readonly #runc = new Binary('runc');
   readonly #upgradeLock = new Mutex();
   #features: Omit<HostFeatures, 'apparmor'> | undefined;
+  #nextUpgradeCheck: Promise<void> | undefined;
   #runcBinary: string | undefined;
 
   constructor(components: RuntimeComponents, init: RuntimeInit) {
@@ -177,7 +178,10 @@ export class Runtime implements Startable {
 
   /** Applies upgrades of containerd and runc. Costs two stat(2) calls when there is none. */
   applyUpgrades(): Promise<void> {
-    return this.#upgradeLock.run(async () => {
+    // Callers share a check that has not begun yet.
+    this.#nextUpgradeCheck ??= this.#upgradeLock.run(async () => {
+      await Promise.resolve(); // `#nextUpgradeCheck` is set by then.
+      this.#nextUpgradeCheck = undefined;
       if (this.#stopping.signal.aborted) return;
       const daemon = this.#daemon;
       if (daemon && (await daemon.isOutdated())) {
@@ -186,6 +190,7 @@ export class Runtime implements Startable {
       }
       await this.#readRunc();
     });
+    return this.#nextUpgradeCheck;
   }
 
   async #readContainerdVersion(): Promise<void> {

@@ -38,6 +38,25 @@ test('what was put is there after a restart, what was deleted is not', async (t)
   assert.deepEqual(await names(await filled(t)), ['a', 'renamed']);
 });
 
+test('concurrent changes share a write, in order, which is synced if any of them asks', async (t) => {
+  const path = join(await tempDir(t), 'engine.db');
+  const database = new EngineDatabase({ path });
+  await database.open();
+  const batch = t.mock.method(Level.prototype, 'batch');
+  await Promise.all([
+    database.putContainer(container('a', 'a'), { sync: true }),
+    database.putContainer(container('b', 'b'), { sync: true }),
+    database.deleteContainer('b'),
+    database.putContainer(container('a', 'renamed'), { sync: false }),
+  ]);
+  assert.deepEqual(
+    batch.mock.calls.map((call) => (call.arguments as unknown[])[1]),
+    [{ sync: true }],
+  );
+  await database.close();
+  assert.deepEqual(await names(path), ['renamed']);
+});
+
 test('a database that lost its end is refused, and says what to do', async (t) => {
   const path = await filled(t);
   const log = (await readdir(path)).find((name) => name.endsWith('.log')) as string;

@@ -30,6 +30,7 @@ import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mou
 import type { Volumes } from '../volume/volumes.ts';
 import { type ApiSockets, keepingApiSocketLink, linkApiSocket } from './api-sockets.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
+import { Cohort } from './cohort.ts';
 import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
 import { ignoredOptionWarnings } from './ignored-options.ts';
@@ -41,6 +42,9 @@ import type { ContainerTable } from './table.ts';
 import { withoutUnsupported } from './unsupported-limits.ts';
 import { validate } from './validate.ts';
 import { Waits } from './waits.ts';
+
+/** containerd prepares snapshots one by one. The size keeps a cohort's event loop turns short. */
+const COHORT = { sizeMax: 10, waitMaxMs: 200 };
 
 export interface CreatorComponents {
   readonly clock: Clock;
@@ -82,6 +86,7 @@ export class Creator {
   readonly #dir: string;
   readonly #cpus: number;
   readonly #labels: Readonly<Record<string, string>>;
+  readonly #cohort: Cohort;
   /** The creations in progress, by container name. */
   readonly #pending = new Map<string, { waits: Waits; done: Promise<unknown> }>();
 
@@ -90,6 +95,7 @@ export class Creator {
     this.#dir = init.dir;
     this.#cpus = init.cpus;
     this.#labels = init.labels;
+    this.#cohort = new Cohort(components, COHORT);
   }
 
   async create(
@@ -195,7 +201,7 @@ export class Creator {
     const parent = chainIds(image.config.rootfs.diff_ids).at(-1) ?? '';
     undo.push(() => runtime.snapshots.remove(id));
     const snapshot = { now: clock.now(), labels: this.#labels };
-    const rootfs = await runtime.snapshots.prepare(id, parent, snapshot);
+    const rootfs = await this.#cohort.join(runtime.snapshots.prepare(id, parent, snapshot));
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
     await writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
