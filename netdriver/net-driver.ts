@@ -148,9 +148,11 @@ export class NetDriver implements NetDriverApi {
     espKeys?: readonly Uint8Array[],
   ): Promise<void> {
     const { esp, follower, overlays, records, wireguard } = this.#parts;
-    const isNews = records.trust(peers, grantKeys);
+    const changed = records.trust(peers, grantKeys);
     this.#components.gossip.setPeers(peers, { isRemembered: !espKeys });
-    if (isNews) for (const { network } of overlays.list()) follower.follow(network.id);
+    for (const { network } of changed ? overlays.list() : []) {
+      follower.follow(network.id, changed === 'keys' ? undefined : []);
+    }
     const told = { members: peers, keys: espKeys ?? [] };
     await Promise.all([esp.learn(told), wireguard.learn(peers)]);
   }

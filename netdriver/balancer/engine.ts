@@ -1,9 +1,12 @@
 import { Coalescer } from '../base/coalescer.ts';
+import { Contributions } from '../base/contributions.ts';
+import { DirtyKeys } from '../base/dirty-keys.ts';
+import { eachOf, paced } from '../base/steps.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import type { IpvsService, Kernel, Netns } from '../kernel/types.ts';
-import { ipvsChanges, ipvsServices } from './ipvs.ts';
-import { balancerRuleset } from './nftables.ts';
-import type { BalancerPlan } from './types.ts';
+import { ipvsChanges, ipvsServices, keyOf } from './ipvs.ts';
+import { BalancerRules } from './rules.ts';
+import type { BalancerPlan, PlanChange } from './types.ts';
 
 const TRACKING = 'net.ipv4.vs.conntrack';
 /**
@@ -37,9 +40,14 @@ export class BalancerEngine {
   readonly #byIpvs: boolean;
   readonly #tables: TableWriter;
   readonly #writing = new Coalescer(() => this.#write());
-  #plan: BalancerPlan | undefined;
-  /** What IPVS has; undefined while nobody knows. */
-  #services: readonly IpvsService[] | undefined;
+  readonly #rules: BalancerRules;
+  #base: BalancerPlan | undefined;
+  /** The plans that were passed since the last write, by service. */
+  #pending = new Map<string, BalancerPlan | undefined>();
+  readonly #wanted = new Contributions<IpvsService>();
+  readonly #dirty = new DirtyKeys();
+  /** What IPVS has; undefined while it is unknown. */
+  #services: Map<string, IpvsService> | undefined;
   #isSuspect = false;
   #damage: string | undefined;
 
@@ -48,12 +56,14 @@ export class BalancerEngine {
     this.#netns = init.netns;
     this.#byIpvs = init.byIpvs ?? false;
     this.#tables = new TableWriter(components, init);
-    if (init.fresh && !this.#byIpvs) this.#services = [];
+    this.#rules = new BalancerRules({ byIpvs: this.#byIpvs });
+    if (init.fresh && !this.#byIpvs) this.#services = new Map();
   }
 
   /** From what it was told last to this, in steps after each of which every packet has a way. */
-  apply(plan: BalancerPlan): Promise<void> {
-    this.#plan = plan;
+  apply({ base, services }: PlanChange): Promise<void> {
+    this.#base = base;
+    for (const [id, plan] of services) this.#pending.set(id, plan);
     return this.#writing.run();
   }
 
@@ -69,34 +79,43 @@ export class BalancerEngine {
   }
 
   async #write(): Promise<void> {
-    const plan = this.#plan;
-    if (!plan) return;
+    const [base, pending] = [this.#base, this.#pending];
+    if (!base) return;
+    this.#pending = new Map();
+    await paced(eachOf(pending, ([id, plan]) => this.#setService(id, plan)));
     const isChange = this.#services !== undefined;
     try {
-      await this.#lead(plan);
+      await this.#lead(base);
     } catch (error) {
       // Perhaps what was to be changed in IPVS is not there any more. It is looked at now.
       if (!isChange || !this.#byIpvs) throw error;
-      await this.#lead(plan);
+      await this.#lead(base);
     }
   }
 
-  async #lead(plan: BalancerPlan): Promise<void> {
-    const { ipv6 } = plan;
-    const byIpvs = this.#byIpvs;
-    // Before anything is done: an address that is none is refused there.
-    const rulesets = [
-      balancerRuleset(plan, 'ip', { byIpvs }),
-      ipv6 && balancerRuleset(ipv6, 'ip6', { byIpvs }),
-    ];
-    const present = this.#isSuspect || !this.#services ? await this.#look() : this.#services;
-    const wanted = byIpvs ? ipvsServices(plan) : [];
-    const { first, last } = ipvsChanges(present, wanted);
+  #setService(id: string, plan: BalancerPlan | undefined): void {
+    this.#rules.set(id, plan);
+    if (!this.#byIpvs) return;
+    const services = plan ? ipvsServices(plan) : [];
+    this.#dirty.add(this.#wanted.set(id, new Map(services.map((one) => [keyOf(one), one]))));
+  }
+
+  async #lead(base: BalancerPlan): Promise<void> {
+    const known = this.#isSuspect ? undefined : this.#services;
+    const present = known ?? new Map((await this.#look()).map((one) => [keyOf(one), one]));
+    if (!known) this.#dirty.add([...present.keys(), ...this.#wanted.keys()]);
+    const keys = this.#dirty.take();
+    const wanted = keys.flatMap((key) => this.#wanted.get(key).at(-1) ?? []);
+    const old = keys.flatMap((key) => present.get(key) ?? []);
+    const { first, last } = ipvsChanges(old, wanted);
     this.#services = undefined;
     await this.#kernel.applyIpvs(this.#netns, first);
-    await this.#tables.set(...rulesets);
+    for (const [id, part] of await paced(this.#rules.takeParts())) this.#tables.setPart(id, part);
+    await this.#tables.set(...this.#rules.rulesets(base));
     await this.#kernel.applyIpvs(this.#netns, last);
-    this.#services = wanted;
+    for (const key of keys) present.delete(key);
+    for (const service of wanted) present.set(keyOf(service), service);
+    this.#services = present;
   }
 
   /** What IPVS has, from an earlier life or changed by others. */
@@ -113,7 +132,7 @@ export class BalancerEngine {
     }
     const seen = this.#kernel.ipvs(this.#netns);
     if (this.#services) {
-      const { first, last } = ipvsChanges(seen, this.#services);
+      const { first, last } = ipvsChanges(seen, [...this.#services.values()]);
       if (first.length + last.length > 0) this.#damage = 'IPVS services were modified';
     }
     return seen;

@@ -84,4 +84,4 @@ function destinationChanges(
   return [...set, ...gone.map((address): IpvsOp => ({ op: 'del-destination', mark, address }))];
 }
 
-const keyOf = ({ mark, isIpv6 }: IpvsService): string => `${mark} ${isIpv6}`;
+export const keyOf = ({ mark, isIpv6 }: IpvsService): string => `${mark} ${isIpv6}`;

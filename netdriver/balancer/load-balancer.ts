@@ -1,5 +1,8 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { Contributions } from '../base/contributions.ts';
+import { DirtyKeys } from '../base/dirty-keys.ts';
 import { ipOf } from '../base/ipv4.ts';
+import { eachOf, paced } from '../base/steps.ts';
 import type { FlowFilter } from '../kernel/conntrack/arguments.ts';
 import {
   type Kernel,
@@ -11,7 +14,8 @@ import {
 import type { Repair } from '../reconcile/reconciler.ts';
 import { restore } from '../reconcile/restore.ts';
 import type { BalancerEngine, BalancerEngineFactory } from './engine.ts';
-import { type Backend, type BalancerPlan, isRelayed, type PortRelay } from './types.ts';
+import { RelayedPorts } from './relayed-ports.ts';
+import { type BalancerPlan, isRelayed, type PlanChange, type PortRelay } from './types.ts';
 
 /** Packets come in and go out through the same interface, and nobody is told of a shorter way. */
 const SYSCTLS = {
@@ -35,13 +39,21 @@ export class LoadBalancer {
   readonly #clock: Clock;
   readonly #kernel: Kernel;
   readonly #newEngine: BalancerEngineFactory;
-  readonly #relay: PortRelay | undefined;
+  readonly #relayed: RelayedPorts | undefined;
   #engine: BalancerEngine | undefined;
-  #applied: BalancerPlan | undefined;
+  /** The plans whose flows are cleaned up, by service. */
+  readonly #applied = new Map<string, BalancerPlan>();
+  /** The backends with weight 0, from the moment that they lost a higher one. */
+  readonly #draining = new Set<string>();
+  /** Adopted, and no plan has been applied yet. */
   #adopted = false;
   readonly #deviceOf: (address: string) => string;
   /** Virtual addresses as `device address/length`. */
-  #aliases: ReadonlySet<string> = new Set();
+  #aliases = new Set<string>();
+  readonly #wantedAliases = new Contributions<true>();
+  /** Those of a failed change, which may or may not have been made. */
+  readonly #uncertainAliases = new Set<string>();
+  readonly #dirtyAliases = new DirtyKeys();
   /** Those that an earlier release made addresses of the device, where these are routes now. */
   #outdated: readonly LinkAddress[] = [];
 
@@ -57,7 +69,7 @@ export class LoadBalancer {
     this.#clock = components.clock;
     this.#kernel = components.kernel;
     this.#newEngine = components.engine;
-    this.#relay = components.relay;
+    this.#relayed = components.relay && new RelayedPorts(components.relay, init.netns);
     this.netns = init.netns;
     this.#deviceOf = init.deviceOf;
   }
@@ -86,6 +98,7 @@ export class LoadBalancer {
       ...ipv6.addresses,
     ].filter(isVirtual);
     this.#aliases = new Set(virtual.map((entry) => `${entry.dev} ${entry.address}`));
+    this.#dirtyAliases.add(this.#aliases);
     this.#outdated = addresses.filter(isVirtual);
     this.#engine = this.#newEngine({ netns: this.netns, fresh: false });
     this.#adopted = true;
@@ -97,41 +110,53 @@ export class LoadBalancer {
    */
   async repair(ops: readonly LinkOp[]): Promise<Repair[] | undefined> {
     if (!this.#kernel.hasNetns(this.netns)) return undefined;
+    const state = await this.#kernel.pacedState(this.netns);
     const aliases = [...this.#aliases].map((alias) => aliasOp('add', alias));
-    return restore(this.#kernel, this.netns, { ops: [...ops, ...aliases], sysctls: SYSCTLS });
+    return restore(
+      this.#kernel,
+      this.netns,
+      { ops: [...ops, ...aliases], sysctls: SYSCTLS },
+      state,
+    );
   }
 
+  /** The object is not used afterwards. */
   async remove(): Promise<void> {
-    await this.#relay?.apply({ netns: this.netns, scheduler: 'rr', ports: [] });
+    await this.#relayed?.clear();
     this.#kernel.removeNetns(this.netns);
     this.#engine = undefined;
-    this.#applied = undefined;
-    this.#aliases = new Set();
   }
 
-  /** Addresses appear after the rules for them and vanish after them: no packet meets a stranger. */
-  async apply(plan: BalancerPlan): Promise<void> {
+  /**
+   * VIPs are added after their rules and removed after them, so no packet reaches an address without rules.
+   * After a failure, the next call must repeat the services of this one.
+   */
+  async apply({ base, services }: PlanChange): Promise<void> {
     const engine = this.#engine;
     if (!engine) return;
-    const virtual = [
-      ...plan.services.map(({ vip }) => vip),
-      ...(plan.ipv6?.services ?? []).map(({ vip }) => vip),
-      ...[...plan.ports, ...(plan.ipv6?.ports ?? [])].flatMap(({ on }) => (on ? [on.address] : [])),
-    ];
-    const wanted = new Set(
-      virtual.map((ip) => `${this.#deviceOf(ip)} ${ip}/${ip.includes(':') ? 128 : 32}`),
+    const forKernel = new Map<string, BalancerPlan | undefined>();
+    await paced(
+      eachOf(services, ([id, plan]) => {
+        forKernel.set(id, plan && withoutRelayed(plan));
+        this.#dirtyAliases.add(this.#wantedAliases.set(id, this.#aliasesOf(plan)));
+      }),
     );
-    // First, so that somebody answers when the kernel leaves a port to it.
-    await this.#relay?.apply({ netns: this.netns, scheduler: plan.scheduler, ports: plan.ports });
-    await engine.apply(withoutRelayed(plan));
-    await this.#changeAliases('add', wanted, this.#aliases);
-    await this.#changeAliases('del', this.#aliases, wanted);
-    this.#aliases = wanted;
+    // First, so that the relay listens when the kernel leaves a port to it.
+    await this.#relayed?.apply({ base, services });
+    await engine.apply({ base, services: forKernel });
+    await this.#dirtyAliases.flush((aliases) => this.#changeAliases(aliases));
     const outdated = this.#outdated.map((entry) => ({ op: 'del-address', ...entry }) as const);
     await this.#kernel.tryApply(this.netns, outdated);
     this.#outdated = [];
-    await this.#forgetFlows(this.#applied, plan);
-    this.#applied = plan;
+    const old = [...services.keys()].flatMap((id) => this.#applied.get(id) ?? []);
+    await this.#forgetFlows(
+      old,
+      [...services.values()].flatMap((plan) => plan ?? []),
+    );
+    for (const [id, plan] of services) {
+      if (plan) this.#applied.set(id, plan);
+      else this.#applied.delete(id);
+    }
   }
 
   /** Puts back what others changed of its rules; resolves with what that was. */
@@ -141,22 +166,47 @@ export class LoadBalancer {
     return damage;
   }
 
-  async #changeAliases(
-    op: 'add' | 'del',
-    from: ReadonlySet<string>,
-    except: ReadonlySet<string>,
-  ): Promise<void> {
-    const ops = [...from].filter((alias) => !except.has(alias)).map((alias) => aliasOp(op, alias));
-    if (this.#engine) await this.#kernel.tryApply(this.netns, ops);
+  #aliasesOf(plan: BalancerPlan | undefined): Map<string, true> {
+    const virtual = familiesOf(plan).flatMap(({ ports, services }) => [
+      ...services.map(({ vip }) => vip),
+      ...ports.flatMap(({ on }) => on?.address ?? []),
+    ]);
+    return new Map(
+      virtual.map((ip) => [`${this.#deviceOf(ip)} ${ip}/${ip.includes(':') ? 128 : 32}`, true]),
+    );
+  }
+
+  async #changeAliases(aliases: readonly string[]): Promise<void> {
+    const isWanted = (alias: string) => this.#wantedAliases.has(alias);
+    const changed = aliases.filter(
+      (alias) => isWanted(alias) !== this.#aliases.has(alias) || this.#uncertainAliases.has(alias),
+    );
+    const ops = changed.map((alias) => aliasOp(isWanted(alias) ? 'add' : 'del', alias));
+    try {
+      if (this.#engine) await this.#kernel.tryApply(this.netns, ops);
+    } catch (error) {
+      for (const alias of changed) this.#uncertainAliases.add(alias);
+      throw error;
+    }
+    for (const alias of changed) {
+      if (isWanted(alias)) this.#aliases.add(alias);
+      else this.#aliases.delete(alias);
+    }
+    this.#uncertainAliases.clear();
   }
 
   /**
    * TCP may finish while a backend drains. UDP has no end to wait for, but a question may be under way whose
    * answer only the flow leads back.
    */
-  async #forgetFlows(old: BalancerPlan | undefined, next: BalancerPlan): Promise<void> {
-    if (!old) return this.#forget([], await this.#missed(next));
+  async #forgetFlows(old: readonly BalancerPlan[], next: readonly BalancerPlan[]): Promise<void> {
+    if (this.#adopted) await this.#forget([], await this.#missed(next));
+    this.#adopted = false;
+    if (old.length === 0) return;
     const { gone, drained } = backendChanges(old, next);
+    for (const ip of gone) this.#draining.delete(ip);
+    for (const [ip, weight] of weightsOf(next)) if (weight > 0) this.#draining.delete(ip);
+    for (const ip of drained) this.#draining.add(ip);
     if (drained.length > 0)
       this.#clock.setTimer(DRAIN_REPLY_TIMEOUT_MS, () => this.#moveOn(drained));
     await this.#forget(gone, []);
@@ -164,25 +214,30 @@ export class LoadBalancer {
 
   /** Leads clients of UDP away from those that drain still. */
   #moveOn(drained: readonly string[]): void {
-    const weights = this.#applied && weightsOf(this.#applied);
-    const still = drained.filter((ip) => weights?.get(ip) === 0);
+    const still = drained.filter((ip) => this.#draining.has(ip));
     // Those that are gone meanwhile are forgotten already, and these will be when they go.
     this.#forget([], still).catch(() => undefined);
   }
 
   async #forget(gone: readonly string[], drained: readonly string[]): Promise<void> {
-    if (this.#engine) await this.#kernel.deleteFlows(this.netns, flowsToForget(gone, drained));
+    const flows = flowsToForget(gone, drained);
+    if (this.#engine && flows.length > 0) await this.#kernel.deleteFlows(this.netns, flows);
   }
 
   /** To where clients of UDP went while no daemon looked. Connections of TCP find out by themselves. */
-  async #missed(next: BalancerPlan): Promise<string[]> {
+  async #missed(next: readonly BalancerPlan[]): Promise<string[]> {
     const weights = weightsOf(next);
-    const used = this.#adopted ? await this.#kernel.datagramTargets(this.netns) : [];
+    const used = await this.#kernel.datagramTargets(this.netns);
     return [...used].filter((ip) => !weights.get(ip));
   }
 }
 
+function familiesOf(plan: BalancerPlan | undefined): Omit<BalancerPlan, 'ipv6'>[] {
+  return [plan ?? [], plan?.ipv6 ?? []].flat();
+}
+
 function withoutRelayed(plan: BalancerPlan): BalancerPlan {
+  if (![...plan.ports, ...(plan.ipv6?.ports ?? [])].some(isRelayed)) return plan;
   const kept = <Plan extends BalancerPlan['ipv6'] & object>(one: Plan): Plan => ({
     ...one,
     ports: one.ports.filter((port) => !isRelayed(port)),
@@ -218,8 +273,8 @@ export function flowsToForget(gone: readonly string[], drained: readonly string[
 
 /** Addresses that no service leads to any more, and those that only drain since this change. */
 export function backendChanges(
-  old: BalancerPlan,
-  next: BalancerPlan,
+  old: readonly BalancerPlan[],
+  next: readonly BalancerPlan[],
 ): { gone: string[]; drained: string[] } {
   const [before, after] = [weightsOf(old), weightsOf(next)];
   const changed = [...before.keys()];
@@ -230,10 +285,10 @@ export function backendChanges(
 }
 
 /** The highest weight that each backend has in any service. */
-function weightsOf(plan: BalancerPlan): Map<string, number> {
+function weightsOf(plans: readonly BalancerPlan[]): Map<string, number> {
   const result = new Map<string, number>();
-  const families = plan.ipv6 ? [plan, plan.ipv6] : [plan];
-  const all: Backend[] = families
+  const all = plans
+    .flatMap(familiesOf)
     .flatMap(({ ports, services }) => [...services, ...ports])
     .flatMap((entry) => entry.backends);
   for (const { ip, weight } of all) result.set(ip, Math.max(result.get(ip) ?? 0, weight));

@@ -1,9 +1,8 @@
+import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { TABLE } from '../base/names.ts';
 import {
   FAMILIES,
   type Family,
-  joined,
-  PORT_IN_RANGES,
   port,
   portRange,
   protocol,
@@ -11,10 +10,10 @@ import {
   rule,
   word,
 } from '../kernel/nftables/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
-import { clientSlots } from './client-slots.ts';
+import type { NftChain, Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
+import { clientSlots, lastBytesOf } from './client-slots.ts';
 import { choosesByIpvs, markOfPort, markOfService } from './ipvs.ts';
-import type { Backend, BalancerPlan, BalancerScheduler, PublishedPort } from './types.ts';
+import type { Backend, BalancerPlan, PublishedPort } from './types.ts';
 
 /** The balancer's interface on its network; published ports come in through another one. */
 const NETWORK_DEVICE = rule`"eth0"`;
@@ -24,153 +23,192 @@ const HEADERS = { ip: 40, ip6: 60 } as const;
 const AFTER_IPVS = 101;
 /** Any number. Without one, the kernel draws another for each rule that it is given. */
 const CLIENT_SEED = 1;
+/** The conntrack mark of connections whose replies must return through the load balancer by SNAT. */
+const SNAT_MARK = 1;
+/** VIPs share a chain if their last 10 bits are equal. */
+const VIP_BUCKETS = 1024;
+/** So many consecutive ports share a chain. All longer ranges of a protocol share another. */
+export const PORTS_PER_BUCKET = 32;
+/** A port's slots are numbered from its number times this, so that a range needs each slot only once. */
+const SLOTS_PER_PORT = 2 ** 16;
+
+type FamilyPlan = Omit<BalancerPlan, 'ipv6'>;
+
+/** The chain that some VIPs or ports share, and its element in a verdict map. */
+export interface Bucket {
+  readonly family: Family;
+  readonly map: 'vips' | 'ports' | 'ranges';
+  readonly key: RuleText;
+  readonly chain: RuleText;
+}
+
+/** What a VIP or a published port adds to the table. */
+export interface Target {
+  /** Determines the keys of its elements. */
+  readonly id: string;
+  /** Its backends, by slot. */
+  readonly part: RulesetPart;
+  /** A short range of ports may be in two buckets. */
+  readonly buckets: readonly Bucket[];
+  readonly rules: readonly RuleText[];
+}
 
 /**
- * Balancing with nftables maps: one lookup finds the service, one more the backend. A connection
- * keeps its backend through conntrack, whatever becomes of the maps: that is how weight 0 drains.
+ * The constant part of the table. A new connection jumps to the bucket of its VIP or port, where a rule draws a
+ * slot, and one lookup finds that slot's backend. Conntrack then keeps the backend, whatever becomes of the
+ * maps: that is how weight 0 drains.
  *
- * All services have one map of backends, and one rule that reads it. The kernel compares each new map
- * with all that a table has, and each rule that reads a map with all its elements: 10,000 services with
- * maps or such rules of their own took it 40 s.
+ * The numbers of chains and maps are bounded, because nft reads them all for each transaction and the kernel
+ * walks them: with a chain per service, one change among 10,000 took 35 ms instead of 7.
  */
-export function balancerRuleset(
-  plan: BalancerPlan,
-  family: Family = 'ip',
-  { byIpvs = false } = {},
-): Ruleset {
+export function baseRuleset(plan: FamilyPlan, family: Family, hasPorts: boolean): Ruleset {
   const { address, ip, type } = FAMILIES[family];
-  const usesMarks = byIpvs && choosesByIpvs(plan);
-  const services = plan.services.map(({ vip, backends }) => ({
-    key: address(vip),
-    chain: rule`vip-${word(vip.replaceAll(':', '_'))}`,
-    backends,
-    mark: usesMarks ? markOfService(vip) : undefined,
-  }));
-  const drawn = plan.scheduler === 'rr' ? plan.services : [];
-  const ports = everywhere(plan).map((published) => ({
-    key: portKey(published),
-    chain: rule`port-${protocol(published.protocol)}-${port(published.port)}`,
-    backends: published.backends,
-    mark: usesMarks ? markOfPort(published) : undefined,
-    isRange: published.last !== undefined,
-  }));
-  const ranges = ports.filter(({ isRange }) => isRange);
-  const hidden = plan.ports.filter(({ snat }) => snat).map(portKey);
-  const own = address(plan.address);
-  const somewhere = somewhereRules(plan, family);
+  const hasPort = rule`meta l4proto { tcp, udp, sctp }`;
+  const [vipMask, portMask] = [lowBits(VIP_BUCKETS - 1, family), 2 ** 16 - PORTS_PER_BUCKET];
+  const map = (mapType: RuleText) => ({ type: mapType, elements: {} });
   return {
     family,
     table: TABLE,
     maps: {
-      ...somewhere.maps,
-      services: { type: rule`${type} : verdict`, elements: verdicts(services) },
-      backends: {
-        type: rule`${type} . mark : ${type}`,
-        elements: Object.fromEntries(
-          drawn.flatMap(({ vip, backends }) =>
-            weightedSlots(backends).map((ip, slot) => [`${address(vip)} . ${slot}`, address(ip)]),
-          ),
-        ),
-      },
-      ports: {
-        type: rule`inet_proto . inet_service : verdict`,
-        elements: verdicts(ports.filter(({ isRange }) => !isRange)),
-      },
-      port_ranges: {
-        type: rule`inet_proto . inet_service : verdict; flags interval`,
-        elements: verdicts(ranges),
-      },
-      hidden: {
-        type: rule`inet_proto . inet_service; flags interval`,
-        elements: Object.fromEntries(hidden.map((key) => [key, rule``])),
-      },
+      vips: map(rule`${type} : verdict`),
+      ports: map(rule`inet_service : verdict`),
+      ranges: map(rule`inet_proto : verdict`),
+      backends: map(rule`${type} . mark : ${type}`),
+      port_backends: map(rule`inet_proto . mark : ${type}`),
+      bound_backends: map(rule`${type} . inet_proto . mark : ${type}`),
     },
     chains: {
-      backends: { rules: [rule`dnat to ${ip} daddr . meta mark map @backends`] },
-      ...Object.fromEntries(
-        services.map(({ chain, backends, mark }) => [
-          chain,
-          marked(serviceChain(backends, plan.scheduler, family), mark),
-        ]),
-      ),
-      ...Object.fromEntries(
-        ports.map(({ chain, backends, mark }) => [
-          chain,
-          marked(backendChain(backends, plan.scheduler, family), mark),
-        ]),
-      ),
+      backends: {
+        rules: [rule`ct mark set ${SNAT_MARK} dnat to ${ip} daddr . meta mark map @backends`],
+      },
+      port_backends: { rules: [rule`dnat to meta l4proto . meta mark map @port_backends`] },
+      bound_backends: {
+        rules: [rule`dnat to ${ip} daddr . meta l4proto . meta mark map @bound_backends`],
+      },
       prerouting: {
         hook: rule`type nat hook prerouting priority dstnat; policy accept;`,
         rules: [
-          rule`meta l4proto { tcp, udp, sctp } ${ip} daddr vmap @services`,
-          rule`iifname != ${NETWORK_DEVICE} meta l4proto . th dport vmap @ports`,
-          ...(ranges.length > 0
-            ? [rule`iifname != ${NETWORK_DEVICE} ${PORT_IN_RANGES} vmap @port_ranges`]
-            : []),
+          rule`${hasPort} ${ip} daddr & ${vipMask} vmap @vips`,
+          rule`iifname != ${NETWORK_DEVICE} ${hasPort} th dport & ${portMask} vmap @ports`,
+          rule`iifname != ${NETWORK_DEVICE} meta l4proto vmap @ranges`,
         ],
       },
-      ...somewhere.chains,
-      ...(plan.ports.length > 0 ? { clamp: clampChain(plan.mtu - HEADERS[family]) } : {}),
+      ...(hasPorts ? { clamp: clampChain(plan.mtu - HEADERS[family]) } : {}),
       ...refusals(),
       postrouting: {
         hook: rule`type nat hook postrouting priority srcnat; policy accept;`,
-        rules: [
-          // Answers must come back here to get the service's address again.
-          ...(services.length > 0
-            ? [rule`oifname ${NETWORK_DEVICE} ct status dnat snat to ${own}`]
-            : []),
-          ...(services.length > 0 && usesMarks
-            ? [rule`oifname ${NETWORK_DEVICE} meta mark != 0 snat to ${own}`]
-            : []),
-          ...(plan.ports.length > 0
-            ? [rule`oifname ${NETWORK_DEVICE} ${PORT_IN_RANGES} @hidden snat to ${own}`]
-            : []),
-        ],
+        rules: isOrdinal(plan.address)
+          ? []
+          : [rule`oifname ${NETWORK_DEVICE} ct mark ${SNAT_MARK} snat to ${address(plan.address)}`],
       },
     },
   };
 }
 
-/** The ports that are published on every address of the node. */
-function everywhere({ ports }: BalancerPlan): PublishedPort[] {
-  return ports.filter(({ on }) => !on);
-}
-
-/** What leads the other ports to their backends, each in the service that is published there. */
-function somewhereRules(
-  plan: BalancerPlan,
-  family: Family = 'ip',
-): Pick<Ruleset, 'maps' | 'chains'> {
-  const { address, ip, type } = FAMILIES[family];
-  const ports = plan.ports.flatMap((published) => {
-    if (!published.on) return [];
-    const key = rule`${address(published.on.address)} . ${portKey(published)}`;
-    const chain = rule`port-${word(key.replaceAll(' . ', '-').replaceAll(':', '_'))}`;
-    return [{ key, chain, backends: published.backends }];
-  });
+/** A bucket with the rules of its targets. */
+export function bucketPart(
+  { chain, family, key, map }: Bucket,
+  rules: readonly RuleText[],
+): RulesetPart {
   return {
-    maps: {
-      ports_on: {
-        type: rule`${type} . inet_proto . inet_service : verdict; flags interval`,
-        elements: verdicts(ports),
-      },
-    },
-    chains: {
-      ...Object.fromEntries(
-        ports.map(({ chain, backends }) => [chain, backendChain(backends, plan.scheduler, family)]),
-      ),
-      ...(ports.length > 0
-        ? {
-            prerouting_on: {
-              hook: rule`type nat hook prerouting priority dstnat - 1; policy accept;`,
-              rules: [
-                rule`iifname != ${NETWORK_DEVICE} ${ip} daddr . ${PORT_IN_RANGES} vmap @ports_on`,
-              ],
-            },
-          }
-        : {}),
-    },
+    family,
+    elements: { [map]: { [key]: rule`jump ${chain}` } },
+    chains: { [chain]: { rules } },
   };
+}
+
+/** A VIP or port without a live backend has no target: its packets stay here, and are refused. */
+export function targetsOf(plan: FamilyPlan, family: Family, byIpvs: boolean): Target[] {
+  const { address, ip } = FAMILIES[family];
+  const usesMarks = byIpvs && choosesByIpvs(plan);
+  const snat = rule` ct mark set ${SNAT_MARK}`;
+  /** `key` is the key of `map` without the slot. */
+  const target = (
+    backends: readonly Backend[],
+    init: { match: RuleText; map: RuleText; key: RuleText; offset: number; buckets: Bucket[] },
+    ipvsRule: RuleText | undefined,
+  ): Target[] => {
+    const live = backends.filter(takesConnections);
+    if (live.length === 0) return [];
+    const { match, map, key, offset, buckets } = init;
+    const isHashed = plan.scheduler === 'sh' && live.length > 1;
+    const addresses = new Map(live.map((backend) => [backend.ip, address(backend.ip)]));
+    const slots = isHashed ? clientSlots(live) : weightedSlots(live);
+    const elements: Record<string, RuleText> = {};
+    for (const [slot, one] of slots.entries()) {
+      elements[`${key} . ${offset + slot}`] = addresses.get(one) ?? address(one);
+    }
+    const draw = isHashed
+      ? rule`jhash ${ip} saddr mod ${slots.length} seed ${CLIENT_SEED}`
+      : rule`numgen inc mod ${slots.length}`;
+    const rules = [
+      ...(usesMarks && ipvsRule ? [ipvsRule] : []),
+      rule`${match} meta mark set ${draw} offset ${offset} goto ${map}`,
+    ];
+    const part = { family, elements: { [map]: elements } };
+    return [{ id: `${family} ${map} ${key} ${offset}`, part, buckets, rules }];
+  };
+  const services = plan.services.flatMap(({ vip, backends }) => {
+    const key = address(vip);
+    const match = rule`${ip} daddr ${key}`;
+    const init = { match, map: rule`backends`, key, offset: 0, buckets: [vipBucket(vip, family)] };
+    return target(
+      backends,
+      init,
+      toIpvs(rule`${match} meta l4proto tcp${snat}`, markOfService(vip)),
+    );
+  });
+  const ports = plan.ports.flatMap((published) => {
+    const { backends, on, last } = published;
+    const name = protocol(published.protocol);
+    const ofPort = rule`${name} dport ${portRange(published.port, last)}${published.snat ? snat : rule``}`;
+    const offset = published.port * SLOTS_PER_PORT;
+    const init = on
+      ? {
+          match: rule`${ip} daddr ${address(on.address)} iifname != ${NETWORK_DEVICE} ${ofPort}`,
+          map: rule`bound_backends`,
+          key: rule`${address(on.address)} . ${name}`,
+          buckets: [vipBucket(on.address, family)],
+        }
+      : {
+          match: ofPort,
+          map: rule`port_backends`,
+          key: name,
+          buckets: portBuckets(published, family),
+        };
+    return target(backends, { ...init, offset }, toIpvs(ofPort, markOfPort(published)));
+  });
+  return [...services, ...ports];
+}
+
+/** IPVS takes connections with a mark, on their way to where they were sent. */
+function toIpvs(match: RuleText, mark: number | undefined): RuleText | undefined {
+  return mark === undefined ? undefined : rule`${match} meta mark set ${mark} accept`;
+}
+
+function vipBucket(vip: string, family: Family): Bucket {
+  const number = lastBytesOf(vip) % VIP_BUCKETS;
+  return { family, map: 'vips', key: lowBits(number, family), chain: rule`vips-${number}` };
+}
+
+function portBuckets(published: PublishedPort, family: Family): Bucket[] {
+  const { port: first, last = first } = published;
+  if (last - first >= PORTS_PER_BUCKET) {
+    const key = protocol(published.protocol);
+    return [{ family, map: 'ranges', key, chain: rule`ranges-${key}` }];
+  }
+  const buckets: Bucket[] = [];
+  for (let at = first - (first % PORTS_PER_BUCKET); at <= last; at += PORTS_PER_BUCKET) {
+    buckets.push({ family, map: 'ports', key: port(at), chain: rule`ports-${at}` });
+  }
+  return buckets;
+}
+
+/** The address that has only these low 16 bits. */
+function lowBits(bits: number, family: Family): RuleText {
+  return family === 'ip'
+    ? rule`0.0.${bits >> 8}.${bits & 0xff}`
+    : rule`::${word(bits.toString(16))}`;
 }
 
 /**
@@ -203,59 +241,11 @@ function refusals(): Record<string, NftChain> {
   };
 }
 
-/** IPVS takes connections with a mark, on their way to where they were sent. */
-function marked(chain: NftChain, mark: number | undefined): NftChain {
-  if (mark === undefined || chain.rules.length === 0) return chain;
-  return { rules: [rule`meta l4proto tcp meta mark set ${mark} accept`, ...chain.rules] };
-}
-
-/** What draws a number for a backend in the map of all services. */
-function serviceChain(
-  backends: readonly Backend[],
-  scheduler: BalancerScheduler,
-  family: Family,
-): NftChain {
-  const { length } = weightedSlots(backends);
-  if (length === 0 || scheduler === 'sh') return backendChain(backends, scheduler, family);
-  return { rules: [rule`meta mark set numgen inc mod ${length} goto backends`] };
-}
-
-/** Without a backend the packet stays here, where it is refused. */
-function backendChain(
-  backends: readonly Backend[],
-  scheduler: BalancerScheduler,
-  family: Family,
-): NftChain {
-  const live = backends.filter(takesConnections);
-  if (live.length === 0) return { rules: [] };
-  const { address } = FAMILIES[family];
-  const addresses = new Map(live.map(({ ip }) => [ip, address(ip)]));
-  const slots = scheduler === 'sh' ? clientSlots(live) : weightedSlots(live);
-  const elements = slots.map((ip, slot) => rule`${slot} : ${addresses.get(ip) ?? address(ip)}`);
-  const number =
-    scheduler === 'sh'
-      ? rule`jhash ${word(family)} saddr mod ${slots.length} seed ${CLIENT_SEED}`
-      : rule`numgen inc mod ${slots.length}`;
-  return { rules: [rule`dnat to ${number} map { ${joined(elements, ', ')} }`] };
-}
-
 /** Each backend has as many consecutive turns as its weight. */
 function weightedSlots(backends: readonly Backend[]): string[] {
-  const live = backends.filter(takesConnections);
-  return live.flatMap(({ ip, weight }) => Array<string>(weight).fill(ip));
+  return backends.flatMap(({ ip, weight }) => Array<string>(weight).fill(ip));
 }
 
 function takesConnections({ standby, weight }: Backend): boolean {
   return weight > 0 && !standby;
-}
-
-function portKey(published: PublishedPort): RuleText {
-  const { port, last } = published;
-  return rule`${protocol(published.protocol)} . ${portRange(port, last)}`;
-}
-
-function verdicts(
-  entries: readonly { key: RuleText; chain: RuleText }[],
-): Record<string, RuleText> {
-  return Object.fromEntries(entries.map(({ key, chain }) => [key, rule`goto ${chain}`]));
 }

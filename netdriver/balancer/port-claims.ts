@@ -10,7 +10,7 @@ export interface Claim {
   readonly last: number;
 }
 
-type PortRange = Omit<Claim, 'row'>;
+export type PortRange = Omit<Claim, 'row'>;
 
 /** Rows are immutable and outlive many plans, so each list of ports is read once. */
 const knownRanges = new WeakMap<readonly GossipPort[], readonly PortRange[]>();
@@ -49,7 +49,7 @@ function keyOf({ protocol }: Claim['port'], number: number): number {
   return protocol * 2 ** 17 + number;
 }
 
-function rangesOf(ports: readonly GossipPort[]): readonly PortRange[] {
+export function rangesOf(ports: readonly GossipPort[]): readonly PortRange[] {
   const known = knownRanges.get(ports);
   if (known) return known;
   const published = ports.filter(({ publishedPort }) => publishedPort > 0);

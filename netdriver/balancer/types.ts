@@ -49,7 +49,7 @@ interface PublishedOn {
   readonly address: string;
 }
 
-/** What one balancer should do, whole. */
+/** What a load balancer should do, for one service or for several. */
 export interface BalancerPlan {
   /** The balancer's own address on the network, where answers to hidden clients go. */
   readonly address: string;
@@ -62,10 +62,24 @@ export interface BalancerPlan {
   readonly ipv6?: Omit<BalancerPlan, 'ipv6'>;
 }
 
+/** Plans by service ID; undefined for a service that is gone. */
+export type ServicePlans = ReadonlyMap<string, BalancerPlan | undefined>;
+
+/** A change of a load balancer's plan. */
+export interface PlanChange {
+  /** The settings, as a plan without services and ports. */
+  readonly base: BalancerPlan;
+  /** Only the services that changed. */
+  readonly services: ServicePlans;
+}
+
 /** Balances what the kernel cannot. */
 export interface PortRelay {
-  /** Of all ports in the plan of the ingress network's balancer, it serves those that are relayed. */
-  apply(plan: RelayPlan): Promise<void>;
+  /**
+   * Serves the relayed ones among the ports, and ends its connections to backends that no port has. Resolves
+   * with the backends that it still has connections to, if it knows.
+   */
+  apply(plan: RelayPlan): Promise<ReadonlySet<string> | undefined>;
 }
 
 export interface RelayPlan extends Pick<BalancerPlan, 'scheduler' | 'ports'> {

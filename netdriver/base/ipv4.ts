@@ -57,6 +57,12 @@ export function prefixOf(text: string): number {
   return parseCidr(text).prefix;
 }
 
+/** The inverse of `macOf`. */
+export function ipOfMac(mac: string): string {
+  const bytes = mac.split(':').slice(2);
+  return bytes.map((byte) => Number.parseInt(byte, 16)).join('.');
+}
+
 /** The hardware address of an endpoint: 02:42 and the four bytes of its IPv4 address. */
 export function macOf(ip: string): string {
   const bytes = ip.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'));

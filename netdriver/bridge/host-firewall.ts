@@ -1,15 +1,20 @@
 import { isIP } from 'node:net';
 import { isBindTarget } from '../../common/net/published-ports.ts';
+import { Contributions } from '../base/contributions.ts';
+import { DirtyKeys } from '../base/dirty-keys.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { KeyedLock } from '../base/keyed-lock.ts';
 import { TABLE } from '../base/names.ts';
+import { eachOf, paced } from '../base/steps.ts';
 import type { Family } from '../kernel/nftables/rule-text.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
-import { HOST, type Kernel, type Link } from '../kernel/types.ts';
+import { HOST, type Kernel, type Link, type NamespaceState } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { foreignBridges } from './forward-policy.ts';
 import { type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
 import { FORWARDING_SYSCTLS, type IpForwarding } from './ip-forwarding.ts';
+import { BLOCKS_PER_STEP, PortBlocks } from './port-blocks.ts';
+import { MAPS, portsPart } from './port-rules.ts';
 
 const TABLE_FAMILIES: readonly Family[] = ['ip', 'ip6'];
 const IPV6_BRIDGE_FILTER = 'net.bridge.bridge-nf-call-ip6tables';
@@ -26,7 +31,12 @@ export class HostFirewall {
   readonly #ipForwarding: Forwarding;
   readonly #tables: TableWriter;
   readonly #bridges = new Map<string, HostBridge>();
-  readonly #ports = new Map<string, readonly HostPort[]>();
+  readonly #ports = new PortBlocks();
+  readonly #dirtyBlocks = new DirtyKeys();
+  /** The blocks with a port on an interface, whose addresses may change. */
+  readonly #onDevices = new Set<string>();
+  /** The maps that each block has elements in. */
+  readonly #filled = { ip: new Contributions<true>(), ip6: new Contributions<true>() };
   readonly #forwarding = new KeyedLock();
   /** Of the rules of iptables when they last were right. */
   #forwardingDigest = '';
@@ -76,19 +86,31 @@ export class HostFirewall {
   }
 
   /** The ports of one owner, all of them; none removes the owner. `hostIp` may name an interface. */
-  async setPorts(owner: string, ports: readonly HostPort[]): Promise<void> {
-    const old = this.#ports.get(owner) ?? [];
-    if (ports.length === 0) this.#ports.delete(owner);
-    else this.#ports.set(owner, ports);
-    if (old.length === 0 && ports.length === 0) return;
+  setPorts(owner: string, ports: readonly HostPort[]): Promise<void> {
+    return this.setPortsByOwner(new Map([[owner, ports]]));
+  }
+
+  /** `setPorts` for several owners in one transaction. */
+  async setPortsByOwner(changes: ReadonlyMap<string, readonly HostPort[]>): Promise<void> {
+    const old = [...changes.keys()].flatMap((owner) => this.#ports.of(owner));
+    const next = [...changes.values()].flat();
+    if (old.length === 0 && next.length === 0) return;
+    const blocks = new Set<string>();
+    await paced(
+      eachOf(changes, ([owner, ports]) => {
+        for (const block of this.#ports.set(owner, ports)) blocks.add(block);
+      }),
+    );
+    this.#dirtyBlocks.add(blocks);
     await this.#write();
-    if (!this.#held) await this.#forgetFlows(old, ports);
+    if (!this.#held) await this.#forgetFlows(old, next);
   }
 
   /** Call after the host's addresses or links may have changed. */
   async follow(): Promise<void> {
     const { ip, ip6 } = this.#ipForwarding.restricted;
-    if (ip || ip6 || [...this.#ports.values()].flat().some(isOnDevice)) await this.#write();
+    this.#dirtyBlocks.add(this.#onDevices);
+    if (ip || ip6 || this.#onDevices.size > 0) await this.#write();
   }
 
   /** An address, or those that the interface of this name has now. */
@@ -100,15 +122,18 @@ export class HostFirewall {
       .filter(isBindTarget);
   }
 
-  /** The ports with addresses in the place of interfaces; none leads from one family to the other. */
-  resolved(ports: readonly HostPort[]): readonly HostPort[] {
-    if (!ports.some(isOnDevice)) return ports.filter(isOfOneFamily);
-    const state = this.#kernel.state(HOST);
-    return ports
-      .flatMap((port) =>
-        this.addressesAt(port.hostIp, state).map((hostIp) => ({ ...port, hostIp })),
-      )
-      .filter(isOfOneFamily);
+  /**
+   * Returns a function that replaces the interfaces of ports by their addresses, and drops the ports that would
+   * lead from one family to the other. It reads the addresses at most once.
+   */
+  resolver(): (ports: readonly HostPort[]) => readonly HostPort[] {
+    let state: NamespaceState | undefined;
+    const resolve = (port: HostPort) => {
+      if (!isOnDevice(port)) return [port];
+      state ??= this.#kernel.state(HOST);
+      return this.addressesAt(port.hostIp, state).map((hostIp) => ({ ...port, hostIp }));
+    };
+    return (ports) => ports.flatMap(resolve).filter(isOfOneFamily);
   }
 
   /** Puts back what others changed of our table, and our rules in those of iptables. */
@@ -154,14 +179,34 @@ export class HostFirewall {
 
   async #write(): Promise<void> {
     if (this.#held) return;
-    const ports = this.resolved([...this.#ports.values()].flat());
+    const resolve = this.resolver();
+    await this.#dirtyBlocks.flush((blocks) =>
+      paced(eachOf(blocks, (block) => this.#planBlock(block, resolve), BLOCKS_PER_STEP)),
+    );
     const filtersBridges = this.#kernel.sysctl(HOST, IPV6_BRIDGE_FILTER) === '1';
     const { restricted } = this.#ipForwarding;
     const links = restricted.ip || restricted.ip6 ? this.#kernel.links(HOST) : [];
     const policy = { restricted, foreignBridges: foreignBridges(links, [...this.#bridges.keys()]) };
-    const state = { bridges: this.bridges, ports, filtersBridges, policy };
+    const rulesetOf = (family: Family) => {
+      const filled = MAPS.map(({ name }) => name).filter((name) => this.#filled[family].has(name));
+      const state = { bridges: this.bridges, filledMaps: new Set(filled), filtersBridges, policy };
+      return hostRuleset(state, family);
+    };
     const needed = TABLE_FAMILIES.filter((family) => this.#needsTable(family));
-    await this.#tables.set(...needed.map((family) => hostRuleset(state, family)));
+    await this.#tables.set(...needed.map(rulesetOf));
+  }
+
+  #planBlock(block: string, resolve: ReturnType<HostFirewall['resolver']>): void {
+    const ports = this.#ports.at(block);
+    if (ports.some(isOnDevice)) this.#onDevices.add(block);
+    else this.#onDevices.delete(block);
+    const resolved = resolve(ports);
+    for (const family of TABLE_FAMILIES) {
+      const part = portsPart(resolved, family);
+      const maps = Object.keys(part?.elements ?? {});
+      this.#tables.setPart(`${family} ${block}`, part);
+      this.#filled[family].set(block, new Map(maps.map((name) => [name, true])));
+    }
   }
 
   get #hasIpv6(): boolean {
@@ -175,7 +220,7 @@ export class HostFirewall {
   /** Forwarding stays on after the last bridge is gone, so its restriction must stay too. */
   #needsTable(family: Family): boolean {
     if (this.#ipForwarding.restricted[family]) return true;
-    return family === 'ip6' ? this.#hasIpv6 : this.#bridges.size + this.#ports.size > 0;
+    return family === 'ip6' ? this.#hasIpv6 : this.#bridges.size > 0 || !this.#ports.isEmpty;
   }
 
   /**
@@ -190,18 +235,22 @@ export class HostFirewall {
         .flatMap(({ ipv6, subnet }) => [subnet ?? [], ipv6 ?? []].flat())
         .map((originalSource) => ({ protocol: 'udp', originalSource }) as const),
     ]);
-    await this.#forgetFlows([...this.#ports.values()].flat(), []);
+    await this.#forgetFlows(
+      this.#ports.owners().flatMap((owner) => this.#ports.of(owner)),
+      [],
+    );
   }
 
   /** A UDP flow that began before its rule would keep missing it for as long as packets come. */
   async #forgetFlows(old: readonly HostPort[], next: readonly HostPort[]): Promise<void> {
-    const text = (port: HostPort) => JSON.stringify(port);
-    const [before, after] = [new Set(old.map(text)), new Set(next.map(text))];
-    const changed = [
-      ...old.filter((port) => !after.has(text(port))),
-      ...next.filter((port) => !before.has(text(port))),
-    ];
-    const udp = new Set(changed.filter((p) => p.protocol === 'udp').map((p) => p.hostPort));
+    const byText = (ports: readonly HostPort[]) =>
+      new Map(
+        ports.filter((p) => p.protocol === 'udp').map((p) => [JSON.stringify(p), p.hostPort]),
+      );
+    const [before, after] = [byText(old), byText(next)];
+    const changed = [...before, ...after].filter(([text]) => before.has(text) !== after.has(text));
+    const udp = new Set(changed.map(([, hostPort]) => hostPort));
+    if (udp.size === 0) return;
     const families = this.#hasIpv6 ? [{}, { isIpv6: true }] : [{}];
     await this.#kernel.deleteFlows(
       HOST,

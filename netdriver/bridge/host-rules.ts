@@ -29,7 +29,8 @@ export interface HostBridge {
 /** All that this node's own namespace needs of nftables. */
 export interface HostState {
   readonly bridges: readonly HostBridge[];
-  readonly ports: readonly HostPort[];
+  /** The maps of published ports that have elements; `portsPart` makes those. */
+  readonly filledMaps: ReadonlySet<string>;
   /** Rules for IPv6 see packets inside bridges too (br_netfilter), as other software may need it. */
   readonly filtersBridges?: boolean;
   readonly policy?: ForwardPolicy;
@@ -40,9 +41,9 @@ export interface HostState {
  * nothing per packet. Chains of others are neither touched nor relied on.
  */
 export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
-  const { bridges, ports } = partOf(state, family);
+  const bridges = bridgesOf(state, family);
   const refusesLoopback = family === 'ip6' && state.filtersBridges;
-  const published = portRules(ports, family);
+  const published = portRules(state.filledMaps, family);
   return {
     family,
     table: TABLE,
@@ -89,15 +90,10 @@ function loopbackRefusal(published: readonly RuleText[]): NftChain {
   };
 }
 
-/** What of the state concerns a family, with the subnets of that family. */
-export function partOf({ bridges, ports }: HostState, family: Family): HostState {
-  const isIpv6 = family === 'ip6';
-  return {
-    bridges: isIpv6
-      ? bridges.flatMap((bridge) => (bridge.ipv6 ? [{ ...bridge, subnet: bridge.ipv6 }] : []))
-      : bridges,
-    ports: ports.filter(({ targetIp }) => targetIp.includes(':') === isIpv6),
-  };
+/** The bridges that have a family, with the subnets of that family. */
+function bridgesOf({ bridges }: HostState, family: Family): readonly HostBridge[] {
+  if (family === 'ip') return bridges;
+  return bridges.flatMap((bridge) => (bridge.ipv6 ? [{ ...bridge, subnet: bridge.ipv6 }] : []));
 }
 
 /** A container is reached from outside its bridge only through a published port. */

@@ -10,7 +10,7 @@ import {
   rule,
   word,
 } from '../kernel/nftables/rule-text.ts';
-import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
+import type { NftChain, Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
 import type { L4Protocol } from '../kernel/types.ts';
 
 /** A port of the host that leads to a container, or to the ingress sandbox. */
@@ -32,26 +32,16 @@ export const MAPS = [
   { name: 'published_ranges', isAt: false, isRange: true },
 ] as const;
 
-/** What leads published ports of the host to their targets: a rule for each of the maps, and what it matches. */
+/**
+ * The empty maps of published ports, a rule for each, and what it matches. Ranges are slower to look up and
+ * rare, so only the `filled` maps of ranges get a rule.
+ */
 export function portRules(
-  ports: readonly HostPort[],
+  filled: ReadonlySet<string>,
   family: Family,
 ): Pick<Ruleset, 'maps'> & NftChain & { readonly matches: readonly RuleText[] } {
-  const { address, ip, type } = FAMILIES[family];
-  const runs = portRanges(ports);
-  const filled = MAPS.map(({ name, isAt, isRange }) => {
-    const elements = runs.flatMap((run) => {
-      const [first, last] = [run[0], run.at(-1)] as [HostPort, HostPort];
-      if (isAt !== (first.hostIp !== '') || isRange !== run.length > 1) return [];
-      const key = rule`${protocol(first.protocol)} . ${portRange(first.hostPort, last.hostPort)}`;
-      const to = address(first.targetIp);
-      return [
-        [
-          isAt ? rule`${address(first.hostIp)} . ${key}` : key,
-          isRange ? to : rule`${to} . ${port(first.targetPort)}`,
-        ] as const,
-      ];
-    });
+  const { ip, type } = FAMILIES[family];
+  const all = MAPS.map(({ name, isAt, isRange }) => {
     const key = rule`inet_proto . inet_service`;
     const value = isRange ? rule`${type}; flags interval` : rule`${type} . inet_service`;
     const selector = isRange ? PORT_IN_RANGES : rule`meta l4proto . th dport`;
@@ -60,20 +50,39 @@ export function portRules(
       name,
       map: {
         type: isAt ? rule`${type} . ${key} : ${value}` : rule`${key} : ${value}`,
-        elements: Object.fromEntries(elements),
+        elements: {},
       },
-      // To look for a range takes longer, and there are seldom any.
-      isAsked: !isRange || elements.length > 0,
+      isAsked: !isRange || filled.has(name),
       rule: rule`dnat ${ip} to ${asked} map @${word(name)}`,
       match: rule`${asked} @${word(name)}`,
     };
   });
-  const used = filled.filter(({ isAsked }) => isAsked);
+  const used = all.filter(({ isAsked }) => isAsked);
   return {
-    maps: Object.fromEntries(filled.map(({ name, map }) => [name, map])),
+    maps: Object.fromEntries(all.map(({ name, map }) => [name, map])),
     rules: used.map((map) => map.rule),
     matches: used.map(({ match }) => match),
   };
+}
+
+/** The elements for those of the ports that lead to this family; undefined if none does. */
+export function portsPart(ports: readonly HostPort[], family: Family): RulesetPart | undefined {
+  const { address } = FAMILIES[family];
+  const own = ports.filter(({ targetIp }) => targetIp.includes(':') === (family === 'ip6'));
+  const elements: Record<string, Record<string, RuleText>> = {};
+  for (const run of portRanges(own)) {
+    const [first, last] = [run[0], run.at(-1)] as [HostPort, HostPort];
+    const [isAt, isRange] = [first.hostIp !== '', run.length > 1];
+    const name = MAPS.find((map) => map.isAt === isAt && map.isRange === isRange)?.name ?? '';
+    const key = rule`${protocol(first.protocol)} . ${portRange(first.hostPort, last.hostPort)}`;
+    const to = address(first.targetIp);
+    const map = elements[name] ?? {};
+    map[isAt ? rule`${address(first.hostIp)} . ${key}` : key] = isRange
+      ? to
+      : rule`${to} . ${port(first.targetPort)}`;
+    elements[name] = map;
+  }
+  return own.length > 0 ? { family, elements } : undefined;
 }
 
 /** Ports that lead to the same ports of one address, in ranges; the others, each by itself. */

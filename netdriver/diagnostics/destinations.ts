@@ -68,17 +68,19 @@ export function entryOf(
 ): Destination {
   const { kernel, overlays } = components;
   const ingress = overlays.ingress;
-  const plan = address.includes(':') ? ingress?.plan?.ipv6 : ingress?.plan;
+  const plans = ingress?.plans(address.includes(':')) ?? [];
   const { addresses, ipv6 } = kernel.state(HOST);
   const devices = [...addresses, ...ipv6.addresses].filter((one) => ipOf(one.address) === address);
   const places = [address, ...devices.map(({ dev }) => dev)];
-  const published = plan?.ports.find(
-    ({ last, on, port: first, ...one }) =>
-      one.protocol === protocol &&
-      first <= port &&
-      port <= (last ?? first) &&
-      (!on || on.places.some((place) => places.includes(place))),
-  );
+  const published = plans
+    .flatMap(({ ports }) => ports)
+    .find(
+      ({ last, on, port: first, ...one }) =>
+        one.protocol === protocol &&
+        first <= port &&
+        port <= (last ?? first) &&
+        (!on || on.places.some((place) => places.includes(place))),
+    );
   if (ingress?.balancer && published) {
     const { source: gate } = sourceTo(kernel, ingress.balancer.sandbox.netns, address);
     return {
@@ -125,9 +127,9 @@ function onOverlay(
   overlay: Overlay,
   { address, port }: { readonly address: string; readonly port: number },
 ): Pick<Destination, 'network' | 'balancer' | 'candidates'> | undefined {
-  const { network, plan, balancer } = overlay;
+  const { network, balancer } = overlay;
   const traced = tracedNetwork(network, components.overlays);
-  const { services = [] } = (address.includes(':') ? plan?.ipv6 : plan) ?? {};
+  const services = overlay.plans(address.includes(':')).flatMap((plan) => plan.services);
   const service = services.find(({ vip }) => vip === address);
   if (balancer && service) {
     const candidates = candidatesOf(components, overlay, service.backends, port);
@@ -151,7 +153,7 @@ function candidatesOf(
   );
   const places = new Map(records.peers(network.id).map(({ ip, vtep }) => [ip, vtep]));
   const source = overlays.identity?.dataPathAddr ?? '';
-  const wrong = devices.peerDifferences();
+  const wrong = devices.peers.differences();
   return backends.flatMap(({ ip: address, weight }): Candidate[] => {
     const ip = ipv4Of(network, address);
     const row = rows.get(ip);

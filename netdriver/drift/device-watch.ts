@@ -7,6 +7,7 @@ import { HOST, type Kernel } from '../kernel/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { vxlanNetns } from '../overlay/plan.ts';
 import {
+  FULL_SCOPE,
   NamespaceWatch,
   type NamespaceWatchComponents,
   type Reconciled,
@@ -39,18 +40,24 @@ export function deviceWatch(components: Components): NamespaceWatch {
   /** A namespace survives the removal of its bind mount, but cannot be entered. */
   const named = ({ namespaces, repair }: Reconciled): Reconciled => ({
     namespaces,
-    repair: async (earlier) => {
+    repair: async (earlier, scope) => {
       const restored = namespaces.filter((netns) => kernel.restoreNetns(netns));
       const repairs = restored.map((netns) => ({
         kind: 'namespace',
         netns,
         what: 'missing namespace bind mount',
       }));
-      return [...repairs, ...(await repair(earlier))];
+      return [...repairs, ...(await repair(earlier, restored.length > 0 ? FULL_SCOPE : scope))];
     },
   });
   return new NamespaceWatch(components, {
-    changes: (namespaces) => kernel.deviceChanges(namespaces),
+    changes: (namespaces) => {
+      const watched = new Set(namespaces);
+      const all = overlays.list().filter(({ devices }) => watched.has(devices.netns));
+      const changed = kernel.peerChanges(all.map(({ devices }) => devices.netns));
+      for (const { devices } of all) if (changed.includes(devices.netns)) devices.peers.suspect();
+      return [...changed, ...kernel.deviceChanges(namespaces)];
+    },
     guarded: () =>
       [
         ...networks.list().map((network): Reconciled => {
@@ -72,7 +79,7 @@ export function deviceWatch(components: Components): NamespaceWatch {
             // That namespace has the IPsec policies or the WireGuard device.
             ...(encryptionOf(network.options) ? [vxlanNetns(network)] : []),
           ];
-          return { namespaces, repair: () => overlays.repair(network.id) };
+          return { namespaces, repair: (_, scope) => overlays.repair(network.id, scope) };
         }),
         ...[...sandboxes()].map((sandbox): Reconciled => {
           const { netns } = sandbox;

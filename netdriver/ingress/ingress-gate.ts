@@ -1,34 +1,26 @@
-import { errorMessage } from '../../common/errors.ts';
+import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../common/logger.ts';
-import { withPort } from '../../common/net/ip-port.ts';
-import type { PublishedPort } from '../balancer/types.ts';
+import type { PublishedPort, ServicePlans } from '../balancer/types.ts';
+import { Contributions } from '../base/contributions.ts';
 import { ipv6For } from '../base/dual-stack.ts';
 import { hostSideIpv6Of, isHostSide } from '../base/host-side.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
+import { eachOf, paced } from '../base/steps.ts';
 import { configureOps, defaultRouteOps } from '../bridge/bridges.ts';
 import type { Gateway, GatewayEndpoint } from '../bridge/gateway.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { HostPort } from '../bridge/host-rules.ts';
-import { MAPS, portRanges } from '../bridge/port-rules.ts';
-import {
-  HOST,
-  isKernelError,
-  type Kernel,
-  type L4Protocol,
-  type LinkOp,
-  type Netns,
-  type PortReservation,
-} from '../kernel/types.ts';
+import { BLOCKS_PER_STEP, PortBlocks } from '../bridge/port-blocks.ts';
+import { MAPS } from '../bridge/port-rules.ts';
+import { HOST, type Kernel, type L4Protocol, type LinkOp, type Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { restore } from '../reconcile/restore.ts';
+import { PortHolder } from './port-holder.ts';
 
+/** Of the gateway endpoint, and of a previous run's ports. Each service owns its ports as `ingress ID`. */
 const OWNER = 'ingress';
 const DEVICE = 'eth1';
-/** Ports of a range that are held by sockets. */
-const HELD_RANGE_MAX = 16;
-/** Bounds the node description, which is replicated. */
-const REPORTED_PORTS_MAX = 32;
 
 interface Components {
   readonly kernel: Kernel;
@@ -43,26 +35,33 @@ interface Components {
  */
 export class IngressGate {
   readonly #components: Components;
-  readonly #reservations = new Map<string, PortReservation>();
-  /** Ports that could not be reserved, by key: `8080/tcp` if in use, '' after another error. */
-  readonly #taken = new Map<string, string>();
-  #portsInUse: readonly string[] = [];
-  #listener: () => void = () => {};
+  readonly #holder: PortHolder;
+  readonly #ports = new PortBlocks();
+  /** The host-side addresses of services, to which the host needs routes. */
+  readonly #routed = new Contributions<true>();
+  /** The blocks with a port on an address or interface, which may come later. */
+  readonly #boundBlocks = new Set<string>();
+  /** What changed since the last successful write. */
+  readonly #dirty = {
+    owners: new Set<string>(),
+    blocks: new Set<string>(),
+    routed: new Set<string>(),
+  };
   /** Undefined while the gate is closed. */
   #endpoint: GatewayEndpoint | undefined;
-  #ports: readonly HostPort[] = [];
 
   constructor(components: Components) {
     this.#components = components;
+    this.#holder = new PortHolder(components);
   }
 
   /** Published ports that something else on the host has bound, as `8080/tcp`. */
   get portsInUse(): readonly string[] {
-    return this.#portsInUse;
+    return this.#holder.portsInUse;
   }
 
   onPortsInUse(listener: () => void): void {
-    this.#listener = listener;
+    this.#holder.onPortsInUse(listener);
   }
 
   /** What makes the gate of the device in the sandbox. */
@@ -92,36 +91,35 @@ export class IngressGate {
       open: true,
     });
     this.#endpoint = endpoint;
-    if (endpoint) await this.#lead(await this.#publishedBefore());
+    if (endpoint) {
+      this.#setPorts(OWNER, await this.#publishedBefore());
+      await this.#write();
+    }
     return endpoint !== undefined;
   }
 
-  async publish(ports: readonly PublishedPort[]): Promise<void> {
+  /** Replaces the ports of some services. The first call also removes those of a previous run. */
+  async publish(services: ServicePlans): Promise<void> {
     if (!this.#endpoint) return;
-    const own = this.#ownAddresses;
-    const bothOf = (hostSide: string) => [hostSide, hostSideIpv6Of(hostSide)].slice(0, own.length);
-    await this.#lead(
-      ports.flatMap(({ protocol, port, last = port, on }) =>
-        (on?.places ?? ['']).flatMap((hostIp) =>
-          portsBetween(port, last).flatMap((number) =>
-            (on ? bothOf(on.address) : own).map((targetIp) => {
-              return { protocol, hostIp, hostPort: number, targetIp, targetPort: number };
-            }),
-          ),
-        ),
+    this.#setPorts(OWNER, []);
+    await paced(
+      eachOf(services, ([id, plan]) =>
+        this.#setPorts(`${OWNER} ${id}`, this.#hostPorts(plan?.ports ?? [])),
       ),
     );
+    await this.#write();
   }
 
   /** Puts back what others changed of the routes, and holds ports on addresses that came. */
   async repair(): Promise<Repair[]> {
-    this.#reserve(heldOf(this.#components.firewall.resolved(this.#ports)));
-    const ops = this.#routes('set-route');
+    await this.#hold(new Set([...this.#holder.incomplete, ...this.#boundBlocks]));
+    const ops = [...this.#routed.keys()].map((ip) => this.#route('set-route', ip));
     return ops.length > 0 ? restore(this.#components.kernel, HOST, { ops, sysctls: {} }) : [];
   }
 
   async close(): Promise<void> {
-    await this.#lead([]);
+    await paced(eachOf(this.#ports.owners(), (owner) => this.#setPorts(owner, [])));
+    await this.#write();
     this.stop();
     this.#endpoint = undefined;
     await this.#components.gateway.detach(OWNER);
@@ -129,8 +127,7 @@ export class IngressGate {
 
   /** Lets the sockets go, and leaves the rules as they are. */
   stop(): void {
-    for (const reservation of this.#reservations.values()) reservation.release();
-    this.#reservations.clear();
+    this.#holder.releaseAll();
   }
 
   /** Of both families, where the bridge has them. */
@@ -140,33 +137,74 @@ export class IngressGate {
     return [ip, ipv6For(this.#endpoint, ip) ?? []].flat();
   }
 
-  /** A port is held only while its rules are: who came to the socket would wait for ever. */
-  async #lead(ports: readonly HostPort[]): Promise<void> {
-    const { firewall, kernel } = this.#components;
-    const outdated = this.#routes('del-route');
-    this.#ports = ports;
-    const wanted = this.#routes('set-route');
-    const held = heldOf(firewall.resolved(ports));
-    this.#releaseExcept(new Set(held.map(keyOf)));
-    await kernel.apply(HOST, wanted);
-    await firewall.setPorts(OWNER, ports);
-    const kept = new Set(wanted.map(({ to }) => to));
-    await kernel.tryApply(
-      HOST,
-      outdated.filter(({ to }) => !kept.has(to)),
+  #hostPorts(ports: readonly PublishedPort[]): HostPort[] {
+    const own = this.#ownAddresses;
+    const bothOf = (hostSide: string) => [hostSide, hostSideIpv6Of(hostSide)].slice(0, own.length);
+    return ports.flatMap(({ protocol, port, last = port, on }) =>
+      (on?.places ?? ['']).flatMap((hostIp) =>
+        portsBetween(port, last).flatMap((number) =>
+          (on ? bothOf(on.address) : own).map((targetIp) => {
+            return { protocol, hostIp, hostPort: number, targetIp, targetPort: number };
+          }),
+        ),
+      ),
     );
-    this.#reserve(held);
   }
 
-  /** The host's way to the addresses of services in the sandbox. */
-  #routes<Op extends 'set-route' | 'del-route'>(op: Op) {
+  #setPorts(owner: string, ports: readonly HostPort[]): void {
+    if (isDeepStrictEqual(ports, this.#ports.of(owner))) return;
+    const { owners, blocks, routed } = this.#dirty;
+    const targets = [...new Set(ports.map(({ targetIp }) => targetIp))].filter(isHostSide);
+    owners.add(owner);
+    for (const block of this.#ports.set(owner, ports)) blocks.add(block);
+    for (const ip of this.#routed.set(owner, new Map(targets.map((one) => [one, true]))))
+      routed.add(ip);
+  }
+
+  /** A port is held only while its rules exist: a client that reached the socket would wait forever. */
+  async #write(): Promise<void> {
+    const { firewall, kernel } = this.#components;
+    const { owners, blocks, routed } = this.#dirty;
+    if (owners.size === 0) return;
+    const routes = (op: 'set-route' | 'del-route') =>
+      [...routed]
+        .filter((ip) => this.#routed.has(ip) === (op === 'set-route'))
+        .map((ip) => this.#route(op, ip));
+    await this.#eachBlock(blocks, (block, ports) => this.#holder.releaseExcept(block, ports));
+    await kernel.apply(HOST, routes('set-route'));
+    await firewall.setPortsByOwner(
+      new Map([...owners].map((owner) => [owner, this.#ports.of(owner)])),
+    );
+    await kernel.tryApply(HOST, routes('del-route'));
+    await this.#hold(blocks);
+    for (const set of [owners, blocks, routed]) set.clear();
+  }
+
+  async #hold(blocks: Iterable<string>): Promise<void> {
+    await this.#eachBlock(blocks, (block, ports) => {
+      this.#holder.hold(block, ports);
+      if (this.#ports.at(block).some(({ hostIp }) => hostIp)) this.#boundBlocks.add(block);
+      else this.#boundBlocks.delete(block);
+    });
+    this.#holder.report();
+  }
+
+  #eachBlock(
+    blocks: Iterable<string>,
+    use: (block: string, ports: readonly HostPort[]) => void,
+  ): Promise<void> {
+    const resolve = this.#components.firewall.resolver();
+    return paced(
+      eachOf(blocks, (block) => use(block, resolve(this.#ports.at(block))), BLOCKS_PER_STEP),
+    );
+  }
+
+  /** The host's route to a service's address in the sandbox. */
+  #route(op: 'set-route' | 'del-route', ip: string): LinkOp {
     const [ipv4 = '', ipv6 = ''] = this.#ownAddresses;
-    const targets = new Set(this.#ports.map(({ targetIp }) => targetIp));
-    return [...targets]
-      .filter(isHostSide)
-      .map((ip) =>
-        ip.includes(':') ? { op, to: `${ip}/128`, via: ipv6 } : { op, to: `${ip}/32`, via: ipv4 },
-      );
+    return ip.includes(':')
+      ? { op, to: `${ip}/128`, via: ipv6 }
+      : { op, to: `${ip}/32`, via: ipv4 };
   }
 
   /** The kernel remembers what was published while nobody has told this life yet. */
@@ -182,7 +220,7 @@ export class IngressGate {
 
   async #portsIn(table: string): Promise<HostPort[]> {
     const { kernel } = this.#components;
-    const present = kernel.nftTable(HOST, table)?.maps ?? new Map();
+    const present = (await kernel.nftTable(HOST, table))?.maps ?? new Map();
     const ports: HostPort[] = [];
     for (const { name, isAt } of MAPS.filter((map) => present.get(map.name))) {
       for (const { key, value } of await kernel.nftElements(HOST, table, name)) {
@@ -197,56 +235,8 @@ export class IngressGate {
     }
     return ports;
   }
-
-  #releaseExcept(wanted: ReadonlySet<string>): void {
-    for (const [key, reservation] of this.#reservations) {
-      if (wanted.has(key)) continue;
-      reservation.release();
-      this.#reservations.delete(key);
-    }
-  }
-
-  /** Only keeps others away; the rules work without, so a port that is taken is a warning. */
-  #reserve(ports: readonly HostPort[]): void {
-    const wanted = new Set(ports.map(keyOf));
-    for (const key of this.#taken.keys()) if (!wanted.has(key)) this.#taken.delete(key);
-    for (const port of ports) {
-      const { protocol, hostIp, hostPort } = port;
-      const key = keyOf(port);
-      if (this.#reservations.has(key)) continue;
-      try {
-        const held = this.#components.kernel.reservePort(HOST, protocol, hostIp, hostPort);
-        this.#reservations.set(key, held);
-        this.#taken.delete(key);
-      } catch (error) {
-        // Not an address of this node, or not now.
-        if (this.#taken.has(key) || isKernelError(error, 'EADDRNOTAVAIL')) continue;
-        this.#taken.set(key, isKernelError(error, 'EADDRINUSE') ? `${hostPort}/${protocol}` : '');
-        this.#components.logger.warn(
-          { port: key, error: errorMessage(error) },
-          'a host process listens on a port that the swarm publishes, and will not receive its traffic',
-        );
-      }
-    }
-    const inUse = [...new Set(this.#taken.values())].filter(Boolean).slice(0, REPORTED_PORTS_MAX);
-    if (inUse.join() === this.#portsInUse.join()) return;
-    this.#portsInUse = inUse;
-    this.#listener();
-  }
-}
-
-/** A socket for each of thousands of ports would cost more than it is good for. */
-function heldOf(ports: readonly HostPort[]): HostPort[] {
-  return portRanges(ports)
-    .filter(({ length }) => length <= HELD_RANGE_MAX)
-    .flat();
 }
 
 function portsBetween(first: number, last: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-}
-
-/** As messages name it: `80/tcp`, `10.0.0.5:80/tcp`. */
-function keyOf({ protocol, hostIp, hostPort }: HostPort): string {
-  return `${hostIp ? withPort(hostIp, hostPort) : hostPort}/${protocol}`;
 }

@@ -1,4 +1,5 @@
 import { closeSync } from 'node:fs';
+import { paced, type Steps, unpaced } from '../base/steps.ts';
 import type { FlowFilter } from './conntrack/arguments.ts';
 import { ConnectionTracker } from './conntrack/connection-tracker.ts';
 import { describe } from './describe.ts';
@@ -8,10 +9,10 @@ import { Ipsec } from './ipsec.ts';
 import { Iptables } from './iptables/iptables.ts';
 import { Ipvs } from './ipvs.ts';
 import { Namespaces, type NamespacesInit } from './namespaces.ts';
-import { ChangeFeed, nftablesChanges, routeChanges } from './netlink/changes.ts';
-import { decodePeerEntries, dumps } from './netlink/dumps.ts';
+import { ChangeFeed, nftablesChanges, peerChanges, routeChanges } from './netlink/changes.ts';
 import type { NetlinkRequest } from './netlink/message.ts';
-import { readLinks, readState } from './netlink/namespace-state.ts';
+import { readLinks, readPeerEntries, readState } from './netlink/namespace-state.ts';
+import { OwnEntries } from './netlink/own-entries.ts';
 import { deleteLinkRequest, requestsOf } from './netlink/requests.ts';
 import { NetlinkSocket } from './netlink/socket.ts';
 import { Nft } from './nftables/nft.ts';
@@ -62,6 +63,8 @@ export class LinuxKernel implements Kernel {
   readonly #watches: PacketWatches;
   readonly #nftChanges: ChangeFeed;
   readonly #deviceChanges: ChangeFeed;
+  readonly #peerChanges: ChangeFeed;
+  readonly #ownEntries = new OwnEntries();
   readonly #ipsec: Ipsec;
   readonly #wireguard: WireguardKeys;
   readonly #ipvs: Ipvs;
@@ -77,7 +80,8 @@ export class LinuxKernel implements Kernel {
       this.#namespaces,
       nftablesChanges((netns, generation) => this.#nft.own.isOwn(netns, generation)),
     );
-    this.#deviceChanges = new ChangeFeed(this.#namespaces, routeChanges);
+    this.#deviceChanges = new ChangeFeed(this.#namespaces, routeChanges(this.#ownEntries));
+    this.#peerChanges = new ChangeFeed(this.#namespaces, peerChanges(this.#ownEntries));
     this.#ipsec = new Ipsec(this.#namespaces);
     this.#wireguard = new WireguardKeys(this.#namespaces);
     this.#ipvs = new Ipvs(this.#namespaces);
@@ -110,6 +114,7 @@ export class LinuxKernel implements Kernel {
     this.#nftChanges.forget(name);
     this.#nft.own.forget(name);
     this.#deviceChanges.forget(name);
+    this.#peerChanges.forget(name);
     this.#namespaces.remove(name);
   }
 
@@ -161,23 +166,29 @@ export class LinuxKernel implements Kernel {
   }
 
   state(netns: Netns): NamespaceState {
-    return this.#socket(netns, readState);
+    return this.#socket(netns, (socket) => unpaced(readState(socket)));
+  }
+
+  pacedState(netns: Netns): Promise<NamespaceState> {
+    return this.#paced(netns, readState);
   }
 
   peerEntries(netns: Netns, dev: string): PeerEntries {
-    return this.#socket(netns, (socket) =>
-      decodePeerEntries(
-        interfaceIndex(dev),
-        [dumps.neighbours, dumps.ipv6Neighbours].flatMap((family) =>
-          socket.dump(family, 'listing neighbours'),
-        ),
-        socket.dump(dumps.fdb, 'listing FDB entries'),
-      ),
-    );
+    return this.#socket(netns, (socket) => unpaced(readPeerEntries(socket, interfaceIndex(dev))));
+  }
+
+  async pacedPeerEntries(netns: Netns, dev: string): Promise<PeerEntries> {
+    const index = this.#namespaces.inside(netns, () => interfaceIndex(dev));
+    return this.#paced(netns, (socket) => readPeerEntries(socket, index));
+  }
+
+  peerChanges(namespaces: readonly Netns[]): readonly Netns[] {
+    return this.#peerChanges.read(namespaces);
   }
 
   deviceChanges(namespaces: readonly Netns[]): readonly Netns[] {
     const changed = this.#deviceChanges.read(namespaces);
+    this.#ownEntries.expire();
     return [...new Set([...changed, ...this.#ipsec.changes(namespaces)])];
   }
 
@@ -244,7 +255,7 @@ export class LinuxKernel implements Kernel {
     return this.#nft.tables(netns);
   }
 
-  nftTable(netns: Netns, name: string): TableState | undefined {
+  nftTable(netns: Netns, name: string): Promise<TableState | undefined> {
     return this.#nft.table(netns, name);
   }
 
@@ -342,6 +353,7 @@ export class LinuxKernel implements Kernel {
       socket = this.#namespaces.enter(fd, () => new NetlinkSocket());
       for (const op of ops) {
         try {
+          this.#ownEntries.add(netns, op);
           const requests = requestsOf(op, lookup);
           for (;;) {
             const { done, value } = this.#namespaces.enter(fd, () => requests.next());
@@ -370,6 +382,7 @@ export class LinuxKernel implements Kernel {
     const socket = this.#namespaces.inside(netns, () => {
       for (const op of ops) {
         try {
+          this.#ownEntries.add(netns, op);
           for (const request of requestsOf(op, lookup)) batch.push({ op, request });
         } catch (error) {
           if (!isForgiven(error)) throw error;
@@ -384,6 +397,15 @@ export class LinuxKernel implements Kernel {
       );
       const failure = errors.find((error) => error && !isForgiven(error));
       if (failure) throw failure;
+    } finally {
+      socket.close();
+    }
+  }
+
+  async #paced<T>(netns: Netns, read: (socket: NetlinkSocket) => Steps<T>): Promise<T> {
+    const socket = this.#namespaces.inside(netns, () => new NetlinkSocket());
+    try {
+      return await paced(read(socket));
     } finally {
       socket.close();
     }

@@ -275,15 +275,21 @@ export interface Kernel {
   linkName(netns: Netns, index: number): string | undefined;
   links(netns: Netns): readonly Link[];
   state(netns: Netns): NamespaceState;
+  /** Like `state`, but yields to the event loop: a load balancer has a route per VIP. */
+  pacedState(netns: Netns): Promise<NamespaceState>;
   /** Permanent entries of a VXLAN device. */
   peerEntries(netns: Netns, dev: string): PeerEntries;
+  /** Like `peerEntries`, but yields to the event loop. */
+  pacedPeerEntries(netns: Netns, dev: string): Promise<PeerEntries>;
 
   /**
-   * The namespaces in which devices, addresses, routes, rules, permanent neighbours or FDB entries changed,
-   * or objects of `applyIpsec` were removed, since the previous call. Watching starts and stops as in
-   * `firewallChanges`.
+   * The namespaces in which devices, addresses, routes or rules changed, or objects of `applyIpsec` were
+   * removed, since the previous call. Host routes and addresses that `apply` changed are left out. Watching
+   * starts and stops as in `firewallChanges`.
    */
   deviceChanges(namespaces: readonly Netns[]): readonly Netns[];
+  /** The same for external changes of `peerEntries`. */
+  peerChanges(namespaces: readonly Netns[]): readonly Netns[];
 
   /**
    * Applies all operations in order, even after a failure, then rejects with the first failure. Deleting an
@@ -329,7 +335,7 @@ export interface Kernel {
   /** The names of the nft tables of a namespace, as `family name`. */
   nftTables(netns: Netns): readonly string[];
   /** The state of a table, named as in `nftTables`; undefined if it does not exist. */
-  nftTable(netns: Netns, name: string): TableState | undefined;
+  nftTable(netns: Netns, name: string): Promise<TableState | undefined>;
   /** The packet counts of a table's rule counters, by chain. */
   nftCounts(netns: Netns, table: string): ReadonlyMap<string, number>;
   /** Idempotent. */

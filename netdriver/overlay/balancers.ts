@@ -80,7 +80,6 @@ export class Balancers {
     const { balancer } = overlay;
     if (!balancer) return;
     overlay.balancer = undefined;
-    overlay.plan = undefined;
     overlay.delete(balancer.endpoint.id);
     await overlay.devices.release(balancer.endpoint.id);
     if (overlay.network.ingress) await this.#components.gate.close();

@@ -5,12 +5,12 @@ import { carriesIpv6, overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
 import { createIpv6Device } from '../kernel/ipv6-device.ts';
-import { HOST, isKernelError, type Kernel, type LinkOp, type Netns } from '../kernel/types.ts';
+import { HOST, isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
 import type { NetworkConfig } from '../types.ts';
 import type { DroppedFrames } from './dropped-frames.ts';
-import { NO_PEERS, type PeerState, peerOps, peerStateOf, unionOf } from './peers.ts';
+import { PeerTable } from './peer-table.ts';
 import {
   attachOps,
   bridgeOps,
@@ -64,7 +64,7 @@ export class OverlayDevices {
   readonly #kernel: Kernel;
   readonly #network: NetworkConfig;
   readonly netns: Netns;
-  #peers: PeerState = NO_PEERS;
+  readonly peers: PeerTable;
   #security: PortSecurity;
 
   constructor(components: Components, init: { network: NetworkConfig }) {
@@ -72,6 +72,7 @@ export class OverlayDevices {
     this.#kernel = components.kernel;
     this.#network = init.network;
     this.netns = overlayNetns(init.network.id);
+    this.peers = new PeerTable(components, { network: init.network, netns: this.netns });
     this.#security = this.#newSecurity({ fresh: false });
   }
 
@@ -101,7 +102,7 @@ export class OverlayDevices {
     if (!this.#isThere) return;
     // An earlier version may have left IPv6 off, and then no neighbours could be set.
     this.#kernel.setSysctls(this.netns, sysctlsOf(this.#network));
-    this.#peers = this.#presentPeers();
+    this.peers.adopt();
   }
 
   /** `repair` makes them again. */
@@ -114,11 +115,9 @@ export class OverlayDevices {
   async repair(port: number, endpoints: readonly LocalEndpoint[]): Promise<Repair[]> {
     const { netns } = this;
     if (!this.#isThere) {
-      const peers = this.#peers;
-      await this.create(port).finally(() => {
-        this.#peers = peers;
-      });
-      await this.#changePeers(NO_PEERS, peers);
+      this.peers.suspect();
+      await this.create(port);
+      await this.peers.repair();
       return [
         { kind: 'namespace', netns, what: `missing namespace of overlay ${this.#network.name}` },
       ];
@@ -130,6 +129,7 @@ export class OverlayDevices {
     const missing = vxlanOps(this.#network, netns, port).filter(
       ({ name }) => !links.some((link) => link.name === name),
     );
+    if (missing.length > 0) this.peers.suspect();
     await this.#createVxlans(missing);
     const repairs = await restore(this.#kernel, netns, {
       ops: [
@@ -139,7 +139,9 @@ export class OverlayDevices {
       ],
       sysctls: sysctlsOf(this.#network),
     });
-    const peers = await this.#changePeers(this.#presentPeers(), this.#peers);
+    // A device that was down or changed has lost its entries.
+    if (repairs.length > 0) this.peers.suspect();
+    const peers = await this.peers.repair();
     // Their names do not tell whose they are.
     const isOneGone = ports.length < endpoints.length;
     const cutOff = isOneGone ? endpoints.filter((e) => isDetached(this.#kernel, e)) : [];
@@ -161,7 +163,6 @@ export class OverlayDevices {
     await this.stop();
     await this.#kernel.deleteLinks(this.netns, vxlans);
     this.#kernel.removeNetns(this.netns);
-    this.#peers = NO_PEERS;
   }
 
   /** All stays as it is, for the next life of the daemon. */
@@ -198,38 +199,6 @@ export class OverlayDevices {
 
   get #isThere(): boolean {
     return this.#kernel.hasNetns(this.netns);
-  }
-
-  get peers(): PeerState {
-    return this.#peers;
-  }
-
-  /** What the kernel lacks of the peers, or has beyond them. */
-  peerDifferences(): readonly LinkOp[] {
-    return this.#isThere ? peerOps(this.#presentPeers(), this.#peers) : [];
-  }
-
-  async setPeers(next: PeerState): Promise<void> {
-    await this.#changePeers(this.#peers, next);
-    this.#peers = next;
-  }
-
-  async #changePeers(old: PeerState, next: PeerState): Promise<LinkOp[]> {
-    const ops = peerOps(old, next);
-    const removals = ops.filter((op) => op.op.startsWith('del-'));
-    await this.#kernel.tryApply(this.netns, removals);
-    await this.#kernel.apply(this.netns, ops.slice(removals.length));
-    return ops;
-  }
-
-  #presentPeers(): PeerState {
-    const present = new Set(this.#kernel.links(this.netns).map(({ name }) => name));
-    return unionOf(
-      this.#network.subnets
-        .flatMap((_, index) => Object.values(deviceNames(index)))
-        .filter((name) => present.has(name))
-        .map((name) => peerStateOf(name, this.#kernel.peerEntries(this.netns, name))),
-    );
   }
 
   /** A VNI exists once per host; a device of a namespace that was left behind may hold it. */

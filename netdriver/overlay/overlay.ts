@@ -1,25 +1,21 @@
 import { SCHEDULER_OPTION } from '../../common/docker/network-options.ts';
-import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
-import { ipv6PlanOf, planBalancer } from '../balancer/plan.ts';
+import { BalancerPlanner } from '../balancer/planner.ts';
 import type { BalancerPlan, BalancerScheduler } from '../balancer/types.ts';
+import type { DirtyKeys } from '../base/dirty-keys.ts';
 import { ipv6For } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
+import { eachOf, paced } from '../base/steps.ts';
 import type { GossipApi } from '../gossip/types.ts';
-import type { EndpointEntry } from '../records/endpoint.ts';
+import type { IngressGate } from '../ingress/ingress-gate.ts';
+import type { NetworkRecords } from '../records/network-records.ts';
 import type { Records } from '../records/records.ts';
 import type { NetworkConfig, SwarmIdentity } from '../types.ts';
 import { balancerEntry } from './balancer-endpoint.ts';
 import type { OverlayDevices } from './overlay-devices.ts';
-import { planPeers, unionOf } from './peers.ts';
+import { locatePeers } from './peers.ts';
 import type { LocalEndpoint } from './plan.ts';
-
-/**
- * Above this many nodes on the ingress network clients' addresses are hidden: every container of a
- * published service would need a route back to each of them.
- */
-export const CLIENT_ADDRESS_NODES_MAX = 256;
 
 export interface OverlayBalancer {
   readonly sandbox: LoadBalancer;
@@ -30,6 +26,7 @@ interface Components {
   readonly gossip: GossipApi;
   readonly records: Records;
   readonly devices: OverlayDevices;
+  readonly gate: IngressGate;
 }
 
 /** One overlay network that is present on this node. */
@@ -38,19 +35,29 @@ export class Overlay {
   readonly devices: OverlayDevices;
   readonly endpoints = new Map<string, LocalEndpoint>();
   balancer: OverlayBalancer | undefined;
-  plan: BalancerPlan | undefined;
   readonly #gossip: GossipApi;
   readonly #records: Records;
+  readonly #gate: IngressGate;
+  readonly #entries: NetworkRecords;
+  readonly #dirtyPeers: DirtyKeys;
+  readonly #dirtyGroups: DirtyKeys;
+  /** A new load balancer starts empty, so it gets a new planner. */
+  readonly #planners = new WeakMap<LoadBalancer, BalancerPlanner>();
   /**
    * The rows of the other nodes are here. Until then the kernel's state, taken over from an earlier
    * life, knows more than the rows do, and nothing is removed from it.
    */
   #settled: boolean;
+  #hasKeptPeers = true;
   #identity: SwarmIdentity | undefined;
 
   constructor(components: Components, init: { network: NetworkConfig; adopted: boolean }) {
     this.#gossip = components.gossip;
     this.#records = components.records;
+    this.#gate = components.gate;
+    this.#entries = components.records.of(init.network.id);
+    this.#dirtyPeers = this.#entries.watch('peers');
+    this.#dirtyGroups = this.#entries.watch('endpoints');
     this.devices = components.devices;
     this.network = init.network;
     this.#settled = !init.adopted;
@@ -76,6 +83,19 @@ export class Overlay {
     this.#settled = true;
   }
 
+  /** The safety net under incremental planning: reads all of gossip, and has the next sync plan everything. */
+  async replan(): Promise<void> {
+    if (!this.#identity || !this.#settled) return;
+    await this.#records.verify(this.network.id);
+    this.#dirtyPeers.add([...this.#entries.keys('peers'), ...this.devices.peers.addresses()]);
+    this.#planner?.replan();
+  }
+
+  /** The load balancer's plans for one family, one per service. */
+  plans(isIpv6: boolean): Omit<BalancerPlan, 'ipv6'>[] {
+    return (this.#planner?.plans() ?? []).flatMap((plan) => (isIpv6 ? plan.ipv6 : plan) ?? []);
+  }
+
   silence(): void {
     if (this.#identity) this.#gossip.leaveNetwork(this.network.id);
     this.#records.forget(this.network.id);
@@ -84,11 +104,16 @@ export class Overlay {
 
   add(endpoint: LocalEndpoint): void {
     this.endpoints.set(endpoint.id, endpoint);
+    this.#dirtyPeers.add([ipOf(endpoint.address)]);
     this.#announceEndpoint(endpoint);
   }
 
   delete(endpointId: string): void {
-    if (!this.endpoints.delete(endpointId) || !this.#identity) return;
+    const endpoint = this.endpoints.get(endpointId);
+    if (!endpoint) return;
+    this.endpoints.delete(endpointId);
+    this.#dirtyPeers.add([ipOf(endpoint.address)]);
+    if (!this.#identity) return;
     this.#gossip.remove(this.network.id, 'peers', endpointId);
     this.#gossip.remove(this.network.id, 'endpoints', endpointId);
   }
@@ -101,34 +126,57 @@ export class Overlay {
     this.#gossip.put(this.network.id, 'endpoints', endpoint.id, value);
   }
 
-  /** Makes the devices know what the rows say. */
+  /** Updates the FDB and neighbour entries of the addresses that changed. */
   async syncPeers(): Promise<void> {
     if (!this.#identity) return;
+    const { nodeId } = this.#identity;
+    const { peers } = this.devices;
+    await peers.load();
+    // Entries that were kept while gossip was incomplete.
+    if (this.#settled && this.#hasKeptPeers) this.#dirtyPeers.add(peers.addresses());
+    const mayRemove = this.#settled;
+    this.#hasKeptPeers = !mayRemove;
     const addresses = new Set([...this.endpoints.values()].map(({ address }) => ipOf(address)));
-    const planned = planPeers(this.network, this.#records.peers(this.network.id), {
-      nodeId: this.#identity.nodeId,
-      addresses,
-    });
-    await this.devices.setPeers(this.#settled ? planned : unionOf([this.devices.peers, planned]));
+    const local = { nodeId, addresses };
+    const vteps = new Map<string, string | undefined>();
+    const locate = (ip: string) => {
+      const vtep = locatePeers(this.network, this.#entries.peers(ip), local).get(ip);
+      if (vtep || mayRemove) vteps.set(ip, vtep);
+    };
+    this.#entries.settle();
+    await paced(eachOf(this.#dirtyPeers.take(), locate));
+    await peers.update(vteps);
   }
 
-  /** Makes the balancer do what the rows say; the plan is undefined while nothing is to change. */
+  /** Updates the load balancer, and the host's published ports, for the services that changed. */
   async syncBalancer(): Promise<void> {
-    if (!this.balancer || !this.#identity || !this.#settled) return;
-    const rows = this.#records.endpoints(this.network.id);
-    const plan = planBalancer(rows, {
-      address: ipOf(this.balancer.endpoint.address),
-      scheduler: schedulerOf(this.network),
-      mtu: overlayMtu(this.network),
-      ingress: this.network.ingress,
-      hideClients: ingressAddresses(rows).length > CLIENT_ADDRESS_NODES_MAX,
-      nodeId: this.#identity.nodeId,
+    const { balancer, network } = this;
+    if (!balancer || !this.#identity || !this.#settled) return;
+    const planner = this.#planner ?? this.#newPlanner(balancer, this.#identity);
+    await planner.flush(async (change) => {
+      await balancer.sandbox.apply(change);
+      if (network.ingress) await this.#gate.publish(change.services);
     });
-    const ipv6 = ipv6PlanOf(plan, rows, (ip) => ipv6For(this.network, ip));
-    // An address that only numbers a service is none that somebody could ask.
-    const services = isOrdinal(plan.address) ? [] : plan.services;
-    this.plan = { ...plan, services, ...(ipv6 ? { ipv6 } : {}) };
-    await this.balancer.sandbox.apply(this.plan);
+  }
+
+  get #planner(): BalancerPlanner | undefined {
+    return this.balancer && this.#planners.get(this.balancer.sandbox);
+  }
+
+  #newPlanner({ endpoint, sandbox }: OverlayBalancer, { nodeId }: SwarmIdentity): BalancerPlanner {
+    const planner = new BalancerPlanner(
+      { records: this.#entries, dirty: this.#dirtyGroups },
+      {
+        address: ipOf(endpoint.address),
+        scheduler: schedulerOf(this.network),
+        mtu: overlayMtu(this.network),
+        ingress: this.network.ingress,
+        nodeId,
+        ipv6Of: (ip) => ipv6For(this.network, ip),
+      },
+    );
+    this.#planners.set(sandbox, planner);
+    return planner;
   }
 
   #announceEndpoint(endpoint: LocalEndpoint): void {
@@ -136,14 +184,6 @@ export class Overlay {
     const value = Buffer.from(endpoint.grant, 'base64');
     this.#gossip.put(this.network.id, 'peers', endpoint.id, value);
   }
-}
-
-/** The nodes' own endpoints on the ingress network, lowest first. */
-export function ingressAddresses(rows: readonly EndpointEntry[]): string[] {
-  return rows
-    .filter((row) => !row.record.taskId)
-    .map((row) => row.record.endpointIp)
-    .sort();
 }
 
 function schedulerOf(network: NetworkConfig): BalancerScheduler {

@@ -14,6 +14,7 @@ import { overlayNetns, WIREGUARD_NETNS } from '../base/names.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
+import { FULL_SCOPE } from '../reconcile/namespace-watch.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import type { Records } from '../records/records.ts';
 import type { NetworkConfig, SwarmIdentity } from '../types.ts';
@@ -241,7 +242,7 @@ export class Overlays {
    * Puts back what others changed in the namespaces of a network. Before this node is in its swarm, it
    * does not know the port of the VXLAN devices.
    */
-  repair(networkId: string): Promise<Repair[]> {
+  repair(networkId: string, scope = FULL_SCOPE): Promise<Repair[]> {
     return this.#lock.run(networkId, async () => {
       const overlay = this.#present.get(networkId);
       if (!overlay || !this.#identity) return [];
@@ -250,8 +251,13 @@ export class Overlays {
       const { balancer } = overlay;
       const legs = balancer ? balancerInterfaces(overlay.network, balancer.endpoint) : [];
       const endpoints = [...overlay.endpoints.values(), ...legs];
-      const repairs = await overlay.devices.repair(port, endpoints);
-      return [...outside, ...repairs, ...(await this.#repairBalancer(overlay))];
+      if (scope.isFull) overlay.devices.peers.suspect();
+      const repairs = [...outside, ...(await overlay.devices.repair(port, endpoints))];
+      // Each local attachment changes the overlay's namespace, and must not cost a comparison of all VIPs.
+      const isSuspect = repairs.length > 0 || (balancer && scope.includes(balancer.sandbox.netns));
+      if (isSuspect) repairs.push(...(await this.#repairBalancer(overlay)));
+      if (scope.isFull) void overlay.replan().then(() => this.refresh(networkId));
+      return repairs;
     });
   }
 
@@ -275,9 +281,6 @@ export class Overlays {
     }
     await overlay.syncPeers();
     await overlay.syncBalancer();
-    if (overlay.network.ingress && overlay.plan) {
-      await this.#components.gate.publish(overlay.plan.ports);
-    }
   }
 
   #check(network: NetworkConfig, endpoint: LocalEndpoint): void {

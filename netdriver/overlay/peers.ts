@@ -1,5 +1,6 @@
 import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
+import { eachOf, inChunks, type Steps } from '../base/steps.ts';
 import type { LinkOp, PeerEntries } from '../kernel/types.ts';
 import type { PeerEntry } from '../records/endpoint.ts';
 import type { NetworkConfig } from '../types.ts';
@@ -11,18 +12,20 @@ export interface PeerState {
   readonly fdb: ReadonlySet<string>;
 }
 
+const ENTRIES_PER_STEP = 2_000;
+
 export const NO_PEERS: PeerState = { neighbours: new Set(), fdb: new Set() };
 
 /**
- * What the VXLAN devices should know, from the rows of all nodes. An address has one owner: an
+ * The VTEP of each remote address, from the rows of all nodes. An address has one owner: an
  * endpoint of this node before any row, then the latest assignment. So an address that moved to
  * another node works as soon as its new row is here, whether or not the old one is gone.
  */
-export function planPeers(
+export function locatePeers(
   network: Pick<NetworkConfig, 'subnets' | 'isOverIpv6'>,
   rows: readonly PeerEntry[],
   local: { nodeId: string; addresses: ReadonlySet<string> },
-): PeerState {
+): Map<string, string> {
   const latest = new Map<string, PeerEntry>();
   for (const row of rows) {
     const { ip } = row;
@@ -33,34 +36,60 @@ export function planPeers(
     const other = latest.get(ip);
     if (!other || isLater(row, other)) latest.set(ip, row);
   }
+  return new Map([...latest].map(([ip, { vtep }]) => [ip, vtep]));
+}
+
+/** What the VXLAN devices need to reach these addresses, each at its VTEP. */
+export function peerState(
+  network: Pick<NetworkConfig, 'subnets'>,
+  vteps: Iterable<readonly [ip: string, vtep: string]>,
+): PeerState {
   const neighbours = new Set<string>();
   const fdb = new Set<string>();
-  for (const [ip, { vtep }] of latest) {
+  for (const [ip, vtep] of vteps) {
+    const mac = macOf(ip);
     const { bridge, vxlan } = deviceNames(subnetIndexOf(network, ip));
     // The bridge leads from one subnet to another, and believes no answer that comes by VXLAN.
     const asking = network.subnets.length > 1 ? [vxlan, bridge] : [vxlan];
     for (const address of addressesOf(network, ip)) {
-      for (const dev of asking) neighbours.add(`${dev} ${ipOf(address)} ${macOf(ip)}`);
+      for (const dev of asking) neighbours.add(`${dev} ${ipOf(address)} ${mac}`);
     }
-    fdb.add(`${vxlan} ${macOf(ip)} ${vtep}`);
+    fdb.add(`${vxlan} ${mac} ${vtep}`);
   }
   return { neighbours, fdb };
 }
 
-/** What a device holds already, for a network that is taken over. */
-export function peerStateOf(vxlan: string, entries: PeerEntries): PeerState {
-  return {
-    neighbours: new Set(entries.neighbours.map(({ ip, mac }) => `${vxlan} ${ip} ${mac}`)),
-    // The kernel keeps an all-zero entry on devices with a default destination; ours have none.
-    fdb: new Set(entries.fdb.map(({ mac, vtep }) => `${vxlan} ${mac} ${vtep}`)),
+/** The operations from the entries of some devices, by name, to the state for `vteps`. */
+export function* peerDifferences(
+  network: Pick<NetworkConfig, 'subnets'>,
+  present: ReadonlyMap<string, PeerEntries>,
+  vteps: ReadonlyMap<string, string>,
+): Steps<LinkOp[]> {
+  const unmatched = { neighbours: new Map<string, string>(), fdb: new Map<string, string>() };
+  for (const [dev, { neighbours, fdb }] of present) {
+    const note = (kind: keyof PeerState, key: string, value: string) =>
+      unmatched[kind].set(`${dev} ${key}`, `${dev} ${key} ${value}`);
+    yield* eachOf(neighbours, ({ ip, mac }) => note('neighbours', ip, mac), ENTRIES_PER_STEP);
+    yield* eachOf(fdb, ({ mac, vtep }) => note('fdb', mac, vtep), ENTRIES_PER_STEP);
+  }
+  const ops: LinkOp[] = [];
+  yield* inChunks(vteps, (chunk) => {
+    const wanted = peerState(network, chunk);
+    const matching = (kind: keyof PeerState) =>
+      new Set([...wanted[kind]].flatMap((entry) => take(unmatched[kind], keyOf(entry)) ?? []));
+    ops.push(...peerOps({ neighbours: matching('neighbours'), fdb: matching('fdb') }, wanted));
+  });
+  const stale = {
+    neighbours: new Set(unmatched.neighbours.values()),
+    fdb: new Set(unmatched.fdb.values()),
   };
+  return [...peerOps(stale, NO_PEERS), ...ops];
 }
 
-export function unionOf(states: readonly PeerState[]): PeerState {
-  return {
-    neighbours: new Set(states.flatMap((state) => [...state.neighbours])),
-    fdb: new Set(states.flatMap((state) => [...state.fdb])),
-  };
+function take(entries: Map<string, string>, key: string): string | undefined {
+  const entry = entries.get(key);
+  entries.delete(key);
+  return entry;
 }
 
 /**

@@ -22,8 +22,17 @@ export interface NamespaceWatchComponents {
 export interface Reconciled {
   readonly namespaces: readonly Netns[];
   /** `earlier` has the repairs made so far in this pass. */
-  readonly repair: (earlier: readonly Repair[]) => Promise<readonly Repair[]>;
+  readonly repair: (earlier: readonly Repair[], scope: Scope) => Promise<readonly Repair[]>;
 }
+
+/** What a pass compares, so that a repair can skip large state that did not change. */
+export interface Scope {
+  /** The periodic pass, which relies on no notification. */
+  readonly isFull: boolean;
+  readonly includes: (netns: Netns) => boolean;
+}
+
+export const FULL_SCOPE: Scope = { isFull: true, includes: () => true };
 
 export interface NamespaceWatchInit {
   /** The namespaces that changed since the previous call; see `Kernel.deviceChanges`. */
@@ -78,16 +87,17 @@ export class NamespaceWatch implements Startable {
   }
 
   async #compare(signal: AbortSignal): Promise<readonly Repair[]> {
-    const isDue = this.#takeDue();
+    const due = this.#takeDue();
     const repairs: Repair[] = [];
+    const includes = (netns: Netns) =>
+      due.includes(netns) || repairs.some((repair) => repair.netns === netns);
     const failures = new Set<string>();
     for (const { namespaces, repair } of this.#init.guarded()) {
-      const isTouched = repairs.some(({ netns }) => namespaces.includes(netns));
-      if (!isTouched && !namespaces.some(isDue)) continue;
+      if (!namespaces.some(includes)) continue;
       await nextTurn();
       if (signal.aborted) break;
       try {
-        repairs.push(...(await repair(repairs)));
+        repairs.push(...(await repair(repairs, { ...due, includes })));
       } catch (error) {
         failures.add(errorMessage(error));
       }
@@ -97,13 +107,15 @@ export class NamespaceWatch implements Startable {
   }
 
   /** Which namespaces to compare now. */
-  #takeDue(): (netns: Netns) => boolean {
+  #takeDue(): Scope {
     const now = this.#components.clock.monotonic();
     const changed = new Set(this.#changed);
     this.#changed.clear();
-    if (changed.size > 0 && now - this.#fullAt < FULL_MS) return (netns) => changed.has(netns);
+    if (changed.size > 0 && now - this.#fullAt < FULL_MS) {
+      return { isFull: false, includes: (netns) => changed.has(netns) };
+    }
     this.#fullAt = now;
-    return () => true;
+    return FULL_SCOPE;
   }
 
   /** A failed repair does not block the others, and is retried. */

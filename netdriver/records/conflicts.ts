@@ -21,6 +21,11 @@ export function holdingTheirAddress(rows: readonly EndpointEntry[]): EndpointEnt
   return rows.filter((row) => holders.get(addressOf(row).to) === addressOf(row).holder);
 }
 
+/** The addresses and the name that an entry claims. Entries conflict only if they share one. */
+export function claimedBy(row: EndpointEntry): string[] {
+  return claimsOf(row).map(({ to }) => to);
+}
+
 /** The latest holder of each claimed address or name. */
 function latestHolders(rows: readonly EndpointEntry[]): ReadonlyMap<string, string> {
   const holders = new Map<string, string>();

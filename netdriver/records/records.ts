@@ -8,10 +8,9 @@ import type { Logger } from '../../common/logger.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { type EndpointGrant, EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
-import type { GossipApi, GossipChange, GossipTable, GossipTableEntry } from '../gossip/types.ts';
-import { holdingTheirAddress, withoutConflicts } from './conflicts.ts';
+import type { GossipApi, GossipChange, GossipTable } from '../gossip/types.ts';
 import { type Endpoint, type EndpointEntry, endpointOf, type PeerEntry } from './endpoint.ts';
-import { forNames, forNewConnections, type NameHolder } from './new-connections.ts';
+import { NetworkRecords, type StoredEntry, TABLES } from './network-records.ts';
 
 interface Components {
   readonly gossip: Pick<GossipApi, 'rows' | 'members'>;
@@ -28,10 +27,6 @@ interface Known {
   readonly key: string;
 }
 
-type Unchecked = Pick<GossipTableEntry, 'owner' | 'value'> & { readonly table: GossipTable };
-
-const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
-
 /**
  * Gossip's tables as endpoints. Nodes say of themselves what they like; what counts is what a manager
  * assigned, so a row must carry a grant for its owner and its network, and is not there until that
@@ -40,11 +35,13 @@ const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
 export class Records {
   readonly #components: Components;
   readonly #known = new WeakMap<Uint8Array, Known>();
-  readonly #lastSeen = new Map<string, ReadonlyMap<string, GossipTableEntry>>();
+  readonly #networks = new Map<string, NetworkRecords>();
   readonly #rejections: RateLimitedLog;
   #refused = new WeakSet<Uint8Array>();
   #grants = new GrantVerifier([]);
   #dataPaths: ReadonlyMap<string, string> = new Map();
+  /** Undefined after a change that a node's silence may have caused. */
+  #silent: ReadonlySet<string> | undefined;
   /** This node: its own grants came from the managers themselves. */
   selfId = '';
 
@@ -55,118 +52,112 @@ export class Records {
 
   /**
    * What the managers say: where each node is on the data path, and the public keys, 32 bytes each,
-   * that grants may be signed with. True when other rows may count now than before.
+   * that grants may be signed with. Returns what changed; after `keys`, all entries must be verified again.
    */
-  trust(peers: readonly GossipPeer[], grantKeys: readonly Uint8Array[]): boolean {
+  trust(
+    peers: readonly GossipPeer[],
+    grantKeys: readonly Uint8Array[],
+  ): 'keys' | 'nodes' | undefined {
     const known = peers.filter(({ dataPathAddr }) => isIP(dataPathAddr) !== 0);
     const dataPaths = new Map(known.map(({ nodeId, dataPathAddr }) => [nodeId, dataPathAddr]));
     const grants = new GrantVerifier(grantKeys);
-    if (isDeepStrictEqual(dataPaths, this.#dataPaths) && grants.equals(this.#grants)) return false;
+    const hasSameKeys = grants.equals(this.#grants);
+    if (hasSameKeys && isDeepStrictEqual(dataPaths, this.#dataPaths)) return undefined;
     this.#rejections.keep(new Set(peers.map(({ nodeId }) => nodeId)));
     this.#dataPaths = dataPaths;
+    if (hasSameKeys) return 'nodes';
     this.#grants = grants;
     this.#refused = new WeakSet();
-    return true;
-  }
-
-  /** Resolves when the rows that changed, or all of them, are checked; undefined when they are. */
-  verify(
-    networkId: string,
-    changes: readonly GossipChange[] = this.#all(networkId),
-  ): Promise<void> | undefined {
-    const unchecked = changes.flatMap(({ table, owner, value }) =>
-      value && owner !== this.selfId && !this.#isChecked(value) ? [{ table, owner, value }] : [],
-    );
-    return unchecked.length === 0 ? undefined : this.#checkAll(networkId, unchecked);
-  }
-
-  #all(networkId: string): GossipChange[] {
-    const { gossip } = this.#components;
-    return TABLES.flatMap((table) =>
-      gossip.rows(networkId, table).map((row) => ({ ...row, table })),
-    );
-  }
-
-  /** Those that are `serviceDisabled` get no new connections: see `forNewConnections`. */
-  endpoints(networkId: string): EndpointEntry[] {
-    return forNewConnections(this.lingeringEndpoints(networkId), this.#silent());
-  }
-
-  /** The endpoints that have DNS names, including unready tasks. */
-  nameHolders(networkId: string): NameHolder[] {
-    return forNames(this.lingeringEndpoints(networkId), this.#silent());
-  }
-
-  /** As their nodes announced them, also those of silent nodes: who may still be talking. */
-  lingeringEndpoints(networkId: string): EndpointEntry[] {
-    const rows = this.#lingering(networkId, 'endpoints');
-    return withoutConflicts(rows.flatMap((row) => this.#endpointRow(networkId, 'endpoints', row)));
+    return 'keys';
   }
 
   /**
-   * With those of silent nodes: a node whose daemon is away, for an upgrade say, goes on carrying
-   * the traffic of its containers.
+   * Takes in `changes`, or compares with all of gossip's entries if omitted. Resolves when they are verified;
+   * undefined if they already are.
    */
+  verify(networkId: string, changes?: readonly GossipChange[]): Promise<void> | undefined {
+    const { gossip } = this.#components;
+    const network = this.of(networkId);
+    this.#silent = undefined;
+    const entries = changes
+      ? network.change(changes)
+      : TABLES.flatMap((table) => network.replace(table, gossip.rows(networkId, table)));
+    // Promptly, or a withdrawn entry would linger if its owner fell silent before the next read.
+    queueMicrotask(() => network.settle());
+    const isOwn = ({ owner }: StoredEntry) => owner === this.selfId;
+    for (const own of entries.filter(isOwn)) network.admit(own, this.#endpointOf(networkId, own));
+    const others = entries.filter((entry) => !isOwn(entry));
+    return others.length === 0 ? undefined : this.#admitAll(networkId, network, others);
+  }
+
+  /** The same object until `forget`. */
+  of(networkId: string): NetworkRecords {
+    const network =
+      this.#networks.get(networkId) ??
+      new NetworkRecords({ silent: () => this.#silentNodes(), dataPaths: () => this.#dataPaths });
+    this.#networks.set(networkId, network);
+    return network;
+  }
+
+  /** `NetworkRecords.endpoints` of the whole network, for inspection. */
+  endpoints(networkId: string): EndpointEntry[] {
+    const network = this.of(networkId);
+    return [...network.keys('endpoints')].flatMap((group) => network.endpoints(group));
+  }
+
+  /** `NetworkRecords.lingering` of the whole network, for diagnostics. */
+  lingeringEndpoints(networkId: string): EndpointEntry[] {
+    const network = this.of(networkId);
+    return [...network.keys('endpoints')].flatMap((group) => network.lingering(group));
+  }
+
+  /** `NetworkRecords.peers` of the whole network, for inspection and diagnostics. */
   peers(networkId: string): PeerEntry[] {
-    const rows = this.#lingering(networkId, 'peers');
-    return holdingTheirAddress(
-      rows.flatMap((row) => this.#endpointRow(networkId, 'peers', row)),
-    ).flatMap(({ owner, record: { endpointIp: ip, version } }) => {
-      const vtep = this.#dataPaths.get(owner);
-      return vtep ? [{ owner, version, ip, vtep }] : [];
-    });
+    const network = this.of(networkId);
+    return [...network.keys('peers')].flatMap((ip) => network.peers(ip));
   }
 
   /** The network is no longer here. */
   forget(networkId: string): void {
-    for (const table of TABLES) this.#lastSeen.delete(`${networkId} ${table}`);
+    this.#networks.delete(networkId);
   }
 
-  #silent(): ReadonlySet<string> {
-    const members = this.#components.gossip.members();
-    return new Set(members.flatMap(({ nodeId, alive }) => (alive ? [] : [nodeId])));
+  #silentNodes(): ReadonlySet<string> {
+    this.#silent ??= new Set(
+      this.#components.gossip
+        .members()
+        .filter(({ alive }) => !alive)
+        .map(({ nodeId }) => nodeId),
+    );
+    return this.#silent;
   }
 
-  /** The rows there are, and those seen last that only hide because their owner is silent. */
-  #lingering(networkId: string, table: GossipTable): GossipTableEntry[] {
-    const { gossip } = this.#components;
-    const name = `${networkId} ${table}`;
-    const idOf = ({ owner, key }: GossipTableEntry) => `${owner} ${key}`;
-    const seen = new Map(gossip.rows(networkId, table).map((row) => [idOf(row), row]));
-    const silent = this.#silent();
-    for (const [id, row] of this.#lastSeen.get(name) ?? []) {
-      if (!seen.has(id) && silent.has(row.owner)) seen.set(id, row);
-    }
-    this.#lastSeen.set(name, seen);
-    return [...seen.values()];
-  }
-
-  #endpointRow(
+  async #admitAll(
     networkId: string,
-    table: GossipTable,
-    { key, owner, value }: GossipTableEntry,
-  ): EndpointEntry[] {
-    const isOwn = owner === this.selfId;
-    if (isOwn && !this.#known.has(value)) this.#takeOwn(table, value);
-    const known = this.#known.get(value);
-    if (known?.nodeId !== owner || known.networkId !== networkId) return [];
-    return isOwn || this.#grants.trusts(known.key) ? [{ key, owner, record: known.endpoint }] : [];
-  }
-
-  /** Whoever else is at it meanwhile does not check a row again. */
-  async #checkAll(networkId: string, rows: readonly Unchecked[]): Promise<void> {
+    network: NetworkRecords,
+    entries: readonly StoredEntry[],
+  ): Promise<void> {
     const slices = new TimeSlices(this.#components, 'netdriver: grants');
-    for (const row of rows) {
-      if (!this.#isChecked(row.value)) this.#check(networkId, row);
+    for (const entry of entries) {
       if (slices.isUsedUp) await slices.next();
+      network.admit(entry, this.#endpointOf(networkId, entry));
     }
   }
 
-  #isChecked(value: Uint8Array): boolean {
-    return this.#known.has(value) || this.#refused.has(value);
+  /** Undefined unless the entry has a trusted grant for its owner and network. */
+  #endpointOf(networkId: string, entry: StoredEntry): Endpoint | undefined {
+    const { table, owner, value } = entry;
+    const isOwn = owner === this.selfId;
+    if (!this.#known.has(value)) {
+      if (isOwn) this.#takeOwn(table, value);
+      else if (!this.#refused.has(value)) this.#check(networkId, entry);
+    }
+    const known = this.#known.get(value);
+    if (known?.nodeId !== owner || known.networkId !== networkId) return undefined;
+    return isOwn || this.#grants.trusts(known.key) ? known.endpoint : undefined;
   }
 
-  #check(networkId: string, { table, owner, value }: Unchecked): void {
+  #check(networkId: string, { table, owner, value }: StoredEntry): void {
     try {
       const record = recordOf(table, value);
       const grant = this.#grants.open(record.grant);

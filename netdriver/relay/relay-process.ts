@@ -47,6 +47,8 @@ export class RelayProcess implements PortRelay {
   #relays: Map<string, RelayLink> | undefined;
   #plan: RelayPlan | undefined;
   #lastError = '';
+  /** The backends that the relays had connections to when they were told of `#plan`. */
+  #inUse: ReadonlySet<string> | undefined;
 
   constructor(components: Components, init: Init) {
     this.#components = components;
@@ -57,9 +59,11 @@ export class RelayProcess implements PortRelay {
   }
 
   /** Other ports must not wait long for these. What goes wrong is logged, and tried again. */
-  async apply(plan: RelayPlan): Promise<void> {
+  async apply(plan: RelayPlan): Promise<ReadonlySet<string> | undefined> {
     this.#plan = plan;
+    this.#inUse = undefined;
     await endsWithin(this.#components.clock, SYNC_TIMEOUT_MS, this.#try());
+    return this.#inUse;
   }
 
   async #try(): Promise<void> {
@@ -82,10 +86,12 @@ export class RelayProcess implements PortRelay {
     const isNeeded = plan.ports.some(needsRelay);
     if (isNeeded && !this.#relays.has(this.#own)) await this.#start(this.#relays);
     // Before others are told to accept no more.
-    await this.#relays.get(this.#own)?.tell({ ...plan, accepts: true });
+    const own = this.#relays.get(this.#own);
+    const answers = own ? [await own.tell({ ...plan, accepts: true })] : [];
     for (const [path, relay] of this.#relays) {
-      if (path !== this.#own) await relay.tell({ ...plan, accepts: false });
+      if (path !== this.#own) answers.push(await relay.tell({ ...plan, accepts: false }));
     }
+    if (answers.every((backends) => backends !== undefined)) this.#inUse = new Set(answers.flat());
   }
 
   async #find(): Promise<Map<string, RelayLink>> {
@@ -163,12 +169,13 @@ class RelayLink {
     this.#answers = createInterface({ input: socket })[Symbol.asyncIterator]();
   }
 
-  async tell(order: RelayCommand): Promise<void> {
+  async tell(order: RelayCommand): Promise<RelayReply['backends']> {
     this.#socket.write(`${JSON.stringify(order)}\n`);
     const { done, value } = await this.#answers.next();
     // It may have ended meanwhile, since it had nothing to do. Whoever needs it hears of that.
-    const { error }: RelayReply = done ? {} : JSON.parse(value);
+    const { error, backends }: RelayReply = done ? { backends: [] } : JSON.parse(value);
     if (error) throw new SwarmError('SWM_UNAVAILABLE', error);
+    return backends;
   }
 }
 

@@ -59,7 +59,10 @@ export class Relay implements PortRelay {
   }
 
   /** Without `accepts`, another relay has the new connections. */
-  async apply({ netns, ports, scheduler }: RelayPlan, { accepts = true } = {}): Promise<void> {
+  async apply(
+    { netns, ports, scheduler }: RelayPlan,
+    { accepts = true } = {},
+  ): Promise<ReadonlySet<string>> {
     const namespace = this.#components.sockets.identity(netns);
     if (namespace !== this.#namespace || ports.length === 0) this.close();
     this.#namespace = namespace;
@@ -71,6 +74,7 @@ export class Relay implements PortRelay {
     }
     for (const [number, selectors] of wanted) await this.#serve(netns, number, selectors);
     this.#forget(new Set(ports.flatMap(({ backends }) => backends.map(({ ip }) => ip))));
+    return new Set([...this.#connections].map(({ ip }) => ip));
   }
 
   /** Ends all connections. */

@@ -16,6 +16,8 @@ export interface RelayCommand extends RelayPlan {
 
 export interface RelayReply {
   readonly error?: string;
+  /** The backends that it has connections to. Earlier releases do not say. */
+  readonly backends?: readonly string[];
 }
 
 /**
@@ -35,7 +37,7 @@ export function runRelay(path: string): Promise<void> {
     const obey = async (line: string, daemon: Socket) => {
       const { accepts, ...plan } = JSON.parse(line) as RelayCommand;
       const answer: RelayReply = await relay.apply(plan, { accepts }).then(
-        () => ({}),
+        (backends) => ({ backends: [...backends] }),
         (error) => ({ error: errorMessage(error) }),
       );
       await new Promise((written) => daemon.write(`${JSON.stringify(answer)}\n`, written));

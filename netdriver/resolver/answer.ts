@@ -118,7 +118,7 @@ function resolveService(asked: string, name: string, init: ResolveInit): Resolut
   const [, label = '', protocol = '', service = ''] = match;
   for (const table of init.tables) {
     for (const candidate of [service, withoutNetwork(service, table)]) {
-      if (!candidate || !table.addresses.has(candidate)) continue;
+      if (!candidate || !table.addresses.get(candidate)) continue;
       const named = table.ports.get(`_${label}._${protocol}.${candidate}`) ?? [];
       const numbered = /^\d+$/.test(label)
         ? (table.tasks.get(candidate) ?? []).map((target) => ({ target, port: Number(label) }))

@@ -40,15 +40,23 @@ export interface NameTable {
   readonly ipv6Of: (ipv4: string) => string | undefined;
   readonly ipv4Of: (ipv6: string) => string | undefined;
   /** Name to addresses in numeric order; empty for a name that exists and leads nowhere now. */
-  readonly addresses: ReadonlyMap<string, readonly string[]>;
+  readonly addresses: Lookup<readonly string[]>;
   /** Names that lead to a virtual address, which outlives every task behind it. */
-  readonly stable: ReadonlySet<string>;
+  readonly stable: Pick<ReadonlySet<string>, 'has'>;
   /** Address to name. */
-  readonly pointers: ReadonlyMap<string, string>;
+  readonly pointers: Lookup<string>;
   /** `name` of a service to its tasks' own names. */
-  readonly tasks: ReadonlyMap<string, readonly string[]>;
+  readonly tasks: Lookup<readonly string[]>;
   /** `_port._protocol.service` to what serves it. */
-  readonly ports: ReadonlyMap<string, readonly ServicePort[]>;
+  readonly ports: Lookup<readonly ServicePort[]>;
+}
+
+type Lookup<T> = Pick<ReadonlyMap<string, T>, 'get'>;
+
+/** A table that can list its names and addresses. */
+export interface BuiltNameTable extends NameTable {
+  readonly addresses: ReadonlyMap<string, readonly string[]>;
+  readonly pointers: ReadonlyMap<string, string>;
 }
 
 /** How the addresses of a network's other family follow from its IPv4 addresses. */
@@ -62,7 +70,7 @@ export function buildNameTable(
   network: string,
   endpoints: readonly NamedEndpoint[],
   pairing = NO_PAIRING,
-): NameTable {
+): BuiltNameTable {
   const table = new TableBuilder(network);
   const ranks = RANKS.map((rank) => endpoints.filter((endpoint) => rankOf(endpoint) === rank));
   for (const peers of ranks) addSlots(table, peers);
@@ -194,7 +202,7 @@ class TableBuilder {
     append(this.#ports, name.toLowerCase(), port);
   }
 
-  finish(): Omit<NameTable, keyof AddressPairing> {
+  finish(): Omit<BuiltNameTable, keyof AddressPairing> {
     const sorted = [...this.#addresses].map(
       ([name, ips]) => [name, [...ips].sort((a, b) => parseIp(a) - parseIp(b))] as const,
     );

@@ -1,3 +1,4 @@
+import { CLIENT_ADDRESS_NODES_MAX } from '../balancer/planner.ts';
 import { ipv6For } from '../base/dual-stack.ts';
 import { formatIp, parseIp } from '../base/ipv4.ts';
 import type { LinkOp, PolicyRule } from '../kernel/types.ts';
@@ -37,6 +38,15 @@ export function clientRouteOps(
       ]),
     ),
   };
+}
+
+const knownNodes = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+/** The ingress endpoints to have routes to. The same list gives the same set, so no change is cheap to detect. */
+export function routedNodes(addresses: readonly string[]): ReadonlySet<string> {
+  const nodes = knownNodes.get(addresses) ?? new Set(addresses.slice(0, CLIENT_ADDRESS_NODES_MAX));
+  knownNodes.set(addresses, nodes);
+  return nodes;
 }
 
 /** The ingress endpoints that a container has routes to already. */

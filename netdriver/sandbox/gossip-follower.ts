@@ -50,7 +50,8 @@ export class GossipFollower {
    */
   follow(networkId: string, changes?: readonly GossipChange[]): void {
     const stay = this.#stay;
-    const endpointsChanged = changes?.some(({ table }) => table === 'endpoints') ?? true;
+    // Without any change of entries, a node was added, moved or removed.
+    const endpointsChanged = !changes?.length || changes.some(({ table }) => table === 'endpoints');
     const checking = this.#components.records.verify(networkId, changes);
     if (!checking) this.#follow(networkId, endpointsChanged);
     else void checking.then(() => stay === this.#stay && this.#follow(networkId, endpointsChanged));
@@ -58,7 +59,8 @@ export class GossipFollower {
 
   #follow(networkId: string, endpointsChanged: boolean): void {
     const { names, overlays } = this.#components;
-    if (endpointsChanged) names.invalidate(networkId);
+    const overlay = overlays.get(networkId);
+    if (overlay && endpointsChanged) names.follow(overlay.network);
     void overlays.refresh(networkId);
     if (!endpointsChanged || networkId !== overlays.ingress?.network.id) return;
     this.#syncClientRoutes(networkId);
@@ -70,7 +72,7 @@ export class GossipFollower {
     const addresses = wiring.ingressEndpoints(ingressId);
     for (const sandbox of sandboxes()) {
       const endpoint = sandbox.endpoints.get(ingressId);
-      if (!endpoint) continue;
+      if (!endpoint || sandbox.clientRoutes === addresses) continue;
       wiring.syncClientRoutes(sandbox, endpoint, addresses).catch((error) => {
         if (!sandbox.endpoints.has(ingressId)) return; // It went meanwhile.
         const text = errorMessage(error);

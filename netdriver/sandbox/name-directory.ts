@@ -1,34 +1,42 @@
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { endpointIpv6, ipv4For, ipv6For } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
-import type { EndpointEntry } from '../records/endpoint.ts';
+import type { NetworkRecords } from '../records/network-records.ts';
 import type { Records } from '../records/records.ts';
 import { buildNameTable, linkTable, type NameTable } from '../resolver/name-table.ts';
-import { namedEndpoints } from '../resolver/named-endpoints.ts';
+import { OverlayNames } from '../resolver/overlay-names.ts';
 import type { NetworkConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
 
 interface Components {
-  readonly records: Pick<Records, 'endpoints' | 'nameHolders'>;
+  readonly records: Pick<Records, 'of'>;
   /** Every sandbox of this node. */
   readonly sandboxes: () => Iterable<Sandbox>;
   /** The ingress network, where published ports have their names. */
   readonly ingressId: () => string | undefined;
 }
 
-/** The name tables of all networks, each built when asked for after a change. */
+/** The name tables of all networks. That of a bridge is built at the first query after a change. */
 export class NameDirectory {
   readonly #components: Components;
-  readonly #tables = new Map<string, NameTable>();
+  readonly #localTables = new Map<string, NameTable>();
+  readonly #overlays = new WeakMap<NetworkRecords, OverlayNames>();
+  /** Counts the changes of the ingress network, whose named ports are found through every overlay. */
+  #ingressVersion = 0;
 
   constructor(components: Components) {
     this.#components = components;
   }
 
-  /** Something about the network changed. Named ports are found through every other network. */
+  /** Call after the endpoints of a bridge changed. */
   invalidate(networkId: string): void {
-    if (networkId === this.#components.ingressId()) this.#tables.clear();
-    else this.#tables.delete(networkId);
+    this.#localTables.delete(networkId);
+  }
+
+  /** Call after the records of an overlay changed. */
+  follow({ id, ingress, name }: NetworkConfig): void {
+    if (ingress) this.#ingressVersion += 1;
+    else this.#overlayNames({ id, name }).follow();
   }
 
   /**
@@ -50,23 +58,30 @@ export class NameDirectory {
   }
 
   #table(network: NetworkConfig): NameTable {
-    const known = this.#tables.get(network.id);
-    if (known) return known;
-    const table =
-      network.driver === 'overlay' ? this.#overlayTable(network) : this.#localTable(network);
-    this.#tables.set(network.id, table);
+    if (network.driver === 'overlay') {
+      return this.#overlayNames(network).table({
+        ipv6Of: (ip) => ipv6For(network, ip),
+        ipv4Of: (ip) => ipv4For(network, ip),
+      });
+    }
+    const table = this.#localTables.get(network.id) ?? this.#localTable(network);
+    this.#localTables.set(network.id, table);
     return table;
   }
 
-  #overlayTable(network: NetworkConfig): NameTable {
+  #overlayNames({ id, name }: Pick<NetworkConfig, 'id' | 'name'>): OverlayNames {
     const { records, ingressId } = this.#components;
-    const ingress = ingressId();
-    const ingressRows: EndpointEntry[] = ingress ? records.endpoints(ingress) : [];
-    const endpoints = namedEndpoints(records.nameHolders(network.id), ingressRows);
-    return buildNameTable(network.name, endpoints, {
-      ipv6Of: (ip) => ipv6For(network, ip),
-      ipv4Of: (ip) => ipv4For(network, ip),
-    });
+    const own = records.of(id);
+    const ingress = {
+      version: () => this.#ingressVersion,
+      endpoints: (group: string) => {
+        const networkId = ingressId();
+        return networkId ? records.of(networkId).endpoints(group) : [];
+      },
+    };
+    const names = this.#overlays.get(own) ?? new OverlayNames({ records: own, ingress }, name);
+    this.#overlays.set(own, names);
+    return names;
   }
 
   #localTable(network: NetworkConfig): NameTable {

@@ -11,7 +11,6 @@ import type { LocalNetworks } from '../bridge/local-networks.ts';
 import type { PortPublisher } from '../bridge/port-publisher.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel, type LinkOp } from '../kernel/types.ts';
-import { CLIENT_ADDRESS_NODES_MAX, ingressAddresses } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { differences } from '../reconcile/differences.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
@@ -19,7 +18,7 @@ import { restore } from '../reconcile/restore.ts';
 import type { Records } from '../records/records.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import type { EndpointConfig } from '../types.ts';
-import { clientRouteOps, clientRoutesIn } from './client-routes.ts';
+import { clientRouteOps, clientRoutesIn, routedNodes } from './client-routes.ts';
 import { freeIfname, refuseUnknownSysctls, setUpDevice } from './devices.ts';
 import { overlayEndpoint, withAllocation } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
@@ -294,8 +293,7 @@ export class Wiring {
 
   /** The ingress endpoints to have routes to, from the rows of the ingress network. */
   ingressEndpoints(networkId: string): ReadonlySet<string> {
-    const rows = this.#components.records.lingeringEndpoints(networkId);
-    return new Set(ingressAddresses(rows).slice(0, CLIENT_ADDRESS_NODES_MAX));
+    return routedNodes(this.#components.records.of(networkId).nodeAddresses());
   }
 
   async #attach(

@@ -13,11 +13,6 @@ export function sharedOverlays(components: {
   return overlays.list().map(({ network }) => ({
     networkId: network.id,
     outerMtu: outerMtu(network),
-    peers: new Map(
-      records
-        .peers(network.id)
-        .filter(({ owner }) => owner !== self)
-        .map(({ owner, vtep }) => [owner, vtep]),
-    ),
+    peers: new Map([...records.of(network.id).peerNodes()].filter(([nodeId]) => nodeId !== self)),
   }));
 }

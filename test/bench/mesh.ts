@@ -177,9 +177,10 @@ async function relayed(near: TestHost): Promise<Figure[]> {
 async function services(near: TestHost, from: string, count: number): Promise<Figure[]> {
   announce(count);
   const balancer = `lb_${single.id.slice(0, 9)}`;
-  const known = () => near.kernel.nftTable(balancer, 'ip swarm')?.maps.get('services');
+  const known = async () =>
+    (await near.kernel.nftTable(balancer, 'ip swarm'))?.maps.get('backends');
   const patience = { pollMs: 1000, deadlineMs: 900_000 };
-  await timeUntil(`${count} services are there`, async () => known() === count, patience);
+  await timeUntil(`${count} services are there`, async () => (await known()) === count, patience);
   const answers = () =>
     ask(near.kernel, containerNetns(caller.containerId), VIP, PORT.answer, IMPATIENCE_MS, '?');
   await timeUntil('the service answers', () =>

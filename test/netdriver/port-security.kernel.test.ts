@@ -167,7 +167,7 @@ describe('who has an address on an overlay', { skip: noRoot }, () => {
     await a.driver.joinSwarm(a.identity);
     await a.driver.setNodeAttachments([attachment(network, '10.0.1.11/24')]);
     const hasRules = () => a.kernel.nftTable(overlayNetns(network.id), 'bridge swarm');
-    await eventually(() => assert.notEqual(hasRules(), undefined));
+    await eventually(async () => assert.notEqual(await hasRules(), undefined));
     await liesAgain();
     assert.deepEqual(a.repairs, []);
   });

@@ -34,7 +34,7 @@ export class Iptables {
   digest(netns: Netns): string {
     const { namespaces, nft } = this.#components;
     const legacy = namespaces.inside(netns, legacyFilterDigest);
-    const tables = Object.keys(NFT_TABLES).map((name) => nft.table(netns, name)?.digest ?? '');
+    const tables = Object.keys(NFT_TABLES).map((name) => nft.tableSync(netns, name)?.digest ?? '');
     return [legacy, ...tables].join(' ');
   }
 

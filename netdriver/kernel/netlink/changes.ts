@@ -2,16 +2,21 @@ import { closeSync } from 'node:fs';
 import type { Namespaces } from '../namespaces.ts';
 import { syscall } from '../syscalls.ts';
 import { isKernelError, type Netns } from '../types.ts';
-import { AF_BRIDGE, NUD_PERMANENT, RTM, RTMGRP } from './constants.ts';
+import { RTMGRP } from './constants.ts';
 import { XFRM_GROUPS, XFRM_MSG } from './ipsec.ts';
-import { decodeMessages, type NetlinkReply } from './message.ts';
+import { decodeMessages, type NetlinkReply, u32 } from './message.ts';
 import { generationOf } from './nftables.ts';
+import type { OwnEntries } from './own-entries.ts';
 import { NETLINK, openNetlink } from './socket.ts';
 
 const AF_NETLINK = 16;
 export const MSG_DONTWAIT = 0x40;
 const POLLIN = 1;
 const POLLFD_BYTES = 8;
+const SOL_SOCKET = 1;
+const SO_RCVBUFFORCE = 33;
+/** An overflow causes a full comparison, so a burst of our own changes must fit. Memory is used on demand. */
+const QUEUE_BYTES = 4 * 1024 * 1024;
 export const RECEIVE_BYTES = 64 * 1024;
 
 /** Notifications that the kernel sends to whoever joined a group. */
@@ -38,12 +43,23 @@ export function nftablesChanges(
   };
 }
 
-/** Devices, addresses, routes, policy rules, and those neighbours that are anybody's decision. */
-export const routeChanges: ChangeSource = {
-  protocol: NETLINK.ROUTE,
-  groups: Object.values(RTMGRP).reduce((all, group) => all | group, 0),
-  matters: isDecision,
-};
+/** Devices, addresses, routes and policy rules, except our own host routes and VIPs. */
+export function routeChanges(own: OwnEntries): ChangeSource {
+  return {
+    protocol: NETLINK.ROUTE,
+    groups: Object.values(RTMGRP).reduce((all, group) => all | group, 0) & ~RTMGRP.NEIGH,
+    matters: (message, netns) => !own.explainsRoute(netns, message),
+  };
+}
+
+/** External changes of permanent neighbours and of the FDB entries of VXLAN devices. */
+export function peerChanges(own: OwnEntries): ChangeSource {
+  return {
+    protocol: NETLINK.ROUTE,
+    groups: RTMGRP.NEIGH,
+    matters: (message, netns) => !own.explainsPeer(netns, message),
+  };
+}
 
 /**
  * Policies of IPsec that were removed, and everything at once, as other programs for IPsec do when they start.
@@ -105,7 +121,14 @@ export class ChangeFeed {
 
   #open(name: Netns): void {
     if (!this.#namespaces.exists(name)) return;
-    this.#sockets.set(name, listenToGroups(this.#namespaces, name, this.#source));
+    const fd = listenToGroups(this.#namespaces, name, this.#source);
+    this.#sockets.set(name, fd);
+    try {
+      syscall('setsockopt', fd, SOL_SOCKET, SO_RCVBUFFORCE, u32(QUEUE_BYTES), 4);
+    } catch (error) {
+      // In a user namespace, the default size must do.
+      if (!isKernelError(error, 'EPERM')) throw error;
+    }
   }
 
   #readable(): Netns[] {
@@ -147,17 +170,6 @@ export function listenToGroups(
   address.writeUInt32LE(groups, 8);
   syscall('bind', fd, address, address.length);
   return fd;
-}
-
-/**
- * Neighbours and forwarding entries come and go with the traffic, but for the permanent ones. Of a
- * neighbour that was deleted the kernel does not say any more what it had been.
- */
-function isDecision({ type, body }: NetlinkReply): boolean {
-  if (type === RTM.GETNEIGH) return false;
-  if (type === RTM.DELNEIGH && body.readUInt8(0) !== AF_BRIDGE) return true;
-  if (type !== RTM.NEWNEIGH && type !== RTM.DELNEIGH) return true;
-  return (body.readUInt16LE(8) & NUD_PERMANENT) !== 0;
 }
 
 /** struct pollfd, one after the other. */

@@ -1,4 +1,4 @@
-import type { Link, LinkAddress, PeerEntries, PolicyRule, Route } from '../types.ts';
+import type { Link, LinkAddress, PolicyRule, Route } from '../types.ts';
 import { badSettingsOf } from './bad-link-settings.ts';
 import {
   AF_BRIDGE,
@@ -113,24 +113,13 @@ export function decodeRule(body: Buffer): PolicyRule | undefined {
   };
 }
 
-export function decodePeerEntries(
-  index: number,
-  neighbours: readonly Buffer[],
-  fdb: readonly Buffer[],
-): PeerEntries {
-  const permanent = (body: Buffer) =>
-    body.readInt32LE(4) === index && (body.readUInt16LE(8) & NUD_PERMANENT) !== 0;
-  const pairs = (bodies: readonly Buffer[]) =>
-    bodies.filter(permanent).flatMap((body) => {
-      const attributes = decodeAttributes(body.subarray(12));
-      const ip = attributes.get(NDA.DST);
-      const mac = attributes.get(NDA.LLADDR);
-      return ip && mac ? [{ ip: ipText(ip), mac: macText(mac) }] : [];
-    });
-  return {
-    neighbours: pairs(neighbours),
-    fdb: pairs(fdb).map(({ ip, mac }) => ({ mac, vtep: ip })),
-  };
+/** A permanent neighbour or FDB entry of a device; `ip` is the neighbour or the VTEP. */
+export function decodePeer(body: Buffer, index: number): { ip: string; mac: string } | undefined {
+  const isPermanent = (body.readUInt16LE(8) & NUD_PERMANENT) !== 0;
+  if (!isPermanent || body.readInt32LE(4) !== index) return undefined;
+  const attributes = decodeAttributes(body.subarray(12));
+  const [ip, mac] = [attributes.get(NDA.DST), attributes.get(NDA.LLADDR)];
+  return ip && mac && { ip: ipText(ip), mac: macText(mac) };
 }
 
 function dump(type: number, family: number, headerSize: number): NetlinkRequest {

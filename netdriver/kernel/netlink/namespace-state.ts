@@ -1,5 +1,7 @@
-import type { Link, NamespaceState } from '../types.ts';
-import { decodeAddress, decodeLink, decodeRoute, decodeRule, dumps } from './dumps.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { Link, NamespaceState, PeerEntries } from '../types.ts';
+import { decodeAddress, decodeLink, decodePeer, decodeRoute, decodeRule, dumps } from './dumps.ts';
+import type { NetlinkRequest } from './message.ts';
 import type { NetlinkSocket } from './socket.ts';
 
 type Family = Pick<NamespaceState, 'addresses' | 'routes' | 'rules'>;
@@ -9,21 +11,23 @@ export function readLinks(socket: NetlinkSocket): Link[] {
 }
 
 /** What the namespace of the socket has. */
-export function readState(socket: NetlinkSocket): NamespaceState {
+export function* readState(socket: NetlinkSocket): Steps<NamespaceState> {
   const links = readLinks(socket);
   const names = new Map(links.map(({ index, name }) => [index, name]));
   const nameOf = (index: number) => names.get(index) ?? '';
-  const read = (family: Record<keyof Family, Parameters<NetlinkSocket['dump']>[0]>): Family => ({
-    addresses: socket
-      .dump(family.addresses, 'listing addresses')
-      .map((body) => decodeAddress(body, nameOf)),
-    routes: socket
-      .dump(family.routes, 'listing routes')
-      .flatMap((body) => decodeRoute(body, nameOf) ?? []),
-    rules: socket.dump(family.rules, 'listing rules').flatMap((body) => decodeRule(body) ?? []),
-  });
-  const ipv4 = read(dumps);
-  const { addresses, routes, rules } = read({
+  function* read(family: Record<keyof Family, NetlinkRequest>): Steps<Family> {
+    return {
+      addresses: yield* socket.dumpSteps(family.addresses, 'listing addresses', (body) =>
+        decodeAddress(body, nameOf),
+      ),
+      routes: yield* socket.dumpSteps(family.routes, 'listing routes', (body) =>
+        decodeRoute(body, nameOf),
+      ),
+      rules: yield* socket.dumpSteps(family.rules, 'listing rules', decodeRule),
+    };
+  }
+  const ipv4 = yield* read(dumps);
+  const { addresses, routes, rules } = yield* read({
     addresses: dumps.ipv6Addresses,
     routes: dumps.ipv6Routes,
     rules: dumps.ipv6Rules,
@@ -40,6 +44,15 @@ export function readState(socket: NetlinkSocket): NamespaceState {
     .filter(({ hasCarrier, name }) => hasCarrier && !linked.has(name))
     .map(({ name }) => name);
   return { links, ...ipv4, ipv6, withoutLinkLocal };
+}
+
+/** The permanent entries of the device with this index. */
+export function* readPeerEntries(socket: NetlinkSocket, index: number): Steps<PeerEntries> {
+  const decode = (body: Buffer) => decodePeer(body, index);
+  const ipv4 = yield* socket.dumpSteps(dumps.neighbours, 'listing neighbours', decode);
+  const ipv6 = yield* socket.dumpSteps(dumps.ipv6Neighbours, 'listing neighbours', decode);
+  const fdb = yield* socket.dumpSteps(dumps.fdb, 'listing FDB entries', decode);
+  return { neighbours: [...ipv4, ...ipv6], fdb: fdb.map(({ ip, mac }) => ({ mac, vtep: ip })) };
 }
 
 /** fe80::/10, or multicast. */

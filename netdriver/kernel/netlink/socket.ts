@@ -1,4 +1,5 @@
 import { close, closeSync } from 'node:fs';
+import { type Steps, unpaced } from '../../base/steps.ts';
 import { errnoName, syscall, syscallAsync } from '../syscalls.ts';
 import { KernelError } from '../types.ts';
 import {
@@ -36,6 +37,8 @@ const received = Buffer.alloc(64 * 1024);
 /** So many requests and their answers fit into the buffers of a socket. */
 const BATCH = 64;
 const DUMP_ATTEMPTS = 10;
+/** Bytes of a dump that are decoded in one step. */
+const STEP_BYTES = 64 * 1024;
 
 /** The file descriptor of a netlink socket of the namespace that the thread is in. */
 export function openNetlink(protocol: number): number {
@@ -122,9 +125,18 @@ export class NetlinkSocket {
 
   /** The bodies of all replies to a dump request, of one moment unless changes never pause. */
   dump(request: NetlinkRequest, what: string): Buffer[] {
+    return unpaced(this.dumpSteps(request, what, (body) => Buffer.from(body)));
+  }
+
+  /** Like `dump`, for large results. A body is valid only during `decode`; undefined results are omitted. */
+  *dumpSteps<T>(
+    request: NetlinkRequest,
+    what: string,
+    decode: (body: Buffer) => T | undefined,
+  ): Steps<T[]> {
     for (let attempt = 1; ; attempt++) {
-      const { bodies, isWhole } = this.#dump(request, what);
-      if (isWhole || attempt === DUMP_ATTEMPTS) return bodies;
+      const { items, isWhole } = yield* this.#dump(request, what, decode);
+      if (isWhole || attempt === DUMP_ATTEMPTS) return items;
     }
   }
 
@@ -145,19 +157,32 @@ export class NetlinkSocket {
     return answer;
   }
 
-  #dump(request: NetlinkRequest, what: string): { bodies: Buffer[]; isWhole: boolean } {
+  *#dump<T>(
+    request: NetlinkRequest,
+    what: string,
+    decode: (body: Buffer) => T | undefined,
+  ): Steps<{ items: T[]; isWhole: boolean }> {
     const seq = ++this.#seq;
     const message = encodeMessage(request, seq);
     syscall('send', this.#fd, message, message.length, 0);
-    const bodies: Buffer[] = [];
+    const items: T[] = [];
     let isWhole = true;
-    for (const reply of this.#replies(seq)) {
-      if (reply.flags & NLM_F_DUMP_INTR) isWhole = false;
-      if (reply.type === NLMSG_DONE) break;
-      if (reply.type === NLMSG_ERROR) check(reply, what);
-      bodies.push(Buffer.from(reply.body));
+    for (let bytes = 0; ; ) {
+      const size = syscall('recv', this.#fd, received, received.length, 0);
+      for (const reply of decodeMessages(received.subarray(0, size))) {
+        if (reply.seq !== seq) continue;
+        if (reply.flags & NLM_F_DUMP_INTR) isWhole = false;
+        if (reply.type === NLMSG_DONE) return { items, isWhole };
+        if (reply.type === NLMSG_ERROR) check(reply, what);
+        const item = decode(reply.body);
+        if (item !== undefined) items.push(item);
+      }
+      bytes += size;
+      if (bytes < STEP_BYTES) continue;
+      // Only between datagrams, because other sockets use the same buffer.
+      bytes = 0;
+      yield;
     }
-    return { bodies, isWhole };
   }
 
   close(): void {

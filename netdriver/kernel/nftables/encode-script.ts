@@ -1,5 +1,4 @@
-import { VERDICT } from '../netlink/expressions.ts';
-import { ipBytes, macBytes, type NetlinkRequest, u32 } from '../netlink/message.ts';
+import type { NetlinkRequest } from '../netlink/message.ts';
 import type { Family } from '../netlink/nftables.ts';
 import {
   addChain,
@@ -8,38 +7,19 @@ import {
   addTable,
   changeElements,
   deleteChain,
-  element,
   flushChain,
-  IFNAME_BYTES,
   type Table,
-  valueData,
-  verdictData,
 } from '../netlink/nftables-changes.ts';
+import { encodeElements } from './encode-elements.ts';
 import { encodeRule } from './encode-rule.ts';
 import type { RuleText } from './rule-text.ts';
 
 /** Keeps the encoding to a few milliseconds, and the transaction within a socket's send buffer. */
-const SCRIPT_LENGTH_MAX = 16 * 1024;
+const SCRIPT_LENGTH_MAX = 32 * 1024;
 /** `VERB KIND FAMILY TABLE [NAME [REST]]` */
 const COMMAND = /^(\w+ \w+) (ip|ip6|bridge) ([\w.-]+)(?: ([\w.-]+)(?: (.*))?)?$/;
 const NAT_OUTPUT = /^\{ type nat hook output priority (-?\d+); policy accept; \}$/;
 const NF_INET_LOCAL_OUT = 3;
-
-/** By set type: the encoding of one element, or undefined for an element of another form. */
-const ELEMENTS: Readonly<Record<string, (text: string) => Buffer | undefined>> = {
-  '{ type ether_addr; }': (text) =>
-    /^[\da-f:]{17}$/.test(text) ? element(macBytes(text)) : undefined,
-  '{ type ifname : verdict; }': (text) => {
-    const [, name, chain] = /^"([\w.-]{1,15})" : goto ([\w.-]+)$/.exec(text) ?? [];
-    if (!name) return undefined;
-    return element(Buffer.from(name.padEnd(IFNAME_BYTES, '\0')), verdictData(VERDICT.GOTO, chain));
-  },
-  '{ type ipv4_addr . mark : ipv4_addr; }': (text) => {
-    const [, address, mark, value] = /^([\d.]+) \. (\d+) : ([\d.]+)$/.exec(text) ?? [];
-    if (!address || !value) return undefined;
-    return element(Buffer.concat([ipBytes(address), u32(Number(mark))]), valueData(ipBytes(value)));
-  },
-};
 
 /**
  * Encodes the scripts that every task start or stop causes as one netlink transaction, which costs a
@@ -103,12 +83,4 @@ function encodeChain(table: Table, name: string, hook: string): NetlinkRequest |
   if (priority === undefined) return undefined;
   const number = NF_INET_LOCAL_OUT;
   return addChain(table, name, { type: 'nat', number, priority: Number(priority) });
-}
-
-function encodeElements(type: string, list: string): Buffer[] | undefined {
-  const encode = ELEMENTS[type];
-  const [, texts] = /^\{ (.*) \}$/.exec(list) ?? [];
-  if (!encode || !texts) return undefined;
-  const elements = texts.split(', ').map(encode);
-  return elements.every((one) => one !== undefined) ? elements : undefined;
 }

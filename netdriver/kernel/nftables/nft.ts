@@ -1,21 +1,15 @@
-import { createHash } from 'node:crypto';
+import { paced, unpaced } from '../../base/steps.ts';
 import type { Namespaces } from '../namespaces.ts';
 import { decodeExpressions, packetsOf } from '../netlink/expressions.ts';
 import type { NetlinkRequest } from '../netlink/message.ts';
 import {
-  decodeChain,
-  decodeElements,
   decodeRuleEntry,
-  decodeSet,
   decodeTable,
   deleteTable,
   type Family,
   generationOf,
   getGeneration,
-  listChains,
-  listElements,
   listRules,
-  listSets,
   listTables,
   SUBSYSTEM,
 } from '../netlink/nftables.ts';
@@ -27,6 +21,7 @@ import { droppingChains } from './dropping-chains.ts';
 import { encodeScript } from './encode-script.ts';
 import { parseElements } from './nft-json.ts';
 import { OwnChanges } from './own-changes.ts';
+import { readTable } from './read-table.ts';
 import type { RuleText } from './rule-text.ts';
 import type { TableState } from './table-state.ts';
 
@@ -64,36 +59,22 @@ export class Nft {
     );
   }
 
+  /** Like `table`, but without yielding to the event loop. */
+  tableSync(netns: Netns, name: string): TableState | undefined {
+    return this.#read(netns, (socket) => unpaced(readTable(socket, name)));
+  }
+
   /** See `Kernel.nftTable`. */
-  table(netns: Netns, name: string): TableState | undefined {
-    const [family, table] = name.split(' ') as [Family, string];
-    return this.#read(netns, (socket) => {
-      const list = (request: Parameters<NetlinkSocket['dump']>[0]) =>
-        socket.dump(request, `reading table ${name}`);
-      const found = list(listTables).find((body) => decodeTable(body)?.name === name);
-      if (!found) return undefined;
-      const digest = createHash('sha1').update(`${decodeTable(found)?.flags} `);
-      const chains = new Map<string, number>();
-      for (const chain of list(listChains(family)).map(decodeChain)) {
-        if (chain.table !== table) continue;
-        chains.set(chain.name, 0);
-        digest.update(JSON.stringify(chain));
-      }
-      for (const { chain, handle } of list(listRules(family, table)).map(decodeRuleEntry)) {
-        chains.set(chain, (chains.get(chain) ?? 0) + 1);
-        digest.update(`${handle} `);
-      }
-      const maps = new Map<string, number>();
-      for (const { name: map, isAnonymous } of list(listSets(family, table)).map(decodeSet)) {
-        if (isAnonymous) continue;
-        const elements = list(listElements(family, table, map)).flatMap(decodeElements);
-        // While it resizes a set, the kernel may list an element twice, and in any order.
-        const distinct = [...new Set(elements.map((element) => element.toString('latin1')))].sort();
-        maps.set(map, distinct.length);
-        digest.update(distinct.join());
-      }
-      return { chains, maps, digest: digest.digest('hex') };
-    });
+  async table(netns: Netns, name: string): Promise<TableState | undefined> {
+    const socket = this.#components.namespaces.inside(
+      netns,
+      () => new NetlinkSocket(NETLINK.NETFILTER),
+    );
+    try {
+      return await paced(readTable(socket, name));
+    } finally {
+      socket.close();
+    }
   }
 
   /** See `Kernel.nftCounts`. */

@@ -26,22 +26,68 @@ export interface NftChain {
 }
 
 /**
+ * A piece of a large table that is compared and written by itself. No two parts have the same chain or element,
+ * and a part refers only to its own chains and to those of the ruleset.
+ */
+export interface RulesetPart {
+  readonly family: Ruleset['family'];
+  /** By the name of one of the ruleset's maps. */
+  readonly elements: Readonly<Record<string, NftMap['elements']>>;
+  readonly chains?: Ruleset['chains'];
+}
+
+/**
  * Renders one transaction from the `old` tables to `next`; '' if nothing differs. Tables absent from `next`
- * are kept.
+ * are kept. `parts` has the results of `renderParts` for each of `next`.
  */
 export function renderChanges(
   old: readonly Ruleset[],
   next: readonly Ruleset[],
-  init: { fresh?: boolean } = {},
+  init: { fresh?: boolean; parts?: ReadonlyMap<Ruleset, readonly RuleText[]> } = {},
 ): RuleText {
   const changes = next.map((ruleset) => {
-    const present = old.find((other) => nameOf(other) === nameOf(ruleset));
-    const lines = present ? changeLines(present, ruleset) : tableLines(ruleset, init);
-    return { ruleset, lines };
+    const present = changedInPlace(old, ruleset);
+    const parts = init.parts?.get(ruleset)?.filter(Boolean) ?? [];
+    if (!present) {
+      const fresh = init.fresh === true && old.length === 0;
+      return { ruleset, lines: [...tableLines(ruleset, { fresh }), ...parts] };
+    }
+    const lines = [...changeLines(present, ruleset), ...parts];
+    return { ruleset, lines: lines.length === 0 ? [] : [...declarations(ruleset), ...lines] };
   });
   const last = changes.findLast(({ lines }) => lines.length > 0);
-  const lines = changes.flatMap((change) => change.lines);
+  // nft reads only the table of the final `list`, so the script must introduce the others.
+  const lines = changes.flatMap((change) =>
+    change === last || change.lines.length === 0
+      ? change.lines
+      : [rule`add table ${nameOf(change.ruleset)}`, ...change.lines],
+  );
   return last ? toScript(last.ruleset, lines) : rule``;
+}
+
+/** The table of `old` that `next` changes; undefined if `next` is written whole. */
+export function changedInPlace(old: readonly Ruleset[], next: Ruleset): Ruleset | undefined {
+  return old.find((other) => nameOf(other) === nameOf(next) && !hasOtherTypes(other, next));
+}
+
+/** The commands that replace some parts of a table by others. Parts of other families are ignored. */
+export function renderParts(
+  ruleset: Ruleset,
+  old: readonly RulesetPart[],
+  next: readonly RulesetPart[],
+): RuleText {
+  return joined(changeLines(merged(ruleset, old), merged(ruleset, next)), '\n');
+}
+
+/** A table with the maps of `ruleset`, and only the contents of `parts`. */
+function merged(ruleset: Ruleset, parts: readonly RulesetPart[]): Ruleset {
+  const own = parts.filter(({ family }) => family === ruleset.family);
+  const maps = Object.entries(ruleset.maps).map(([name, { type }]) => [
+    name,
+    { type, elements: Object.assign({}, ...own.map(({ elements }) => elements[name])) },
+  ]);
+  const chains = Object.assign({}, ...own.map((part) => part.chains));
+  return { ...ruleset, maps: Object.fromEntries(maps), chains };
 }
 
 /**
@@ -69,7 +115,6 @@ function tableLines(ruleset: Ruleset, init: { fresh?: boolean }): RuleText[] {
 
 /** Empty if the rulesets are equal. */
 function changeLines(old: Ruleset, next: Ruleset): RuleText[] {
-  if (hasOtherTypes(old, next)) return tableLines(next, {});
   const lines: RuleText[] = [];
   for (const [name, chain] of Object.entries(next.chains)) {
     if (!(name in old.chains)) lines.push(addChain(next, name, chain));
@@ -95,7 +140,7 @@ function changeLines(old: Ruleset, next: Ruleset): RuleText[] {
     const chain = rule`chain ${nameOf(next)} ${word(name)}`;
     lines.push(rule`flush ${chain}`, rule`delete ${chain}`);
   }
-  return lines.length === 0 ? [] : [...declarations(next), ...lines];
+  return lines;
 }
 
 /** Hooks and map types cannot be changed in place. Each planner always uses the same maps. */

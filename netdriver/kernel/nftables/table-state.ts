@@ -1,4 +1,4 @@
-import { NOTHING, type Ruleset } from './ruleset.ts';
+import { NOTHING, type Ruleset, type RulesetPart } from './ruleset.ts';
 
 /** A summary of an nftables table in the kernel, enough to detect drift. */
 export interface TableState {
@@ -11,15 +11,22 @@ export interface TableState {
 }
 
 /** Describes missing or extra chains, rules and elements; undefined if there is no drift. */
-export function driftOf(wanted: Ruleset, state: TableState | undefined): string | undefined {
+export function driftOf(
+  wanted: Ruleset,
+  state: TableState | undefined,
+  parts: readonly RulesetPart[] = [],
+): string | undefined {
   const name = `table ${wanted.family} ${wanted.table}`;
   if (!state) return `${name} is missing`;
-  const chains = Object.entries(wanted.chains).map(
-    ([chain, { rules }]) => [chain, rules.length] as const,
-  );
-  const maps = Object.entries(wanted.maps).map(
-    ([map, { elements }]) => [map, Object.keys(elements).length] as const,
-  );
+  const own = parts.filter(({ family }) => family === wanted.family);
+  const chains = [wanted, ...own.filter((part) => part.chains)]
+    .flatMap((part) => Object.entries(part.chains ?? {}))
+    .map(([chain, { rules }]) => [chain, rules.length] as const);
+  const maps = Object.entries(wanted.maps).map(([map, { elements }]) => {
+    let count = Object.keys(elements).length;
+    for (const part of own) for (const _ in part.elements[map]) count += 1;
+    return [map, count] as const;
+  });
   const differences = [
     ...countsThatDiffer('chain', 'rules', new Map(chains), state.chains),
     ...countsThatDiffer('map', 'elements', new Map([...maps, [NOTHING, 0]]), state.maps),

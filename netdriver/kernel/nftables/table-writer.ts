@@ -1,14 +1,31 @@
 import { Coalescer } from '../../base/coalescer.ts';
+import { DirtyKeys } from '../../base/dirty-keys.ts';
+import { inChunks, paced, type Steps } from '../../base/steps.ts';
 import type { Kernel, Netns } from '../types.ts';
 import type { RuleText } from './rule-text.ts';
-import { nameOf, type Ruleset, renderChanges } from './ruleset.ts';
+import {
+  changedInPlace,
+  nameOf,
+  type Ruleset,
+  type RulesetPart,
+  renderChanges,
+  renderParts,
+} from './ruleset.ts';
 import { driftOf } from './table-state.ts';
 
 type TableKernel = Pick<Kernel, 'nft' | 'nftTable' | 'removeNftTable'>;
 
+interface PartChange {
+  readonly old?: RulesetPart | undefined;
+  readonly next?: RulesetPart | undefined;
+}
+
+/** Parts per step; one may have dozens of rules. */
+const PARTS_PER_STEP = 50;
+
 /**
  * Keeps our nftables tables of a namespace equal to the latest rulesets. Rulesets set during a transaction
- * are coalesced into the next one.
+ * are coalesced into the next one. Of a table's parts, only those that were set are compared.
  */
 export class TableWriter {
   readonly #kernel: TableKernel;
@@ -18,6 +35,9 @@ export class TableWriter {
   #fresh: boolean;
   #written: readonly Ruleset[] = [];
   #wanted: readonly Ruleset[] = [];
+  readonly #writtenParts = new Map<string, RulesetPart>();
+  readonly #wantedParts = new Map<string, RulesetPart>();
+  readonly #dirtyParts = new DirtyKeys();
   /** Digest of each table as written, recorded at the first check. */
   readonly #digests = new Map<string, string | undefined>();
   #isSuspect = false;
@@ -35,6 +55,13 @@ export class TableWriter {
     return this.#writing.run();
   }
 
+  /** Replaces or removes a part of the table of its family. Call `set` to write it. */
+  setPart(id: string, part: RulesetPart | undefined): void {
+    if (part) this.#wantedParts.set(id, part);
+    else this.#wantedParts.delete(id);
+    this.#dirtyParts.add([id]);
+  }
+
   /** Rewrites tables that were changed externally. Resolves with a description of the drift, if any. */
   async repair(): Promise<string | undefined> {
     this.#isSuspect = true;
@@ -45,45 +72,75 @@ export class TableWriter {
   }
 
   async #write(): Promise<void> {
-    if (this.#isSuspect) this.#look();
-    this.#isSuspect = false;
-    const [old, next] = [this.#written, this.#wanted];
+    if (this.#isSuspect) await this.#look();
+    const next = this.#wanted;
     const kept = new Set(next.map(nameOf));
-    for (const name of old.map(nameOf)) {
+    for (const name of this.#written.map(nameOf)) {
       if (!kept.has(name)) await this.#kernel.removeNftTable(this.#netns, name);
     }
-    const script = renderChanges(old, next, { fresh: this.#fresh });
-    if (script) await this.#run(script, next);
+    const old = this.#written.filter((ruleset) => kept.has(nameOf(ruleset)));
+    // After a failure the tables' state is unknown, so the next write replaces them whole.
+    this.#written = [];
+    const script = await paced(this.#render(old, next, this.#takeParts()));
+    if (script) await this.#run(script, old, next);
     this.#written = next;
   }
 
-  async #run(script: RuleText, next: readonly Ruleset[]): Promise<void> {
-    const isChange = this.#written.length > 0;
-    // After a failure the tables' state is unknown, so the next write replaces them whole.
+  #takeParts(): PartChange[] {
+    return this.#dirtyParts.take().map((id) => {
+      const [old, next] = [this.#writtenParts.get(id), this.#wantedParts.get(id)];
+      if (next) this.#writtenParts.set(id, next);
+      else this.#writtenParts.delete(id);
+      return { old, next };
+    });
+  }
+
+  *#render(
+    old: readonly Ruleset[],
+    next: readonly Ruleset[],
+    changes: readonly PartChange[],
+  ): Steps<RuleText> {
+    const parts = new Map<Ruleset, RuleText[]>();
+    for (const ruleset of next) {
+      const texts: RuleText[] = [];
+      const render = (chunk: readonly PartChange[]) => {
+        const sideOf = (side: keyof PartChange) => chunk.flatMap((change) => change[side] ?? []);
+        texts.push(renderParts(ruleset, sideOf('old'), sideOf('next')));
+      };
+      const all = () => [...this.#writtenParts.values()].map((part) => ({ next: part }));
+      yield* inChunks(changedInPlace(old, ruleset) ? changes : all(), render, PARTS_PER_STEP);
+      parts.set(ruleset, texts);
+    }
+    return renderChanges(old, next, { fresh: this.#fresh, parts });
+  }
+
+  async #run(script: RuleText, old: readonly Ruleset[], next: readonly Ruleset[]): Promise<void> {
     this.#fresh = false;
-    this.#written = [];
     this.#digests.clear();
     try {
       await this.#kernel.nft(this.#netns, script);
     } catch (error) {
       // The objects that the diff refers to may have been deleted.
-      if (!isChange) throw error;
-      await this.#kernel.nft(this.#netns, renderChanges([], next));
+      if (old.length === 0) throw error;
+      await this.#kernel.nft(this.#netns, await paced(this.#render([], next, [])));
     }
   }
 
-  #look(): void {
-    const damages = this.#written.map((ruleset) => this.#damageOf(ruleset));
+  async #look(): Promise<void> {
+    this.#isSuspect = false;
+    const damages: (string | undefined)[] = [];
+    for (const ruleset of this.#written) damages.push(await this.#damageOf(ruleset));
     this.#written = this.#written.filter((_, index) => !damages[index]);
     this.#damage = damages.filter(Boolean).join('; ') || undefined;
   }
 
-  #damageOf(ruleset: Ruleset): string | undefined {
+  async #damageOf(ruleset: Ruleset): Promise<string | undefined> {
     const name = nameOf(ruleset);
-    const state = this.#kernel.nftTable(this.#netns, name);
+    const state = await this.#kernel.nftTable(this.#netns, name);
     const digest = this.#digests.get(name);
     const isChanged = digest !== undefined && digest !== state?.digest;
     this.#digests.set(name, state?.digest);
-    return driftOf(ruleset, state) ?? (isChanged ? `table ${name} was changed` : undefined);
+    const drift = driftOf(ruleset, state, [...this.#writtenParts.values()]);
+    return drift ?? (isChanged ? `table ${name} was changed` : undefined);
   }
 }

@@ -7,8 +7,10 @@ import { BalancerEngine } from '../../../netdriver/balancer/engine.ts';
 import { DRAIN_REPLY_TIMEOUT_MS, LoadBalancer } from '../../../netdriver/balancer/load-balancer.ts';
 import type { BalancerPlan, PublishedPort } from '../../../netdriver/balancer/types.ts';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
+import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { type LinkOp, LOCAL_TABLE } from '../../../netdriver/kernel/types.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
+import { asChange } from '../support/full-plan.ts';
 import { ask, askUdp, greet, greetUdp, SteadyClient, udpSocket } from '../support/sockets.ts';
 
 const VIP = '10.0.1.2';
@@ -19,6 +21,17 @@ const TASKS = { one: '10.0.1.11', two: '10.0.1.12', three: '10.0.1.13' } as cons
 const IPV6 = { vip: 'fd00:1::2', own: 'fd00:1::fe', one: 'fd00:1::b', probe: 'fd00:1::5' } as const;
 /** Of a server that keeps its connections open. */
 const TALK = 90;
+
+/** How 333c462d leads the VIP to task `one`. */
+const CHAIN_PER_SERVICE = rule`table ip swarm {
+  map backends { type ipv4_addr . mark : ipv4_addr; elements = { 10.0.1.2 . 0 : 10.0.1.11 }; }
+  chain backends { dnat to ip daddr . meta mark map @backends; }
+  chain vip-10.0.1.2 { meta mark set numgen inc mod 1 goto backends; }
+  map services { type ipv4_addr : verdict; elements = { 10.0.1.2 : goto vip-10.0.1.2 }; }
+  chain prerouting { type nat hook prerouting priority dstnat; ip daddr vmap @services; }
+  chain postrouting { type nat hook postrouting priority srcnat; ct status dnat snat to 10.0.1.254; }
+}
+`;
 
 const plan = (init: Partial<BalancerPlan>): BalancerPlan => ({
   ...{ address: OWN, scheduler: 'rr', mtu: 1500, services: [], ports: [] },
@@ -110,14 +123,14 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
     }
 
     test('connections to a service are shared by weight, and come from the balancer', async () => {
-      await balancer.apply(service({ one: 1, two: 1 }));
+      await balancer.apply(asChange(service({ one: 1, two: 1 })));
       assert.deepEqual(await answers(4, 'probe', VIP), { [`one ${OWN}`]: 2, [`two ${OWN}`]: 2 });
-      await balancer.apply(service({ one: 1, two: 3, three: 0 }));
+      await balancer.apply(asChange(service({ one: 1, two: 3, three: 0 })));
       assert.deepEqual(await answers(8, 'probe', VIP), { [`one ${OWN}`]: 2, [`two ${OWN}`]: 6 });
     });
 
     test('a task reaches itself through its service', async () => {
-      await balancer.apply(service({ one: 1 }));
+      await balancer.apply(asChange(service({ one: 1 })));
       assert.deepEqual(await answers(1, 'one', VIP), { [`one ${OWN}`]: 1 });
     });
 
@@ -126,33 +139,33 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
         address: IPV6.own,
         services: [{ vip: IPV6.vip, backends: [{ ip: IPV6.one, weight: 1 }] }],
       });
-      await balancer.apply(service({ two: 1 }, { ipv6 }));
+      await balancer.apply(asChange(service({ two: 1 }, { ipv6 })));
       assert.deepEqual(await answers(1, 'probe', IPV6.vip), { [`one ${IPV6.own}`]: 1 });
     });
 
     test('a task that drains keeps its connections, and one that is gone loses them', async () => {
-      await balancer.apply(service({ one: 1 }));
+      await balancer.apply(asChange(service({ one: 1 })));
       const talk = await Talk.begin(kernel, 'probe', VIP);
-      await balancer.apply(service({ one: 0, two: 1 }));
+      await balancer.apply(asChange(service({ one: 0, two: 1 })));
       assert.equal(await talk.say('still there?'), 'one: still there?');
       assert.deepEqual(await answers(2, 'probe', VIP), { [`two ${OWN}`]: 2 });
-      await balancer.apply(service({ two: 1 }));
+      await balancer.apply(asChange(service({ two: 1 })));
       await assert.rejects(talk.say('and now?'), /ECONNRESET/);
     });
 
     test('without a task connections are refused', async () => {
-      await balancer.apply(service({ one: 0 }));
+      await balancer.apply(asChange(service({ one: 0 })));
       await assert.rejects(ask(kernel, 'probe', VIP, 80), /ECONNREFUSED/);
     });
 
     test('with a source hash a client stays with a task', async () => {
-      await balancer.apply(service({ one: 1, two: 1, three: 1 }, { scheduler: 'sh' }));
+      await balancer.apply(asChange(service({ one: 1, two: 1, three: 1 }, { scheduler: 'sh' })));
       assert.deepEqual(Object.values(await answers(4, 'probe', VIP)), [4]);
     });
 
     test('published ports lead to tasks, which see the client unless it is hidden', async () => {
       const hidden = { port: 8002, snat: true };
-      await balancer.apply(mesh({ one: 1, two: 1 }, { port: 8000, last: 8001 }, hidden));
+      await balancer.apply(asChange(mesh({ one: 1, two: 1 }, { port: 8000, last: 8001 }, hidden)));
       for (const port of [8000, 8001]) {
         const expected = { [`one ${CLIENT}`]: 1, [`two ${CLIENT}`]: 1 };
         assert.deepEqual(await answers(2, 'client', OUTSIDE, port), expected);
@@ -164,23 +177,23 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
 
     test('a client that goes on sending datagrams follows the tasks', async () => {
       const dns = { protocol: 'udp', port: 53 } as const;
-      await balancer.apply(mesh({ one: 1 }, dns));
+      await balancer.apply(asChange(mesh({ one: 1 }, dns)));
       const client = new SteadyClient(kernel, 'client', OUTSIDE, 53);
       await client.hears(/^one /);
-      await balancer.apply(mesh({ one: 0 }, dns));
+      await balancer.apply(asChange(mesh({ one: 0 }, dns)));
       await clock.advance(DRAIN_REPLY_TIMEOUT_MS);
       await client.hears(/^ECONNREFUSED$/);
-      await balancer.apply(mesh({ one: 0, two: 1 }, dns));
+      await balancer.apply(asChange(mesh({ one: 0, two: 1 }, dns)));
       await client.hears(/^two /);
       client.close();
     });
 
     test('a task that drains still answers the datagram that it has', async () => {
       const slow = { protocol: 'udp', port: 54 } as const;
-      await balancer.apply(mesh({ one: 1 }, slow));
+      await balancer.apply(asChange(mesh({ one: 1 }, slow)));
       const server = await udpSocket({ kernel, netns: 'one' }, '0.0.0.0', slow.port);
       server.once('message', async (_, client) => {
-        await balancer.apply(mesh({ one: 0, two: 1 }, slow));
+        await balancer.apply(asChange(mesh({ one: 0, two: 1 }, slow)));
         server.send('late', client.port, client.address);
       });
       assert.equal(String(await askUdp(kernel, 'client', OUTSIDE, slow.port)), 'late');
@@ -188,7 +201,7 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
     });
 
     test('what others change is put back', async () => {
-      await balancer.apply(service({ one: 1 }));
+      await balancer.apply(asChange(service({ one: 1 })));
       assert.equal(await balancer.repairRules(), undefined);
       const services = chooser === 'ipvs' ? kernel.ipvs('balancer') : [];
       const ops = services.map(
@@ -201,7 +214,7 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
     });
 
     test('a service goes on that an earlier release gave an address of the device', async () => {
-      await balancer.apply(service({ one: 1 }));
+      await balancer.apply(asChange(service({ one: 1 })));
       const entry = { dev: 'eth0', address: `${VIP}/32` };
       await kernel.apply('balancer', [
         { op: 'del-route', to: entry.address, dev: entry.dev, table: LOCAL_TABLE },
@@ -209,23 +222,41 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       ]);
       const next = newBalancer(chooser === 'ipvs');
       assert.ok(next.adopt(`${OWN}/24`));
-      await next.apply(service({ one: 1 }));
+      await next.apply(asChange(service({ one: 1 })));
       const { addresses } = kernel.state('balancer');
       assert.ok(!addresses.some(({ address }) => address === entry.address));
       assert.deepEqual(await answers(1, 'probe', VIP), { [`one ${OWN}`]: 1 });
     });
 
+    test('a connection survives the replacement of a table with a chain per service', async () => {
+      await kernel.removeNftTable('balancer', 'ip swarm');
+      await kernel.nft('balancer', CHAIN_PER_SERVICE);
+      const talk = await Talk.begin(kernel, 'probe', VIP);
+      const next = newBalancer(chooser === 'ipvs');
+      assert.ok(next.adopt(`${OWN}/24`));
+      await next.apply(asChange(service({ one: 0, two: 1 })));
+      assert.equal(
+        (await kernel.nftTable('balancer', 'ip swarm'))?.chains.has(`vip-${VIP}`),
+        false,
+      );
+      assert.equal(await talk.say('still there?'), 'one: still there?');
+      assert.deepEqual(await answers(1, 'probe', VIP), { [`two ${OWN}`]: 1 });
+      talk.close();
+    });
+
     if (chooser === 'nftables') return;
     test('what one left, the other removes', async () => {
-      await balancer.apply(service({ one: 1 }));
+      const first = newBalancer(true);
+      assert.ok(first.adopt(`${OWN}/24`));
+      await first.apply(asChange(service({ one: 1 })));
       const rules = newBalancer(false);
       assert.ok(rules.adopt(`${OWN}/24`));
-      await rules.apply(service({ one: 1 }));
+      await rules.apply(asChange(service({ one: 1 })));
       assert.deepEqual(kernel.ipvs('balancer'), []);
       const talk = await Talk.begin(kernel, 'probe', VIP);
       const again = newBalancer(true);
       assert.ok(again.adopt(`${OWN}/24`));
-      await again.apply(service({ one: 1 }));
+      await again.apply(asChange(service({ one: 1 })));
       assert.equal(kernel.ipvs('balancer').length, 1);
       assert.equal(await talk.say('still there?'), 'one: still there?');
       assert.deepEqual(await answers(1, 'probe', VIP), { [`one ${OWN}`]: 1 });
@@ -263,6 +294,10 @@ class Talk {
     });
     assert.match(await talk.say('hello'), /: hello$/);
     return talk;
+  }
+
+  close(): void {
+    this.#socket.destroy();
   }
 
   async say(text: string): Promise<string> {

@@ -3,10 +3,10 @@ import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { clientSlots } from '../../../netdriver/balancer/client-slots.ts';
 import { ipvsChanges, ipvsServices } from '../../../netdriver/balancer/ipvs.ts';
-import { balancerRuleset } from '../../../netdriver/balancer/nftables.ts';
 import type { BalancerPlan } from '../../../netdriver/balancer/types.ts';
 import { renderChanges } from '../../../netdriver/kernel/nftables/ruleset.ts';
 import type { IpvsOp, IpvsService } from '../../../netdriver/kernel/types.ts';
+import { balancerRuleset } from '../support/full-plan.ts';
 import { NftSimulator } from '../support/nft-simulator.ts';
 
 const backends = fc.uniqueArray(fc.integer({ min: 10, max: 20 }), { maxLength: 5 }).chain((hosts) =>
@@ -71,30 +71,35 @@ describe('balancing with nftables', () => {
         ],
       }),
     );
-    const draw = 'meta mark set numgen inc mod 4 goto backends';
-    assert.deepEqual(ruleset.chains['vip-10.0.1.2']?.rules, [draw]);
+    const draw = 'ip daddr 10.0.1.2 meta mark set numgen inc mod 4 offset 0 goto backends';
+    assert.deepEqual(ruleset.chains['vips-258']?.rules, [draw]);
     assert.deepEqual(ruleset.maps['backends']?.elements, {
       '10.0.1.2 . 0': '10.0.1.10',
       '10.0.1.2 . 1': '10.0.1.11',
       '10.0.1.2 . 2': '10.0.1.11',
       '10.0.1.2 . 3': '10.0.1.11',
     });
-    assert.deepEqual(ruleset.maps['services']?.elements, { '10.0.1.2': 'goto vip-10.0.1.2' });
+    assert.deepEqual(ruleset.maps['vips']?.elements, { '0.0.1.2': 'jump vips-258' });
   });
 
   test('a source hash draws by the client, with the same seed everywhere', () => {
-    const service = { vip: '10.0.1.2', backends: [{ ip: '10.0.1.10', weight: 1 }] };
+    const backends = ['10.0.1.10', '10.0.1.11'].map((ip) => ({ ip, weight: 1 }));
+    const service = { vip: '10.0.1.2', backends };
     const ruleset = balancerRuleset(plan({ scheduler: 'sh', services: [service] }));
     assert.match(
-      ruleset.chains['vip-10.0.1.2']?.rules[0] ?? '',
-      /^dnat to jhash ip saddr mod 1024 seed 1 map \{ 0 : 10\.0\.1\.10, /,
+      ruleset.chains['vips-258']?.rules[0] ?? '',
+      / meta mark set jhash ip saddr mod 1024 seed 1 offset 0 goto backends$/,
+    );
+    assert.deepEqual(
+      Object.values(ruleset.maps['backends']?.elements ?? {}),
+      clientSlots(backends),
     );
   });
 
   test('a service without a live backend refuses', () => {
     const service = { vip: '10.0.1.2', backends: [{ ip: '10.0.1.10', weight: 0 }] };
     const ruleset = balancerRuleset(plan({ services: [service] }));
-    assert.deepEqual(ruleset.chains['vip-10.0.1.2']?.rules, []);
+    assert.deepEqual(ruleset.maps['vips']?.elements, {});
     // Before the connection tracker keeps the flow, which it does at the end of the hook.
     assert.match(ruleset.chains['input']?.hook ?? '', /^type filter hook input priority \d+;/);
     assert.deepEqual(ruleset.chains['input']?.rules, ['meta l4proto { udp, sctp } reject']);
@@ -213,15 +218,15 @@ describe('balancing with IPVS', () => {
         { protocol: 'tcp', port: 80, last: 89, snat: false, backends },
       ],
     });
-    const { chains } = balancerRuleset(service, 'ip', { byIpvs: true });
-    assert.deepEqual(chains['vip-10.0.1.2']?.rules, [
-      'meta l4proto tcp meta mark set 167772418 accept',
-      'meta mark set numgen inc mod 1 goto backends',
+    const { chains } = balancerRuleset(service, { byIpvs: true });
+    assert.deepEqual(chains['vips-258']?.rules, [
+      'ip daddr 10.0.1.2 meta l4proto tcp ct mark set 1 meta mark set 167772418 accept',
+      'ip daddr 10.0.1.2 meta mark set numgen inc mod 1 offset 0 goto backends',
     ]);
-    assert.deepEqual(chains['port-udp-53']?.rules, [
-      'dnat to numgen inc mod 1 map { 0 : 10.0.1.10 }',
+    assert.deepEqual(chains['ports-32']?.rules, [
+      `udp dport 53 meta mark set numgen inc mod 1 offset ${53 << 16} goto port_backends`,
     ]);
-    assert.equal(chains['port-tcp-80']?.rules[0], 'meta l4proto tcp meta mark set 80 accept');
+    assert.equal(chains['ports-64']?.rules[0], 'tcp dport 80-89 meta mark set 80 accept');
     const weights = new Map([
       ['10.0.1.10', 1],
       ['10.0.1.11', 0],
@@ -235,6 +240,6 @@ describe('balancing with IPVS', () => {
   test('a source hash is left to the rules, which all nodes have', () => {
     const service = plan({ scheduler: 'sh', services: [{ vip: '10.0.1.2', backends }] });
     assert.deepEqual(ipvsServices(service), []);
-    assert.deepEqual(balancerRuleset(service, 'ip', { byIpvs: true }), balancerRuleset(service));
+    assert.deepEqual(balancerRuleset(service, { byIpvs: true }), balancerRuleset(service));
   });
 });

@@ -176,8 +176,11 @@ describe('the plan of a balancer', () => {
   test('flows are forgotten of backends that left, and of UDP of those that drain', () => {
     const before = planBalancer([task(3), task(4), task(5)], init);
     const after = planBalancer([task(4, { serviceDisabled: true }), task(5), task(6)], init);
-    assert.deepEqual(backendChanges(before, after), { gone: ['10.0.1.3'], drained: ['10.0.1.4'] });
-    assert.deepEqual(backendChanges(after, after), { gone: [], drained: [] });
+    assert.deepEqual(backendChanges([before], [after]), {
+      gone: ['10.0.1.3'],
+      drained: ['10.0.1.4'],
+    });
+    assert.deepEqual(backendChanges([after], [after]), { gone: [], drained: [] });
   });
 
   test('of a backend that is gone, connections that have ended are left alone', () => {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { HostFirewall } from '../../../netdriver/bridge/host-firewall.ts';
-import { hostRuleset } from '../../../netdriver/bridge/host-rules.ts';
 import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { hostForwarding } from '../support/builders.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
+import { wholeHostRuleset } from '../support/full-plan.ts';
 
 const bridge = { device: 'swarm0', subnet: '172.17.0.0/16', internal: false, masquerade: true };
 const port = {
@@ -17,7 +17,7 @@ const port = {
 
 describe('the rules of the host', () => {
   test('ports are elements of maps, by address when they have one', async () => {
-    const { maps } = hostRuleset({
+    const { maps } = wholeHostRuleset({
       bridges: [bridge],
       ports: [port, { ...port, hostIp: '192.0.2.1', hostPort: 81 }],
     });
@@ -29,7 +29,7 @@ describe('the rules of the host', () => {
   });
 
   test('an internal bridge is neither left nor masked', async () => {
-    const { chains } = hostRuleset({ bridges: [{ ...bridge, internal: true }], ports: [] });
+    const { chains } = wholeHostRuleset({ bridges: [{ ...bridge, internal: true }], ports: [] });
     assert.deepEqual(chains['postrouting']?.rules, []);
     assert.ok(chains['forward']?.rules.includes(rule`iifname "swarm0" oifname != "swarm0" drop`));
   });

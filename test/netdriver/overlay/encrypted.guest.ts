@@ -169,7 +169,7 @@ test('so are the rules', async () => {
   assert.ok(a);
   const { driver, kernel } = a;
   inside(kernel, '', 'nft', 'flush', 'ruleset');
-  await eventually(() => assert.ok(kernel.nftTable('', 'inet swarm')));
+  await eventually(async () => assert.ok(await kernel.nftTable('', 'inet swarm')));
   assert.deepEqual(driver.warnings(), []);
 });
 
@@ -207,5 +207,5 @@ test('a restart of the daemon interrupts nothing, and the last network leaves no
   assert.deepEqual(kernel.espStates(), states);
   await a.driver.leaveSwarm();
   assert.deepEqual(kernel.espStates(), []);
-  assert.equal(kernel.nftTable('', 'inet swarm'), undefined);
+  assert.equal(await kernel.nftTable('', 'inet swarm'), undefined);
 });

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
+import { unpaced } from '../../../netdriver/base/steps.ts';
 import type { LinkOp } from '../../../netdriver/kernel/types.ts';
 import {
   NO_PEERS,
   type PeerState,
+  peerDifferences,
   peerOps,
-  peerStateOf,
-  planPeers,
-  unionOf,
 } from '../../../netdriver/overlay/peers.ts';
 import type { PeerEntry } from '../../../netdriver/records/endpoint.ts';
+import { planPeers } from '../support/full-plan.ts';
 
 const subnets = [
   { subnet: '10.0.1.0/24', gateway: '10.0.1.1', vni: 4097 },
@@ -121,11 +121,17 @@ describe('peers of an overlay', () => {
   });
 
   test('what a device holds reads back as the same state', () => {
-    const planned = planPeers({ subnets: subnets.slice(0, 1) }, [row({})], local);
+    const single = { subnets: subnets.slice(0, 1) };
     const entries = {
       neighbours: [{ ip: '10.0.1.9', mac: '02:42:0a:00:01:09' }],
       fdb: [{ mac: '02:42:0a:00:01:09', vtep: '192.168.1.1' }],
     };
-    assert.deepEqual(unionOf([peerStateOf('vxlan0', entries)]), planned);
+    const differences = (...vteps: [string, string][]) =>
+      unpaced(peerDifferences(single, new Map([['vxlan0', entries]]), new Map(vteps))).map(
+        ({ op }) => op,
+      );
+    assert.deepEqual(differences(['10.0.1.9', '192.168.1.1']), []);
+    assert.deepEqual(differences(['10.0.1.9', '192.168.1.2']), ['set-fdb']);
+    assert.deepEqual(differences(), ['del-neighbour', 'del-fdb']);
   });
 });

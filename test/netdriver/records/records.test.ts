@@ -4,12 +4,12 @@ import fc from 'fast-check';
 import type { Logger } from '../../../common/logger.ts';
 import { planBalancer } from '../../../netdriver/balancer/plan.ts';
 import type { GossipTable, GossipTableEntry } from '../../../netdriver/gossip/types.ts';
-import { planPeers } from '../../../netdriver/overlay/peers.ts';
 import { Records } from '../../../netdriver/records/records.ts';
 import { buildNameTable } from '../../../netdriver/resolver/name-table.ts';
 import { namedEndpoints } from '../../../netdriver/resolver/named-endpoints.ts';
 import { EndpointRecord } from '../../../proto/gen/swarm/gossip.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
+import { planPeers } from '../support/full-plan.ts';
 import { testGrant, testGrantKeys, testNodeId, testPeers } from '../support/granted-driver.ts';
 
 const NETWORK = 'network';
@@ -73,13 +73,14 @@ class World {
   async view() {
     await this.records.verify(NETWORK);
     const rows = this.records.endpoints(NETWORK);
+    const entries = this.records.of(NETWORK);
+    const holders = [...entries.keys('endpoints')].flatMap((group) => entries.nameHolders(group));
     const local = { nodeId: this.records.selfId, addresses: new Set<string>() };
     return {
       services: planBalancer(rows, { ...balancer, ingress: false }).services,
       ports: planBalancer(rows, { ...balancer, ingress: true }).ports,
       peers: planPeers(network, this.records.peers(NETWORK), local),
-      names: buildNameTable('back', namedEndpoints(this.records.nameHolders(NETWORK), []))
-        .addresses,
+      names: buildNameTable('back', namedEndpoints(holders, [])).addresses,
     };
   }
 }

@@ -169,7 +169,9 @@ export class FakeDevices {
 
   #route(netns: Netns, { to, via, dev, table = 254 }: LinkOp & { op: 'set-route' }): Route {
     if (!via || dev) return { to, via, dev: dev ?? '', table };
-    const way = this.#routes(netns).find((route) => !route.via && contains(route.to, via));
+    const way = this.#routes(netns).find(
+      (route) => !route.via && !route.to.includes(':') && contains(route.to, via),
+    );
     if (!way) throw new KernelError('ENETUNREACH', `${to} via ${via} in ${netns}`);
     return { to, via, dev: way.dev, table };
   }

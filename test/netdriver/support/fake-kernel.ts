@@ -108,6 +108,19 @@ export class FakeKernel implements Kernel {
     return this.#devices.peerEntries(netns, dev);
   }
 
+  async pacedState(netns: Netns): Promise<NamespaceState> {
+    return this.state(netns);
+  }
+
+  async pacedPeerEntries(netns: Netns, dev: string): Promise<PeerEntries> {
+    return this.peerEntries(netns, dev);
+  }
+
+  /** Any change counts, until `deviceChanges` is asked. */
+  peerChanges(namespaces: readonly Netns[]): readonly Netns[] {
+    return namespaces.filter((name) => this.#devices.changed.has(name));
+  }
+
   deviceChanges(namespaces: readonly Netns[]): readonly Netns[] {
     return namespaces.filter((name) => this.#devices.changed.delete(name));
   }
@@ -226,7 +239,7 @@ export class FakeKernel implements Kernel {
     return [...this.#devices.get(netns).nft.tables.keys()];
   }
 
-  nftTable(netns: Netns, name: string): TableState | undefined {
+  async nftTable(netns: Netns, name: string): Promise<TableState | undefined> {
     return this.#devices.get(netns).nft.table(name);
   }
 

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { silentLogger } from '../../../common/logger.ts';
+import type { PublishedPort } from '../../../netdriver/balancer/types.ts';
 import type { NetDriverInit } from '../../../netdriver/compose.ts';
 import type { NetDriver } from '../../../netdriver/net-driver.ts';
 import type { SwarmIdentity } from '../../../netdriver/types.ts';
@@ -12,16 +13,19 @@ import { GrantedDriver, testNodeId } from './granted-driver.ts';
 
 /** A node whose kernel, time and gossip are in memory. */
 export class FakeNode {
-  readonly kernel = new FakeKernel();
+  readonly kernel: FakeKernel;
   readonly clock = new VirtualClock();
   readonly identity: SwarmIdentity;
   /** What its drivers found changed by others, by kind. */
   readonly repairs: string[] = [];
+  /** The ports that the PROXY protocol relay was last told of. */
+  relayed: readonly PublishedPort[] = [];
   driver: NetDriver;
   readonly #bus: GossipBus;
   readonly #stateDir = mkdtempSync(`${tmpdir()}/netdriver-`);
 
-  constructor(index = 1, bus = new GossipBus()) {
+  constructor(index = 1, bus = new GossipBus(), kernel = new FakeKernel()) {
+    this.kernel = kernel;
     this.#bus = bus;
     this.identity = {
       nodeId: testNodeId(index),
@@ -44,7 +48,12 @@ export class FakeNode {
         random: seededRandom(7),
         logger: silentLogger,
         onRepair: (kind) => this.repairs.push(kind),
-        relay: { apply: async () => {} },
+        relay: {
+          apply: async ({ ports }) => {
+            this.relayed = ports;
+            return new Set();
+          },
+        },
       },
       { stateDir: this.#stateDir, hostResolvConf: '/dev/null', measuresPaths: false, ...init },
     );

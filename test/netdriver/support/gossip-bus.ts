@@ -20,7 +20,8 @@ export class GossipBus {
   readonly #nodes = new Set<BusGossip>();
   /** Ids of the nodes of the swarm: those that are here, and those that went without a word. */
   readonly memberIds = new Set<string>();
-  readonly #rows = new Map<string, BusRow>();
+  /** By owner. */
+  readonly #rows = new Map<string, Map<string, BusRow>>();
   readonly #dead = new Set<string>();
   /** While deaf, nodes have their own rows only: the first exchange is still to come. */
   isDeaf = false;
@@ -41,16 +42,16 @@ export class GossipBus {
   hear(): void {
     this.isDeaf = false;
     this.#hear();
-    for (const row of this.#rows.values()) this.announce(row, row.value);
+    for (const row of this.#shown()) this.announce(row, row.value);
   }
 
   /** Hides the node's rows from the others, as if it had failed; or shows them again. */
   setAlive(nodeId: string, alive: boolean): void {
     if (alive) this.#dead.delete(nodeId);
     else this.#dead.add(nodeId);
-    for (const row of this.#rows.values()) {
-      if (row.owner === nodeId) this.announce(row, alive ? row.value : undefined);
-    }
+    for (const row of this.#of(nodeId)) this.announce(row, alive ? row.value : undefined);
+    // As in real gossip, a node's entries hide and show together with its state.
+    for (const node of this.#nodes) node.deliver();
     for (const node of this.#nodes) node.notifyMember(nodeId, alive);
   }
 
@@ -71,22 +72,28 @@ export class GossipBus {
     this.#nodes.delete(node);
     if (!leave) return;
     this.memberIds.delete(nodeId);
-    for (const row of [...this.#rows.values()]) if (row.owner === nodeId) this.delete(row);
+    for (const row of this.#of(nodeId)) this.delete(row);
   }
 
   write(row: BusRow): void {
-    this.#rows.set(keyOf(row), row);
-    this.announce(row, row.value);
+    this.#rows.set(row.owner, (this.#rows.get(row.owner) ?? new Map()).set(keyOf(row), row));
+    if (this.isAlive(row.owner)) this.announce(row, row.value);
   }
 
   delete(row: Pick<BusRow, 'networkId' | 'table' | 'key' | 'owner'>): void {
-    if (this.#rows.delete(keyOf(row))) this.announce(row, undefined);
+    if (this.#rows.get(row.owner)?.delete(keyOf(row))) this.announce(row, undefined);
   }
 
   rows(networkId: string, table: GossipTable): BusRow[] {
-    return [...this.#rows.values()].filter(
-      (row) => row.networkId === networkId && row.table === table && this.isAlive(row.owner),
-    );
+    return this.#shown().filter((row) => row.networkId === networkId && row.table === table);
+  }
+
+  #of(owner: string): BusRow[] {
+    return [...(this.#rows.get(owner)?.values() ?? [])];
+  }
+
+  #shown(): BusRow[] {
+    return [...this.#rows.keys()].flatMap((owner) => (this.isAlive(owner) ? this.#of(owner) : []));
   }
 
   announce(
@@ -101,6 +108,7 @@ class BusGossip implements GossipApi {
   readonly #bus: GossipBus;
   readonly #listeners = new Set<RowListener>();
   readonly #memberListeners = new Set<MemberListener>();
+  readonly #queued = new Map<string, GossipChange[]>();
   readonly networks = new Set<string>();
   identity: SwarmIdentity | undefined;
 
@@ -195,10 +203,21 @@ class BusGossip implements GossipApi {
     value: Uint8Array | undefined,
   ): void {
     const { networkId, table, key, owner } = row;
-    setImmediate(() => {
-      if (!this.networks.has(networkId)) return;
-      for (const listener of this.#listeners) listener(networkId, [{ table, key, owner, value }]);
-    });
+    const isOwn = owner === this.identity?.nodeId;
+    if (!this.networks.has(networkId) || (this.#bus.isDeaf && !isOwn)) return;
+    const changes = this.#queued.get(networkId) ?? [];
+    this.#queued.set(networkId, changes);
+    changes.push({ table, key, owner, value });
+    if (isOwn) this.deliver();
+    else if (changes.length === 1) setImmediate(() => this.deliver());
+  }
+
+  deliver(): void {
+    for (const [networkId, changes] of [...this.#queued]) {
+      this.#queued.delete(networkId);
+      if (!this.networks.has(networkId)) continue;
+      for (const listener of this.#listeners) listener(networkId, changes);
+    }
   }
 
   notifyMember(nodeId: string, alive: boolean): void {

@@ -89,7 +89,12 @@ class Table {
         chain?.rules.splice(0);
         return;
       case 'delete chain':
-        need(chain && chain.rules.length === 0 && !this.#isUsed(`goto ${name}`));
+        need(
+          chain &&
+            chain.rules.length === 0 &&
+            !this.#isUsed(`goto ${name}`) &&
+            !this.#isUsed(`jump ${name}`),
+        );
         this.chains.delete(name);
         return;
       case 'add rule':
@@ -103,7 +108,7 @@ class Table {
         need(map);
         for (const element of rest.replace(/^\{ (.*) \}$/, '$1').split(', ')) {
           const [key = '', value = ''] = element.split(' : ');
-          const target = /^goto (.*)$/.exec(value)?.[1];
+          const target = /^(?:goto|jump) (.*)$/.exec(value)?.[1];
           if (verb === 'add') {
             need(!map?.elements.has(key) && (!target || this.chains.has(target)));
             map?.elements.set(key, value);

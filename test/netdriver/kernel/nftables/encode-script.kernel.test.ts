@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, before, beforeEach, describe, type TestContext, test } from 'node:test';
-import { balancerRuleset } from '../../../../netdriver/balancer/nftables.ts';
 import { macOf } from '../../../../netdriver/base/ipv4.ts';
 import { LinuxKernel } from '../../../../netdriver/kernel/linux-kernel.ts';
 import { type RuleText, rule } from '../../../../netdriver/kernel/nftables/rule-text.ts';
@@ -12,11 +11,47 @@ import { ProgramRunner } from '../../../../netdriver/kernel/process/programs.ts'
 import { portSecurityRules } from '../../../../netdriver/overlay/port-security-rules.ts';
 import { sandboxRuleset } from '../../../../netdriver/sandbox/sandbox-rules.ts';
 import { overlayNetwork } from '../../support/builders.ts';
+import { balancerRuleset, wholeHostRuleset } from '../../support/full-plan.ts';
 import { noRoot } from '../../support/hosts.ts';
 
 function balancer(...tasks: string[]): Ruleset {
   const services = [{ vip: '10.0.1.2', backends: tasks.map((ip) => ({ ip, weight: 1 })) }];
   return balancerRuleset({ address: '10.0.1.9', scheduler: 'rr', mtu: 1450, services, ports: [] });
+}
+
+/** A VIP and ports of each kind, with IPVS rules. */
+function mesh(family: 'ip' | 'ip6', ...hosts: number[]): Ruleset {
+  const ipOf = (host: number) => (family === 'ip' ? `10.0.1.${host}` : `fd00::1:${host}`);
+  const backends = hosts.map((host) => ({ ip: ipOf(host), weight: 1 }));
+  const plan = {
+    ...({ address: ipOf(9), scheduler: 'rr', mtu: 1450 } as const),
+    services: [{ vip: ipOf(2), backends }],
+    ports: [
+      { protocol: 'tcp', port: 80, snat: true, backends },
+      { protocol: 'udp', port: 90, last: 100, snat: false, backends },
+      { protocol: 'tcp', port: 1000, last: 2000, snat: false, backends },
+      { protocol: 'sctp', port: 65_535, snat: false, backends },
+    ] as const,
+  };
+  const both =
+    family === 'ip'
+      ? plan
+      : {
+          ...plan,
+          address: '10.0.1.9',
+          services: [],
+          ipv6: plan,
+          ports: [{ ...plan.ports[0], backends: [] }],
+        };
+  return balancerRuleset(both, { byIpvs: true, family });
+}
+
+function host(...numbers: number[]): Ruleset {
+  const target = { protocol: 'udp', targetIp: '172.18.0.2', targetPort: 53 } as const;
+  const ports = numbers.flatMap((hostPort) =>
+    ['', '192.0.2.1'].map((hostIp) => ({ ...target, hostIp, hostPort })),
+  );
+  return wholeHostRuleset({ bridges: [], ports });
 }
 
 function portSecurity(...hosts: number[]): Ruleset {
@@ -69,6 +104,9 @@ describe('scripts that are encoded without nft', { skip: noRoot }, () => {
   const [a, b, c] = ['10.0.1.3', '10.0.1.4', '10.0.1.200'];
   for (const [what, steps] of Object.entries({
     'backends of a VIP': [balancer(a), balancer(a, b, c), balancer(c), balancer(), balancer(b)],
+    'backends of published ports': [[3], [3, 4], [], [5]].map((hosts) => mesh('ip', ...hosts)),
+    'IPv6 backends': [[3], [3, 4], [], [5]].map((hosts) => mesh('ip6', ...hosts)),
+    'ports of the host': [host(), host(80, 443), host(443), host()],
     'ports of an overlay': [portSecurity(), portSecurity(3, 200), portSecurity(4), portSecurity()],
   })) {
     test(`${what} are added and removed`, async (t) => {

@@ -3,8 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { balancerRuleset } from '../../../../netdriver/balancer/nftables.ts';
-import { hostRuleset } from '../../../../netdriver/bridge/host-rules.ts';
 import { LinuxKernel } from '../../../../netdriver/kernel/linux-kernel.ts';
 import { rule } from '../../../../netdriver/kernel/nftables/rule-text.ts';
 import { type Ruleset, renderChanges } from '../../../../netdriver/kernel/nftables/ruleset.ts';
@@ -12,6 +10,7 @@ import { driftOf } from '../../../../netdriver/kernel/nftables/table-state.ts';
 import { TableWriter } from '../../../../netdriver/kernel/nftables/table-writer.ts';
 import { sandboxRuleset } from '../../../../netdriver/sandbox/sandbox-rules.ts';
 import { GossipPort } from '../../../../proto/gen/swarm/gossip.ts';
+import { balancerRuleset, wholeHostRuleset } from '../../support/full-plan.ts';
 import { noRoot } from '../../support/hosts.ts';
 
 const OWN = 'ip swarm';
@@ -19,7 +18,7 @@ const bridge = { device: 'swarm0', subnet: '172.17.0.0/16', internal: false, mas
 const published = { protocol: 'tcp', hostIp: '', targetIp: '172.17.0.2', targetPort: 80 } as const;
 
 function host(...ports: number[]): Ruleset {
-  return hostRuleset({
+  return wholeHostRuleset({
     bridges: [bridge],
     ports: ports.map((hostPort) => ({ ...published, hostPort })),
   });
@@ -70,11 +69,28 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
     const steps = [host(80), host(80, 81), host(), container, balancer('10.0.1.3'), balancer()];
     for (const [index, ruleset] of steps.entries()) {
       await kernel.nft('n', renderChanges([], [ruleset]));
-      assert.equal(driftOf(ruleset, kernel.nftTable('n', OWN)), undefined);
+      assert.equal(driftOf(ruleset, await kernel.nftTable('n', OWN)), undefined);
       const next = steps[index + 1];
       if (!next) continue;
       await kernel.nft('n', renderChanges([ruleset], [next]));
-      assert.equal(driftOf(next, kernel.nftTable('n', OWN)), undefined);
+      assert.equal(driftOf(next, await kernel.nftTable('n', OWN)), undefined);
+    }
+  });
+
+  test('nft takes a diff of two tables', async () => {
+    const ipv6 = (...ports: number[]) =>
+      wholeHostRuleset({ bridges: [], ports: ports.map((hostPort) => ({ ...published, hostPort, targetIp: 'fd00::2' })) }, 'ip6');
+    const steps = [
+      [balancer('10.0.1.3'), ipv6(80)],
+      [balancer('10.0.1.3', '10.0.1.4'), ipv6(81)],
+      [balancer(), ipv6()],
+    ];
+    for (const [index, next] of steps.entries()) {
+      writeFileSync(`${directory}/script`, renderChanges(steps[index - 1] ?? [], next));
+      nft('-f', `${directory}/script`);
+      for (const ruleset of next) {
+        assert.equal(driftOf(ruleset, await kernel.nftTable('n', `${ruleset.family} swarm`)), undefined);
+      }
     }
   });
 
@@ -105,7 +121,7 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
     await kernel.removeNftTable('n', OWN);
     await kernel.removeNftTable('n', OWN);
     assert.deepEqual(kernel.nftTables('n'), ['ip other']);
-    assert.equal(kernel.nftTable('n', OWN), undefined);
+    assert.equal(await kernel.nftTable('n', OWN), undefined);
   });
 
   test('nft reads no table but ours', () => {
@@ -119,7 +135,7 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
     assert.equal(readsForeign(script.replace(/\nlist .*\n$/, '\n')), true, 'it would');
     assert.equal(readsForeign(script), false);
     assert.equal(readsForeign(renderChanges([host(80)], [host(81)])), false);
-    const both = [host(80), hostRuleset({ bridges: [], ports: [] }, 'ip6')];
+    const both = [host(80), wholeHostRuleset({ bridges: [], ports: [] }, 'ip6')];
     assert.equal(readsForeign(renderChanges([], both)), false);
   });
 

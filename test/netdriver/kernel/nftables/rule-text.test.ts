@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { balancerRuleset } from '../../../../netdriver/balancer/nftables.ts';
 import type { BalancerPlan } from '../../../../netdriver/balancer/types.ts';
-import { hostRuleset } from '../../../../netdriver/bridge/host-rules.ts';
 import {
   address,
   device,
@@ -19,6 +17,7 @@ import type { LocalEndpoint } from '../../../../netdriver/overlay/plan.ts';
 import { portSecurityRules } from '../../../../netdriver/overlay/port-security-rules.ts';
 import { sandboxRuleset } from '../../../../netdriver/sandbox/sandbox-rules.ts';
 import { overlayNetwork } from '../../support/builders.ts';
+import { balancerRuleset, wholeHostRuleset } from '../../support/full-plan.ts';
 
 const refused = (error: unknown) => isKernelError(error, 'EINVAL');
 
@@ -63,7 +62,7 @@ describe('text for nft', () => {
     const bridge = { device: 'br0', subnet: '10.0.0.0/24', internal: false, masquerade: true };
     const entry = { protocol: 'tcp', hostPort: 80, targetPort: 80 } as const;
     const ofEntry = (hostIp: string, targetIp: string) =>
-      hostRuleset({ bridges: [], ports: [{ ...entry, hostIp, targetIp }] });
+      wholeHostRuleset({ bridges: [], ports: [{ ...entry, hostIp, targetIp }] });
     const own = { ip: '10.0.0.2', subnet: '10.0.0.0/24', outside: '172.18.0.3' };
     const ingress = { ifname: 'eth0', ...own, ports: [] };
     const ofContainer = (init: Partial<LocalEndpoint>) => {
@@ -78,9 +77,9 @@ describe('text for nft', () => {
       'address of a task': (text) => balancerRuleset(ofService('10.0.0.3', text)),
       'protocol of a port': (text) => balancerRuleset(ofPort(text)),
       'device of a bridge': (text) =>
-        hostRuleset({ bridges: [{ ...bridge, device: text }], ports: [] }),
+        wholeHostRuleset({ bridges: [{ ...bridge, device: text }], ports: [] }),
       'subnet of a bridge': (text) =>
-        hostRuleset({ bridges: [{ ...bridge, subnet: text }], ports: [] }),
+        wholeHostRuleset({ bridges: [{ ...bridge, subnet: text }], ports: [] }),
       'address of the host': (text) => ofEntry(text, '10.0.0.2'),
       'address of a container': (text) => ofEntry('', text),
       'hardware address of a container': (text) => ofContainer({ mac: text }),

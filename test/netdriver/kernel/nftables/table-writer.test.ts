@@ -27,7 +27,7 @@ function slowNft() {
       }
       nft.run(script);
     },
-    nftTable: (_netns: string, name: string) => nft.table(name),
+    nftTable: async (_netns: string, name: string) => nft.table(name),
     async removeNftTable(_netns: string, name: string) {
       nft.tables.delete(name);
     },

@@ -1,0 +1,65 @@
+import { Contributions } from '../base/contributions.ts';
+import { DirtyKeys } from '../base/dirty-keys.ts';
+import { eachOf, type Steps } from '../base/steps.ts';
+import type { RuleText } from '../kernel/nftables/rule-text.ts';
+import type { Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
+import { type Bucket, baseRuleset, bucketPart, targetsOf } from './nftables.ts';
+import type { BalancerPlan } from './types.ts';
+
+/** The nftables tables of a load balancer, as a part per target and a part per bucket. */
+export class BalancerRules {
+  readonly #byIpvs: boolean;
+  readonly #targets = new Contributions<RulesetPart>();
+  readonly #buckets = new Contributions<{ bucket: Bucket; rules: RuleText[] }>();
+  readonly #dirty = new DirtyKeys();
+  /** The services that publish ports. */
+  readonly #publishing = new Set<string>();
+
+  constructor(init: { byIpvs: boolean }) {
+    this.#byIpvs = init.byIpvs;
+  }
+
+  /** Replaces or removes the plan of a service. Throws for an invalid address, and then changes nothing. */
+  set(serviceId: string, plan: BalancerPlan | undefined): void {
+    const targets = [
+      ...(plan ? targetsOf(plan, 'ip', this.#byIpvs) : []),
+      ...(plan?.ipv6 ? targetsOf(plan.ipv6, 'ip6', this.#byIpvs) : []),
+    ];
+    const buckets = new Map<string, { bucket: Bucket; rules: RuleText[] }>();
+    for (const target of targets) {
+      for (const bucket of target.buckets) {
+        const id = `${bucket.family} ${bucket.chain}`;
+        const own = buckets.get(id) ?? { bucket, rules: [] };
+        own.rules.push(...target.rules);
+        buckets.set(id, own);
+      }
+    }
+    const parts = new Map(targets.map(({ id, part }) => [id, part]));
+    this.#dirty.add(this.#targets.set(serviceId, parts));
+    this.#dirty.add(this.#buckets.set(serviceId, buckets));
+    if (plan?.ports.length) this.#publishing.add(serviceId);
+    else this.#publishing.delete(serviceId);
+  }
+
+  rulesets(base: BalancerPlan): Ruleset[] {
+    const hasPorts = this.#publishing.size > 0;
+    const ipv6 = base.ipv6 ? [baseRuleset(base.ipv6, 'ip6', hasPorts)] : [];
+    return [baseRuleset(base, 'ip', hasPorts), ...ipv6];
+  }
+
+  /** The parts that changed since the previous call; undefined for those that are gone. */
+  *takeParts(): Steps<Map<string, RulesetPart | undefined>> {
+    const parts = new Map<string, RulesetPart | undefined>();
+    yield* eachOf(this.#dirty.take(), (id) =>
+      parts.set(id, this.#targets.get(id).at(-1) ?? this.#bucket(id)),
+    );
+    return parts;
+  }
+
+  #bucket(id: string): RulesetPart | undefined {
+    // Sorted, so that the rules do not depend on the order of the changes.
+    const all = this.#buckets.get(id).sort((a, b) => (`${a.rules[0]}` < `${b.rules[0]}` ? -1 : 1));
+    const rules = all.flatMap((one) => one.rules);
+    return all[0] && bucketPart(all[0].bucket, rules);
+  }
+}

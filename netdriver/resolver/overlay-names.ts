@@ -1,0 +1,109 @@
+import { nextTurn } from '../../common/async/yield-turn.ts';
+import { Contributions } from '../base/contributions.ts';
+import type { DirtyKeys } from '../base/dirty-keys.ts';
+import { CHUNK_SIZE } from '../base/steps.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
+import type { NetworkRecords } from '../records/network-records.ts';
+import {
+  type AddressPairing,
+  type BuiltNameTable,
+  buildNameTable,
+  type NameTable,
+} from './name-table.ts';
+import { namedEndpoints } from './named-endpoints.ts';
+
+/** Bounds the memory of a network in which everything is looked up and nothing changes. */
+const CACHED_TABLES_MAX = 1_000;
+
+interface Components {
+  readonly records: NetworkRecords;
+  /** The ingress network, which has the names of published ports. */
+  readonly ingress: {
+    /** Differs after any change of its endpoints. */
+    version(): number;
+    endpoints(group: string): readonly EndpointEntry[];
+  };
+}
+
+/**
+ * The DNS names of an overlay. It indexes which groups of endpoints have a name or an address, and answers a
+ * query from a table of those groups alone.
+ */
+export class OverlayNames {
+  readonly #components: Components;
+  readonly #network: string;
+  readonly #dirty: DirtyKeys;
+  readonly #groups = new Contributions<string>();
+  /** By the groups that they were built from; cleared by any change. */
+  readonly #tables = new Map<string, BuiltNameTable>();
+  #ingressVersion = 0;
+  #isCatchingUp = false;
+
+  constructor(components: Components, network: string) {
+    this.#components = components;
+    this.#network = network;
+    this.#dirty = components.records.watch('endpoints');
+  }
+
+  /** Indexes a large change in the background. A small one waits for the next query, which may never come. */
+  follow(): void {
+    this.#components.records.settle();
+    if (this.#dirty.size > CHUNK_SIZE) void this.#catchUp();
+  }
+
+  table(pairing: AddressPairing): NameTable {
+    const { records, ingress } = this.#components;
+    records.settle();
+    if (this.#dirty.size > 0) this.#indexChunk();
+    if (this.#dirty.size > 0) void this.#catchUp();
+    if (ingress.version() !== this.#ingressVersion) this.#tables.clear();
+    this.#ingressVersion = ingress.version();
+    const of = (key: string) => this.#tableOf(key);
+    return {
+      ...pairing,
+      network: this.#network,
+      addresses: { get: (name) => of(name)?.addresses.get(name) },
+      stable: { has: (name) => of(name)?.stable.has(name) ?? false },
+      pointers: { get: (ip) => of(ip)?.pointers.get(ip) },
+      tasks: { get: (name) => of(name)?.tasks.get(name) },
+      ports: { get: (name) => of(name.replace(/^_[^.]+\._[^.]+\./, ''))?.ports.get(name) },
+    };
+  }
+
+  async #catchUp(): Promise<void> {
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    while (this.#dirty.size > 0) {
+      await nextTurn();
+      this.#indexChunk();
+    }
+    this.#isCatchingUp = false;
+  }
+
+  #indexChunk(): void {
+    this.#tables.clear();
+    for (const group of this.#dirty.take(CHUNK_SIZE)) {
+      const endpoints = namedEndpoints(this.#components.records.nameHolders(group), []);
+      const { addresses, pointers } = buildNameTable(this.#network, endpoints);
+      const keys = [...addresses.keys(), ...pointers.keys()];
+      this.#groups.set(group, new Map(keys.map((key) => [key, group])));
+    }
+  }
+
+  #tableOf(key: string): BuiltNameTable | undefined {
+    const { records, ingress } = this.#components;
+    const groups = this.#groups.get(key);
+    if (groups.length === 0) return undefined;
+    const id = groups.join();
+    const known = this.#tables.get(id);
+    if (known) return known;
+    const endpoints = namedEndpoints(
+      groups.flatMap((group) => records.nameHolders(group)),
+      groups.flatMap((group) => ingress.endpoints(group)),
+    );
+    const table = buildNameTable(this.#network, endpoints);
+    if (this.#tables.size >= CACHED_TABLES_MAX) this.#tables.clear();
+    this.#tables.set(id, table);
+    return table;
+  }
+}
