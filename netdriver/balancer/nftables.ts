@@ -25,8 +25,8 @@ const AFTER_IPVS = 101;
 const CLIENT_SEED = 1;
 /** The conntrack mark of connections whose replies must return through the load balancer by SNAT. */
 const SNAT_MARK = 1;
-/** VIPs share a chain if their last 10 bits are equal. */
-const VIP_BUCKETS = 1024;
+/** VIPs share a chain if their last 12 bits are equal. */
+const VIP_BUCKETS = 4096;
 /** So many consecutive ports share a chain. All longer ranges of a protocol share another. */
 export const PORTS_PER_BUCKET = 32;
 /** A port's slots are numbered from its number times this, so that a range needs each slot only once. */

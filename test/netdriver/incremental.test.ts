@@ -168,8 +168,8 @@ class World {
     };
     for (const network of NETWORKS) {
       const prefix = prefixOf(network);
-      // 0.10, 4.10 and 8.10 share a bucket, and a container may have a former VIP.
-      const vips = ['0.10', '4.10', '0.11', '8.10', '0.12', '0.13'].map(
+      // 0.10, 16.10 and 32.10 share a bucket, and a container may have a former VIP.
+      const vips = ['0.10', '16.10', '0.11', '32.10', '0.12', '0.13'].map(
         (host) => `${prefix}.${host}`,
       );
       const address = this.chance(0.05)
