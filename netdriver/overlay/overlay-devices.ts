@@ -120,6 +120,8 @@ export class OverlayDevices {
       await this.peers.repair();
       return [
         { kind: 'namespace', netns, what: `missing namespace of overlay ${this.#network.name}` },
+        // Its ports went with it.
+        ...(await this.repair(port, endpoints)),
       ];
     }
     const links = this.#kernel.links(netns);

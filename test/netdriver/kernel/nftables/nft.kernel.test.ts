@@ -79,7 +79,13 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
 
   test('nft takes a diff of two tables', async () => {
     const ipv6 = (...ports: number[]) =>
-      wholeHostRuleset({ bridges: [], ports: ports.map((hostPort) => ({ ...published, hostPort, targetIp: 'fd00::2' })) }, 'ip6');
+      wholeHostRuleset(
+        {
+          bridges: [],
+          ports: ports.map((hostPort) => ({ ...published, hostPort, targetIp: 'fd00::2' })),
+        },
+        'ip6',
+      );
     const steps = [
       [balancer('10.0.1.3'), ipv6(80)],
       [balancer('10.0.1.3', '10.0.1.4'), ipv6(81)],
@@ -89,7 +95,10 @@ describe('nftables of a namespace', { skip: noRoot }, () => {
       writeFileSync(`${directory}/script`, renderChanges(steps[index - 1] ?? [], next));
       nft('-f', `${directory}/script`);
       for (const ruleset of next) {
-        assert.equal(driftOf(ruleset, await kernel.nftTable('n', `${ruleset.family} swarm`)), undefined);
+        assert.equal(
+          driftOf(ruleset, await kernel.nftTable('n', `${ruleset.family} swarm`)),
+          undefined,
+        );
       }
     }
   });
