@@ -148,6 +148,7 @@ class Run {
   }
 
   #add(name: string, unit: string, value: number): void {
+    console.error(`${this.#cluster.nodes.length} members, ${name}: ${value.toFixed(2)} ${unit}`);
     const samples = [...(this.#figures.get(name)?.samples ?? []), value];
     this.#figures.set(name, { what: name, unit, samples, better: 'lower' });
   }
