@@ -110,8 +110,9 @@ export class IngressGate {
     await this.#write();
   }
 
-  /** Puts back what others changed of the routes, and holds ports on addresses that came. */
+  /** Repairs the routes, and has the held ports follow the host's addresses. */
   async repair(): Promise<Repair[]> {
+    await this.#release(this.#boundBlocks);
     await this.#hold(new Set([...this.#holder.incomplete, ...this.#boundBlocks]));
     const ops = [...this.#routed.keys()].map((ip) => this.#route('set-route', ip));
     return ops.length > 0 ? restore(this.#components.kernel, HOST, { ops, sysctls: {} }) : [];
@@ -170,7 +171,7 @@ export class IngressGate {
       [...routed]
         .filter((ip) => this.#routed.has(ip) === (op === 'set-route'))
         .map((ip) => this.#route(op, ip));
-    await this.#eachBlock(blocks, (block, ports) => this.#holder.releaseExcept(block, ports));
+    await this.#release(blocks);
     await kernel.apply(HOST, routes('set-route'));
     await firewall.setPortsByOwner(
       new Map([...owners].map((owner) => [owner, this.#ports.of(owner)])),
@@ -178,6 +179,10 @@ export class IngressGate {
     await kernel.tryApply(HOST, routes('del-route'));
     await this.#hold(blocks);
     for (const set of [owners, blocks, routed]) set.clear();
+  }
+
+  #release(blocks: Iterable<string>): Promise<void> {
+    return this.#eachBlock(blocks, (block, ports) => this.#holder.releaseExcept(block, ports));
   }
 
   async #hold(blocks: Iterable<string>): Promise<void> {

@@ -124,6 +124,23 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     await first.driver.removeSandbox(sandboxConfig('both.1.task').containerId);
   });
 
+  test('a port is released on an address that moves to another interface', async () => {
+    const ip = '192.168.92.1';
+    const address = `${ip}/24`;
+    const bind = () => second.kernel.reservePort('', 'tcp', ip, 81).release();
+    await second.kernel.apply('', [
+      { op: 'add-bridge', name: 'up1' },
+      { op: 'add-bridge', name: 'up2' },
+      { op: 'add-address', dev: 'up1', address },
+    ]);
+    await eventually(() => assert.throws(bind, /EADDRINUSE/));
+    await second.kernel.deleteLinks('', ['up1']);
+    await second.kernel.apply('', [{ op: 'add-address', dev: 'up2', address }]);
+    await eventually(bind);
+    await refused(ask(second.kernel, '', ip, 81));
+    await second.kernel.deleteLinks('', ['up2']);
+  });
+
   test('tasks have ports of their own node on some addresses', async () => {
     const port = { protocol: 'tcp', containerPort: 80, hostPort: 82, ifPresent: true } as const;
     const ports = ['up0', '192.168.90.77'].map((hostIp) => ({ ...port, hostIp }));
