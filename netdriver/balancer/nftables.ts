@@ -31,6 +31,8 @@ const VIP_BUCKETS = 4096;
 export const PORTS_PER_BUCKET = 32;
 /** A port's slots are numbered from its number times this, so that a range needs each slot only once. */
 const SLOTS_PER_PORT = 2 ** 16;
+/** A round robin starts at one of its first so many slots. Each possible start costs one more map element. */
+export const START_SLOTS_MAX = 64;
 
 type FamilyPlan = Omit<BalancerPlan, 'ipv6'>;
 
@@ -50,7 +52,20 @@ export interface Target {
   readonly part: RulesetPart;
   /** A short range of ports may be in two buckets. */
   readonly buckets: readonly Bucket[];
-  readonly rules: readonly RuleText[];
+  readonly selector: Selector;
+}
+
+/** How a target's connections get a slot; see `rulesOf`. */
+export interface Selector {
+  /** Hands TCP to IPVS instead. */
+  readonly ipvsRule: RuleText | undefined;
+  /** Matches the target and draws a number. */
+  readonly draw: RuleText;
+  /** The number of the first slot. */
+  readonly offset: number;
+  /** How many slots the draw may start at. */
+  readonly starts: number;
+  readonly map: RuleText;
 }
 
 /**
@@ -105,6 +120,12 @@ export function baseRuleset(plan: FamilyPlan, family: Family, hasPorts: boolean)
   };
 }
 
+/** `seed` picks the slot that a round robin starts at. The kernel's counter always starts at 0. */
+export function rulesOf({ draw, ipvsRule, map, offset, starts }: Selector, seed: number): RuleText[] {
+  const own = rule`${draw} offset ${offset + (seed % starts)} goto ${map}`;
+  return ipvsRule ? [ipvsRule, own] : [own];
+}
+
 /** A bucket with the rules of its targets. */
 export function bucketPart(
   { chain, family, key, map }: Bucket,
@@ -135,18 +156,18 @@ export function targetsOf(plan: FamilyPlan, family: Family, byIpvs: boolean): Ta
     const addresses = new Map(live.map((backend) => [backend.ip, address(backend.ip)]));
     const slots = isHashed ? clientSlots(live) : weightedSlots(live);
     const elements: Record<string, RuleText> = {};
-    for (const [slot, one] of slots.entries()) {
+    const starts = isHashed ? 1 : Math.min(slots.length, START_SLOTS_MAX);
+    // The first slots repeat after the last, so that a round from any start has each backend's turns.
+    for (const [slot, one] of [...slots, ...slots.slice(0, starts - 1)].entries()) {
       elements[`${key} . ${offset + slot}`] = addresses.get(one) ?? address(one);
     }
-    const draw = isHashed
+    const number = isHashed
       ? rule`jhash ${ip} saddr mod ${slots.length} seed ${CLIENT_SEED}`
       : rule`numgen inc mod ${slots.length}`;
-    const rules = [
-      ...(usesMarks && ipvsRule ? [ipvsRule] : []),
-      rule`${match} meta mark set ${draw} offset ${offset} goto ${map}`,
-    ];
+    const draw = rule`${match} meta mark set ${number}`;
+    const selector = { ipvsRule: usesMarks ? ipvsRule : undefined, draw, offset, starts, map };
     const part = { family, elements: { [map]: elements } };
-    return [{ id: `${family} ${map} ${key} ${offset}`, part, buckets, rules }];
+    return [{ id: `${family} ${map} ${key} ${offset}`, part, buckets, selector }];
   };
   const services = plan.services.flatMap(({ vip, backends }) => {
     const key = address(vip);

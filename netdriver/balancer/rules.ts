@@ -1,16 +1,19 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Contributions } from '../base/contributions.ts';
 import { DirtyKeys } from '../base/dirty-keys.ts';
 import { eachOf, type Steps } from '../base/steps.ts';
-import type { RuleText } from '../kernel/nftables/rule-text.ts';
 import type { Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
-import { type Bucket, baseRuleset, bucketPart, targetsOf } from './nftables.ts';
+import { mix } from './client-slots.ts';
+import { type Bucket, baseRuleset, bucketPart, rulesOf, type Selector, targetsOf } from './nftables.ts';
 import type { BalancerPlan } from './types.ts';
 
 /** The nftables tables of a load balancer, as a part per target and a part per bucket. */
 export class BalancerRules {
   readonly #byIpvs: boolean;
   readonly #targets = new Contributions<RulesetPart>();
-  readonly #buckets = new Contributions<{ bucket: Bucket; rules: RuleText[] }>();
+  readonly #buckets = new Contributions<{ bucket: Bucket; selectors: Selector[] }>();
+  /** By bucket: what its chain was last made from, and how often that has changed. */
+  readonly #chains = new Map<string, { selectors: readonly Selector[]; rewrites: number }>();
   readonly #dirty = new DirtyKeys();
   /** The services that publish ports. */
   readonly #publishing = new Set<string>();
@@ -25,12 +28,12 @@ export class BalancerRules {
       ...(plan ? targetsOf(plan, 'ip', this.#byIpvs) : []),
       ...(plan?.ipv6 ? targetsOf(plan.ipv6, 'ip6', this.#byIpvs) : []),
     ];
-    const buckets = new Map<string, { bucket: Bucket; rules: RuleText[] }>();
+    const buckets = new Map<string, { bucket: Bucket; selectors: Selector[] }>();
     for (const target of targets) {
       for (const bucket of target.buckets) {
         const id = `${bucket.family} ${bucket.chain}`;
-        const own = buckets.get(id) ?? { bucket, rules: [] };
-        own.rules.push(...target.rules);
+        const own = buckets.get(id) ?? { bucket, selectors: [] };
+        own.selectors.push(target.selector);
         buckets.set(id, own);
       }
     }
@@ -56,10 +59,23 @@ export class BalancerRules {
     return parts;
   }
 
+  /**
+   * A rewrite of the chain resets the counters of all its targets, so each rewrite starts them at other slots.
+   * Otherwise a quiet service next to a flapping one would only ever use its first backend.
+   */
   #bucket(id: string): RulesetPart | undefined {
+    const all = this.#buckets.get(id);
+    if (!all[0]) {
+      this.#chains.delete(id);
+      return undefined;
+    }
     // Sorted, so that the rules do not depend on the order of the changes.
-    const all = this.#buckets.get(id).sort((a, b) => (`${a.rules[0]}` < `${b.rules[0]}` ? -1 : 1));
-    const rules = all.flatMap((one) => one.rules);
-    return all[0] && bucketPart(all[0].bucket, rules);
+    const selectors = all.flatMap((one) => one.selectors).sort((a, b) => (a.draw < b.draw ? -1 : 1));
+    const old = this.#chains.get(id) ?? { selectors, rewrites: 0 };
+    const rewrites = old.rewrites + (isDeepStrictEqual(old.selectors, selectors) ? 0 : 1);
+    this.#chains.set(id, { selectors, rewrites });
+    // Hashed, because a counter could keep step with a periodic change.
+    const rules = selectors.flatMap((selector) => rulesOf(selector, mix(rewrites)));
+    return bucketPart(all[0].bucket, rules);
   }
 }

@@ -4,6 +4,7 @@ import { readGrant } from '../../common/crypto/grants.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { type Random, randomInt } from '../../common/random.ts';
 import { ipvsServices, keyOf } from '../../netdriver/balancer/ipvs.ts';
+import { START_SLOTS_MAX } from '../../netdriver/balancer/nftables.ts';
 import { ipv6PlanOf, planBalancer } from '../../netdriver/balancer/plan.ts';
 import { type BalancerPlan, isRelayed } from '../../netdriver/balancer/types.ts';
 import { ipv6For } from '../../netdriver/base/dual-stack.ts';
@@ -274,10 +275,12 @@ function checkBalancer(world: World, network: NetworkConfig, byIpvs: boolean): v
   for (const family of plan.ipv6 ? (['ip', 'ip6'] as const) : (['ip'] as const)) {
     expected.run(renderChanges([], [balancerRuleset(plan, { byIpvs, family })]));
   }
-  // The rules of a bucket match different packets, so their order is free.
+  // The rules of a bucket match different packets, so their order is free. So is the start of a round robin.
+  const withoutStart = (text: string) =>
+    text.replace(/(?<=offset )\d+/, (offset) => `${Math.floor(Number(offset) / START_SLOTS_MAX)}`);
   const unordered = (one: NftSimulator) =>
     JSON.parse(
-      JSON.stringify(one.state(), (key, value) => (key === 'rules' ? value.toSorted() : value)),
+      JSON.stringify(one.state(), (key, value) => (key === 'rules' ? value.map(withoutStart).sort() : value)),
     );
   assert.deepEqual(unordered(nft), unordered(expected));
   const byKey = (all: Iterable<Parameters<typeof keyOf>[0]>) =>

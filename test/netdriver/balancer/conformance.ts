@@ -175,6 +175,18 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       await assert.rejects(ask(kernel, 'client', OUTSIDE, 80), /ECONNREFUSED/);
     });
 
+    test('a quiet port uses all its tasks while the next port keeps changing', async () => {
+      const all = { one: 1, two: 1, three: 1 };
+      const reached = new Set<string>();
+      for (let round = 0; round < 12; round++) {
+        const flapping = { port: 8001, backends: backends({ one: 1, two: round % 2 }) };
+        await balancer.apply(asChange(mesh(all, { port: 8000 }, flapping)));
+        reached.add(await ask(kernel, 'client', OUTSIDE, 8000));
+      }
+      assert.equal(reached.size, 3, `only ${[...reached]}`);
+      assert.deepEqual(Object.values(await answers(6, 'client', OUTSIDE, 8000)), [2, 2, 2]);
+    });
+
     test('a client that goes on sending datagrams follows the tasks', async () => {
       const dns = { protocol: 'udp', port: 53 } as const;
       await balancer.apply(asChange(mesh({ one: 1 }, dns)));

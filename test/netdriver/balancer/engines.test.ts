@@ -3,7 +3,9 @@ import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { clientSlots } from '../../../netdriver/balancer/client-slots.ts';
 import { ipvsChanges, ipvsServices } from '../../../netdriver/balancer/ipvs.ts';
+import { BalancerRules } from '../../../netdriver/balancer/rules.ts';
 import type { BalancerPlan } from '../../../netdriver/balancer/types.ts';
+import { unpaced } from '../../../netdriver/base/steps.ts';
 import { renderChanges } from '../../../netdriver/kernel/nftables/ruleset.ts';
 import type { IpvsOp, IpvsService } from '../../../netdriver/kernel/types.ts';
 import { balancerRuleset } from '../support/full-plan.ts';
@@ -78,8 +80,22 @@ describe('balancing with nftables', () => {
       '10.0.1.2 . 1': '10.0.1.11',
       '10.0.1.2 . 2': '10.0.1.11',
       '10.0.1.2 . 3': '10.0.1.11',
+      '10.0.1.2 . 4': '10.0.1.10',
+      '10.0.1.2 . 5': '10.0.1.11',
+      '10.0.1.2 . 6': '10.0.1.11',
     });
     assert.deepEqual(ruleset.maps['vips']?.elements, { '0.0.1.2': 'jump vips-258' });
+  });
+
+  test('a chain is not rewritten when a backend is replaced', () => {
+    const rules = new BalancerRules({ byIpvs: false });
+    const chains = [10, 11, 12, 13].map((host) => {
+      const backends = [host, 20, 21].map((one) => ({ ip: `10.0.1.${one}`, weight: 1 }));
+      rules.set('web', plan({ services: [{ vip: '10.0.1.2', backends }] }));
+      return unpaced(rules.takeParts()).get('ip vips-258');
+    });
+    assert.ok(chains[0], 'no chain');
+    for (const chain of chains) assert.deepEqual(chain, chains[0]);
   });
 
   test('a source hash draws by the client, with the same seed everywhere', () => {
