@@ -121,7 +121,10 @@ export function baseRuleset(plan: FamilyPlan, family: Family, hasPorts: boolean)
 }
 
 /** `seed` picks the slot that a round robin starts at. The kernel's counter always starts at 0. */
-export function rulesOf({ draw, ipvsRule, map, offset, starts }: Selector, seed: number): RuleText[] {
+export function rulesOf(
+  { draw, ipvsRule, map, offset, starts }: Selector,
+  seed: number,
+): RuleText[] {
   const own = rule`${draw} offset ${offset + (seed % starts)} goto ${map}`;
   return ipvsRule ? [ipvsRule, own] : [own];
 }

@@ -4,7 +4,14 @@ import { DirtyKeys } from '../base/dirty-keys.ts';
 import { eachOf, type Steps } from '../base/steps.ts';
 import type { Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
 import { mix } from './client-slots.ts';
-import { type Bucket, baseRuleset, bucketPart, rulesOf, type Selector, targetsOf } from './nftables.ts';
+import {
+  type Bucket,
+  baseRuleset,
+  bucketPart,
+  rulesOf,
+  type Selector,
+  targetsOf,
+} from './nftables.ts';
 import type { BalancerPlan } from './types.ts';
 
 /** The nftables tables of a load balancer, as a part per target and a part per bucket. */
@@ -70,7 +77,9 @@ export class BalancerRules {
       return undefined;
     }
     // Sorted, so that the rules do not depend on the order of the changes.
-    const selectors = all.flatMap((one) => one.selectors).sort((a, b) => (a.draw < b.draw ? -1 : 1));
+    const selectors = all
+      .flatMap((one) => one.selectors)
+      .sort((a, b) => (a.draw < b.draw ? -1 : 1));
     const old = this.#chains.get(id) ?? { selectors, rewrites: 0 };
     const rewrites = old.rewrites + (isDeepStrictEqual(old.selectors, selectors) ? 0 : 1);
     this.#chains.set(id, { selectors, rewrites });

@@ -280,7 +280,9 @@ function checkBalancer(world: World, network: NetworkConfig, byIpvs: boolean): v
     text.replace(/(?<=offset )\d+/, (offset) => `${Math.floor(Number(offset) / START_SLOTS_MAX)}`);
   const unordered = (one: NftSimulator) =>
     JSON.parse(
-      JSON.stringify(one.state(), (key, value) => (key === 'rules' ? value.map(withoutStart).sort() : value)),
+      JSON.stringify(one.state(), (key, value) =>
+        key === 'rules' ? value.map(withoutStart).sort() : value,
+      ),
     );
   assert.deepEqual(unordered(nft), unordered(expected));
   const byKey = (all: Iterable<Parameters<typeof keyOf>[0]>) =>
