@@ -67,8 +67,6 @@ export class ContainerdClient {
       'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 1000,
-      // `call` retries by itself, and the retry layer costs CPU time in every call.
-      'grpc.enable_retries': 0,
     });
   }
 
