@@ -243,7 +243,7 @@ export class Consensus implements ConsensusApi, Startable {
   #newReplica(stored: { readonly disk: LogDisk; readonly log: StoredLog }): Replica {
     return new Replica(this.#components, this.#init, stored, {
       turn: () => this.#reads.pump(),
-      called: () => this.#ticker.wake(),
+      called: (isFromLeader) => this.#ticker.wake(isFromLeader),
       role: (state, term, lastIndex) => this.#onRole(state, term, lastIndex),
       applied: (index) => {
         this.#leadership.applied(index);

@@ -26,7 +26,7 @@ export interface ReplicaEvents {
   /** At the beginning of each turn of the loop. */
   turn(): void;
   /** Before a message of a peer is handled. */
-  called(): void;
+  called(isFromLeader: boolean): void;
   role(state: SoftState, term: number, lastIndex: number): void;
   applied(index: number): void;
   readState(state: ReadState): void;
@@ -169,7 +169,7 @@ export class Replica {
     const components = { ...this.#components, disk: this.#disk, tail: this.#tail };
     return new RaftLoop(components, coreConfig(this.#components, this.#init, this.raftId), {
       turn: () => this.#onTurn(),
-      called: () => this.#events.called(),
+      called: (isFromLeader) => this.#events.called(isFromLeader),
       send: (message) => this.#send(message),
       flush: () => this.#transport.flush(),
       role: (state, term, lastIndex) => this.#events.role(state, term, lastIndex),

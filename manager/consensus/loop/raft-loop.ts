@@ -58,7 +58,7 @@ export interface RaftLoopEvents extends Omit<AppendThreadEvents, 'durable' | 'fa
   /** Called at the beginning of each turn. */
   turn(): void;
   /** Called before a message of a peer is handled. */
-  called(): void;
+  called(isFromLeader: boolean): void;
 }
 
 /** Maximum time spent applying before yielding to the event loop, in milliseconds. */
@@ -192,7 +192,7 @@ export class RaftLoop {
   /** Handles a message from a peer. */
   step(message: Message): void {
     if (this.#halted) return;
-    this.#events.called();
+    this.#events.called(message.from === this.lead);
     this.#step(message);
     this.schedule();
   }

@@ -29,7 +29,7 @@ export class Ticker {
   /** The time of the last counted tick, and the number of ticks that the timer waits for. */
   #last = 0;
   #waitsFor = 1;
-  /** Ticks counted since the last message. */
+  /** Ticks counted since the leader's last message. */
   #silentFor = Number.POSITIVE_INFINITY;
 
   constructor(components: { readonly clock: Clock }, init: TickerInit) {
@@ -50,12 +50,12 @@ export class Ticker {
   }
 
   /** Call before handling a peer's message, which may reset the election timer. */
-  wake(): void {
+  wake(isFromLeader: boolean): void {
     const { isUrgent, rest, tick, tickMs } = this.#init;
     const passed = this.#passed();
     // A late timer is about to fire and handles the delay itself.
     if (!this.#timer || passed > this.#waitsFor || isUrgent()) return;
-    this.#silentFor = 0;
+    this.#silentFor = isFromLeader ? 0 : this.#silentFor + passed;
     this.#last += passed * tickMs;
     this.#waitsFor -= passed;
     const ticks = rest();

@@ -150,7 +150,7 @@ describe('the ticker', () => {
     const { clock, state, ticker } = setUp(false, 5);
     clock.pass(150);
     for (let i = 0; i < 4; i++) {
-      ticker.wake();
+      ticker.wake(true);
       clock.pass(300);
     }
     // The timer fired at 100, 200, 500 and 1000 ms; the messages counted the rest.
@@ -166,7 +166,7 @@ describe('the ticker', () => {
         const { clock, state, ticker } = setUp(false, 5);
         for (const ms of gapsMs) {
           clock.pass(ms);
-          ticker.wake();
+          ticker.wake(true);
         }
         const before = state.ticks();
         clock.pass(1000);
@@ -174,6 +174,16 @@ describe('the ticker', () => {
         assert.equal(state.calls.at(-1), 1);
       }),
     );
+  });
+
+  it("counts each tick of the leader's silence, although another follower asks for a vote", () => {
+    const { clock, state, ticker } = setUp(false, 5);
+    ticker.wake(true);
+    clock.pass(1450);
+    ticker.wake(false);
+    state.calls.length = 0;
+    clock.pass(500);
+    assert.deepEqual(state.calls, [1, 1, 1, 1, 1]);
   });
 });
 
