@@ -109,8 +109,6 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
   const app: FastifyInstance = fastify({
     loggerInstance,
     logController: new LogController({ disableRequestLogging: true }),
-    // No log line needs the request's ID, and a child logger would be created for every request.
-    childLoggerFactory: (logger) => logger,
     exposeHeadRoutes: false,
     frameworkErrors: sendError,
     // An oversized URL is kept from the router, and refused by the first hook.

@@ -87,7 +87,7 @@ test('the caller may add routes of its own', async () => {
 
 test('a failure that somebody foresaw is logged in one line, any other with its stack', async () => {
   const { node } = await apiBench();
-  const lines: { msg: string; err: unknown }[] = [];
+  const lines: { msg: string; err: unknown; reqId?: string }[] = [];
   const logger = pino({ level: 'warn' }, { write: (line) => lines.push(JSON.parse(line)) });
   const parts = { node, logger, clock: systemClock, random: systemRandom, events: new EventHub() };
   const app = createApp(parts, (server) => {
@@ -101,6 +101,10 @@ test('a failure that somebody foresaw is logged in one line, any other with its 
   assert.deepEqual(
     lines.map(({ msg }) => msg),
     ['GET /foreseen failed', 'GET /unforeseen failed'],
+  );
+  assert.deepEqual(
+    lines.map(({ reqId }) => reqId),
+    ['req-1', 'req-2'],
   );
   assert.equal(lines[0]?.err, 'no leader');
   assert.match((lines[1]?.err as Error | undefined)?.stack ?? '', /http\.test/);
