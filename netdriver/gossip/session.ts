@@ -397,7 +397,8 @@ export class GossipSession {
       if (protocol === '/swarm/probe/1') return await this.#prober.answer(from, data);
       const request = SyncRequest.decode(data);
       const answer = await this.#antiEntropy.answer(from, request);
-      if (request.wasDown) this.#refute(from);
+      // Only from a neighbour, or one member could make every node publish at once.
+      if (request.wasDown && this.detector.isNeighbour(from)) this.#refute(from);
       if (request.leaving && request.targets.length === 0) this.#perform(this.detector.left(from));
       return answer;
     } catch (error) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { FULL_MESH_MAX } from '../../../../netdriver/gossip/constants.ts';
+import { SyncRequest } from '../../../../proto/gen/swarm/gossip.ts';
 import { INGRESS, LargeCluster, type SimNode } from './large-cluster.ts';
 
 const VALUE = Buffer.from('value');
@@ -85,6 +86,19 @@ describe('a cluster too large for a full mesh', () => {
     await cluster.kill(victim);
     await cluster.untilSeen(victim, 'down', 1_000);
     await cluster.untilSeen(await cluster.restart(victim), 'up', 3_000);
+  });
+
+  test('a request from a peer that is not a neighbour causes no announcement', async () => {
+    const { nodeId, transport } = strangerTo(node(11));
+    const data = SyncRequest.encode(SyncRequest.create({ wasDown: true })).finish();
+    const { signal } = new AbortController();
+    const published: { topic: string; data: Buffer }[] = [];
+    transport.captured = published;
+    const response = node(11).transport.request(nodeId, '/swarm/sync/1', data, signal);
+    await cluster.clock.advance(500);
+    await response;
+    transport.captured = undefined;
+    assert.equal(published.length, 0);
   });
 
   test('a connection for one request is closed when idle', async () => {
