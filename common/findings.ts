@@ -45,6 +45,7 @@ export type FindingKind =
   | 'node-paused'
   | 'node-full'
   | 'conntrack-full'
+  | 'ingress-full'
   // Managers.
   | 'manager-unreachable'
   | 'quorum-lost';

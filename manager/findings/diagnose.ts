@@ -9,6 +9,7 @@ import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Context, RaftView } from './context.ts';
 import { plural, SWARM, serviceRef } from './describe.ts';
+import { ingressFindings } from './ingress-findings.ts';
 import { quorumFinding } from './manager-findings.ts';
 import { diagnoseNode } from './node-findings.ts';
 import type { Target } from './resolve-target.ts';
@@ -54,6 +55,7 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
     services: [...tx.all('service')],
   }));
   const findings: (readonly Finding[])[] = [];
+  findings.push(await pass.step((context) => ingressFindings(context, nodes, SWARM)));
   for (const node of nodes) {
     findings.push((await pass.step((context) => diagnoseNode(context, node))).findings);
   }
@@ -73,6 +75,7 @@ async function nodeResult(pass: Pass, node: Node): Promise<Result> {
   await pass.loadNode(node);
   const result = await pass.step((context) => diagnoseNode(context, node));
   const findings = [...result.findings];
+  findings.push(...(await pass.step((context) => ingressFindings(context, [node], result.object))));
   const serviceIds = await pass.step(({ tx }) =>
     tx.find('task', { nodeId: node.id }).map(({ serviceId }) => serviceId),
   );

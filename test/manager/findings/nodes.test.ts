@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FINDING_LIMITS } from '../../../common/limits/findings.ts';
+import { allocateNetwork } from '../../../manager/allocator/network.ts';
+import { attachNode } from '../../../manager/allocator/node.ts';
 import type { MemberStatus } from '../../../manager/consensus/types.ts';
+import { Network } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState, Reachability } from '../../../proto/gen/swarm/types.ts';
 import { World, webWorld } from './world.ts';
@@ -22,6 +25,25 @@ test('down, full and drained nodes, the most severe first', async () => {
     'warning node-full: the node is full',
     'info node-drained: the node is drained: it gets no tasks',
   ]);
+});
+
+test('nodes without an ingress address share one finding, with the remedy', async () => {
+  const world = new World();
+  await world.nodes(['a', 'b', 'c']);
+  const ipam = { configs: [{ subnet: '10.0.0.0/30' }] };
+  const spec = { annotations: { name: 'ingress' }, ingress: true, ipam };
+  await world.store.update((tx) => {
+    tx.create('network', allocateNetwork(tx, Network.fromPartial({ id: 'net', spec })));
+    attachNode(tx, 'a');
+    assert.throws(() => attachNode(tx, 'b'), /no available IPv4 addresses/);
+  });
+  const summary = 'error ingress-full: the ingress network (10.0.0.0/30) had no address left for';
+  assert.deepEqual(await world.summaries(), [`${summary} 2 nodes`]);
+  assert.deepEqual(await world.summaries('b'), [`${summary} 1 node`]);
+  assert.deepEqual(await world.summaries('a'), []);
+  const [finding] = (await world.why()).findings;
+  assert.match(String(finding?.details), /: b, c$/);
+  assert.match(String(finding?.advice), /network create -d overlay --ingress --subnet/);
 });
 
 test('a task on a disconnected node is not called healthy', async () => {

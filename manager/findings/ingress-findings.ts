@@ -1,0 +1,36 @@
+import type { Finding, ObjectRef } from '../../common/findings.ts';
+import type { Node } from '../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../proto/gen/swarm/types.ts';
+import { findIngress, isAllocated, networkName } from '../allocator/networks.ts';
+import type { Context } from './context.ts';
+import { listOf, nodeRef, plural } from './describe.ts';
+
+/** One finding for all of `nodes` that lack an ingress address, because there can be hundreds. */
+export function ingressFindings(
+  { tx }: Context,
+  nodes: readonly Node[],
+  object: ObjectRef,
+): Finding[] {
+  const ingress = findIngress(tx);
+  if (!ingress || !isAllocated(ingress)) return [];
+  // A node that is still joining may not have been allocated yet.
+  const unattached = nodes.filter(
+    ({ attachments, status }) =>
+      status?.state === NodeState.READY &&
+      !attachments.some(({ network }) => network?.id === ingress.id),
+  );
+  if (unattached.length === 0) return [];
+  const name = networkName(ingress);
+  const subnets = (ingress.ipam?.configs ?? []).map(({ subnet }) => subnet).join(', ');
+  const names = listOf(unattached, (node) => nodeRef(node).name);
+  return [
+    {
+      kind: 'ingress-full',
+      severity: 'error',
+      object,
+      summary: `the ingress network (${subnets}) had no address left for ${plural(unattached.length, 'node')}`,
+      details: [`without the routing mesh: ${names}`],
+      advice: `Recreate it with a larger subnet, such as a /16, while no service publishes a port in ingress mode: "swarmctl network rm ${name}", then "swarmctl network create -d overlay --ingress --subnet SUBNET ${name}".`,
+    },
+  ];
+}
