@@ -204,10 +204,16 @@ export class FailureDetector {
     if (silence.failures === 0 && this.isNeighbour(nodeId)) this.hint(nodeId);
   }
 
-  /** It has just published a new announcement, which cannot be a replay. A neighbour must answer a probe. */
+  /**
+   * It has published an announcement that is new to this node. That says nothing of the path from here, so
+   * a peer that this node probes regularly must still answer a probe.
+   */
   refuted(nodeId: string): Effect[] {
     const member = this.#members.get(nodeId);
     if (!member || this.isNeighbour(nodeId)) return [];
+    if (member.relay || this.#schedule.monitors(nodeId, (id) => this.#answers(id))) {
+      return member.alive ? [] : this.#check(nodeId);
+    }
     this.#urgent.delete(nodeId);
     return this.#judge(member, true);
   }

@@ -46,6 +46,12 @@ export class ProbeSchedule {
     for (const id of shuffled(this.#random, added)) this.#sweep.add(id);
   }
 
+  /** Whether the peer is a monitored successor, or would be one if it answered. */
+  monitors(nodeId: string, answers: TurnFacts['answers']): boolean {
+    const matches = (id: string) => id === nodeId || answers(id);
+    return firstOf(this.#ring, MONITORED_PEERS, matches).includes(nodeId);
+  }
+
   nextTurn({ answers, isDegraded, isInDoubt }: TurnFacts): readonly string[] {
     if (this.probesAll) return this.#ring;
     const monitored = firstOf(this.#ring, MONITORED_PEERS, answers);

@@ -121,3 +121,26 @@ test('who was cut off for a moment is soon as quick as the others; who is starve
   assert.equal(patienceAfter(3_000, 2_000, 1_000, 2, 2, 2), 1);
   assert.ok(patienceAfter(3_000, 2, 2, 200, 2, 2) > 4);
 });
+
+/** `a` and `b` are the ring successors; they and `c` are not neighbours. */
+function partialMesh(): FailureDetector {
+  const detector = detectorOf(...'abcdefgh');
+  detector.setNeighbours(new Set('defgh'));
+  return detector;
+}
+
+test('a refutation clears an accusation without a probe', () => {
+  const detector = partialMesh();
+  for (const by of 'de') detector.accused('c', by);
+  detector.refuted('c');
+  assert.deepEqual(run(detector, { ms: 10_000, answering: [...'abdefgh'] }).judged, []);
+});
+
+test('a blocked ring successor is marked down and reported once, although it refutes', () => {
+  const detector = partialMesh();
+  const before = (now: number) => {
+    if (now % 2_000 === 0) detector.refuted('a');
+  };
+  const { judged, told } = run(detector, { ms: 30_000, answering: [...'bcdefgh'], before });
+  assert.deepEqual({ judged, told }, { judged: ['a false'], told: ['a'] });
+});
