@@ -1,9 +1,11 @@
-import { type KeyObject, sign, verify } from 'node:crypto';
+import { createHash, type KeyObject, sign, verify } from 'node:crypto';
 import { EndpointGrant, SignedGrant } from '../../proto/gen/swarm/gossip.ts';
 import { privateKeyOf, publicKeyFrom, rawPublicKey } from './ed25519.ts';
 
 /** Domain separation: a signature is valid only in this context. */
 const CONTEXT = Buffer.from('swarm-ts endpoint grant\0');
+/** How many verified grants are remembered. An endpoint's gossip entries repeat its grant within seconds. */
+const VERIFIED_MAX = 1_000;
 
 /** Signs grants: the managers' certificates of what they assigned to an endpoint. */
 export class GrantSigner {
@@ -29,6 +31,8 @@ export class GrantSigner {
 /** Verifies grants against the public keys that the managers distributed. */
 export class GrantVerifier {
   readonly #keys: ReadonlyMap<string, KeyObject>;
+  /** SHA-256 digests of whole `SignedGrant`s, key and signature included. */
+  readonly #verified = new Set<string>();
 
   /** `keys`: public keys of 32 bytes. */
   constructor(keys: readonly Uint8Array[]) {
@@ -47,14 +51,19 @@ export class GrantVerifier {
 
   /**
    * Verifies and decodes a `SignedGrant`; throws the reason if it is invalid. Takes a few tenths of
-   * a millisecond.
+   * a millisecond, unless the same bytes were verified recently.
    */
   open(signed: Uint8Array): EndpointGrant {
     const { key, grant, signature } = SignedGrant.decode(signed);
     const trusted = this.#keys.get(nameOf(key));
     if (!trusted) throw new Error('its grant is not signed by a current manager key');
-    if (!verify(null, Buffer.concat([CONTEXT, grant]), trusted, signature)) {
-      throw new Error('the signature of its grant is invalid');
+    const digest = createHash('sha256').update(signed).digest('base64');
+    if (!this.#verified.has(digest)) {
+      if (!verify(null, Buffer.concat([CONTEXT, grant]), trusted, signature)) {
+        throw new Error('the signature of its grant is invalid');
+      }
+      if (this.#verified.size >= VERIFIED_MAX) this.#verified.clear();
+      this.#verified.add(digest);
     }
     return EndpointGrant.decode(grant);
   }
