@@ -272,7 +272,8 @@ export class FailureDetector {
     let until = this.#members.size > 0 ? this.#nextTurnAt : Number.POSITIVE_INFINITY;
     for (const { check, silence } of this.#pending) {
       if (silence || check?.indirectSent) return 0;
-      if (check) until = Math.min(until, check.sentAt + PROBE_TIMEOUT_MS);
+      // The ticker would round a rest of the full timeout up to its idle interval, by up to 400 ms.
+      if (check) until = Math.min(until, check.sentAt + PROBE_TIMEOUT_MS - 1);
     }
     return Math.max(0, until - this.#now) * this.timeoutMultiplier;
   }
