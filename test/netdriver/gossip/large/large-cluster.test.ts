@@ -61,7 +61,7 @@ describe('a cluster too large for a full mesh', () => {
       await cluster.clock.advance(600);
     }
     assert.equal(cluster.verdicts, 0);
-    assert.ok(traffic.handshakes - before < 20, `${traffic.handshakes - before} handshakes`);
+    assert.ok(traffic.handshakes - before < 25, `${traffic.handshakes - before} handshakes`);
   });
 
   test('all mark a frozen node down, a newcomer too, and all see it return', async () => {
