@@ -80,9 +80,10 @@ export const BRPORT = {
   LOCKED: 39,
 } as const;
 
-export const IFA = { ADDRESS: 1, LOCAL: 2 } as const;
+export const IFA = { ADDRESS: 1, LOCAL: 2, FLAGS: 8 } as const;
 /** An IPv6 address is used at once: nobody else can have it. */
 export const IFA_F_NODAD = 2;
+export const IFA_F_NOPREFIXROUTE = 0x200;
 
 export const RTA = {
   DST: 1,

@@ -10,6 +10,7 @@ import {
   FRA,
   IFA,
   IFA_F_NODAD,
+  IFA_F_NOPREFIXROUTE,
   IFF_UP,
   IFLA,
   INFO,
@@ -239,6 +240,9 @@ function address(
   header.writeUInt8(family === AF_INET6 ? IFA_F_NODAD : 0, 2);
   header.writeUInt32LE(lookup.index(op.dev), 4);
   const attributes = [attribute(IFA.LOCAL, ipBytes(ip)), attribute(IFA.ADDRESS, ipBytes(ip))];
+  // The prefix route of a single address is never used, and makes its deletion scan all addresses and routes.
+  if (prefix === '128')
+    attributes.push(attribute(IFA.FLAGS, u32(IFA_F_NODAD | IFA_F_NOPREFIXROUTE)));
   return { type, flags, body: Buffer.concat([header, ...attributes]) };
 }
 

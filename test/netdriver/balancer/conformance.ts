@@ -141,6 +141,9 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       });
       await balancer.apply(asChange(service({ two: 1 }, { ipv6 })));
       assert.deepEqual(await answers(1, 'probe', IPV6.vip), { [`one ${IPV6.own}`]: 1 });
+      const routes = kernel.state('balancer').ipv6.routes;
+      const tables = routes.filter(({ to }) => to === `${IPV6.vip}/128`).map(({ table }) => table);
+      assert.deepEqual(tables, [LOCAL_TABLE]);
     });
 
     test('a task that drains keeps its connections, and one that is gone loses them', async () => {
