@@ -10,7 +10,7 @@ import { World } from './world/world.ts';
 const STEP_MS = 0.1;
 
 /** How long the news waits for an append to travel with. A client at a follower does not wait for it. */
-const DELAY_MS = 2;
+const DELAY_MS = 10;
 
 test('the commit of a lone write does not wait long for company', async () => {
   for (let seed = 1; seed <= 6; seed++) {
