@@ -10,7 +10,7 @@ async function cutOff() {
   const held = new Set<string>();
   const client = {
     leases: { create: (id: string) => held.add(id), delete: (id: string) => held.delete(id) },
-    call: async (_: unknown, method: (id: string) => void, { id }: { id: string }) => method(id),
+    call: async (method: (id: string) => void, { id }: { id: string }) => method(id),
   } as unknown as ContainerdClient;
   let count = 0;
   const leases = new PullLeases({ client, clock, newLeaseId: () => `${++count}` });
