@@ -9,8 +9,6 @@ import { nodeOf, OURS } from '../support/programs.ts';
 import type { AgentCounts, AgentProcessInit } from './agent-process.ts';
 
 const PROCESSES = 2;
-/** The agents stand for other machines, so they must not take the managers' CPU. */
-const NICE = '10';
 /** Reserved for benchmarks (RFC 2544). The lab's switch, the managers' default gateway, owns all of it. */
 const SUBNET = '198.18.0.0/16';
 const SOURCE = fileURLToPath(new URL('./agent-process.ts', import.meta.url));
@@ -42,16 +40,13 @@ export class Fleet {
     // In memory, or the agents' writes would delay the managers' fsyncs.
     const stateDir = await mkdtemp('/dev/shm/swarm-scale-');
     const heap = ['--max-old-space-size=8192', '--max-semi-space-size=64'];
-    const command = [
-      `--net=/run/netns/${LAB_NAME}-lab-net`,
-      'nice',
-      '-n',
-      NICE,
-      nodeOf(OURS),
-      ...heap,
-    ];
+    const command = [`--net=/run/netns/${LAB_NAME}-lab-net`, nodeOf(OURS), ...heap];
     const processes = Array.from({ length: PROCESSES }, () =>
-      spawn('nsenter', [...command, BUNDLE], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] }),
+      // A session of its own gets the same CPU share as a manager. Starved agents would miss heartbeats.
+      spawn('nsenter', [...command, BUNDLE], {
+        detached: true,
+        stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      }),
     );
     await Promise.all(processes.map(nextMessage));
     return new Fleet(size, stateDir, processes);

@@ -32,6 +32,8 @@ const EXTRA_SERVICES = 5;
 const EXTRA_REPLICAS = 10;
 /** One heartbeat period. */
 const REST_MS = 5_000;
+/** Each scrape of the metrics reads all tasks. */
+const SCRAPE_MS = 250;
 const DEADLINE_MS = 600_000;
 
 /** Builds a cluster with `nodes` workers, measures it and removes it. */
@@ -113,7 +115,7 @@ class Round {
       const started = (count: number) => this.#untilAgents((counts) => counts.started >= count);
       await deploy(this.#leader.api, this.#nodes, started);
       await started(tasks);
-      await this.#until(async () => (await this.#leader.runningTasks()) >= tasks);
+      await this.#until(async () => (await this.#leader.runningTasks()) >= tasks, SCRAPE_MS);
     });
   }
 
