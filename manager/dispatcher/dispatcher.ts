@@ -312,7 +312,8 @@ export class Dispatcher implements Startable {
         ),
       );
     this.#sessions.set(nodeId, session);
-    this.#liveness.beat(nodeId);
+    // The agent cannot send heartbeats before the commit, so its grace period starts there.
+    this.#liveness.forget(nodeId);
     this.#orphans.cancel(nodeId);
     const description = request.description;
     const addr = hostOf(description?.gossipAddr ?? '') || caller.addr;
@@ -322,6 +323,9 @@ export class Dispatcher implements Startable {
       .catch((error: unknown) => {
         logger.warn({ nodeId, err: errorMessage(error) }, 'node registration failed');
         throw error;
+      })
+      .finally(() => {
+        if (this.#sessions.get(nodeId) === session) this.#liveness.beat(nodeId);
       });
     session.signal.throwIfAborted();
     return session;

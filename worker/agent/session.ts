@@ -33,6 +33,11 @@ export interface SessionHandlers {
 
 /** Of a session that there is: a manager that takes longer is left for another one. */
 const RPC_TIMEOUT_MS = 5_000;
+/**
+ * A report queues behind the leader's other writes, and retrying or registering again would only add
+ * to them. Heartbeats detect a manager that is gone.
+ */
+const REPORT_TIMEOUT_MS = 120_000;
 const DEFAULT_PERIOD_MS = 5_000;
 
 /**
@@ -62,7 +67,7 @@ export async function runSession(
     const { sessionId } = first;
     handlers.onMessage(first);
     const send = async (updates: readonly TaskStatusUpdate[], sending: AbortSignal) =>
-      timed({ clock }, 'a status report', sending, (limit) =>
+      timed({ clock, ms: REPORT_TIMEOUT_MS }, 'a status report', sending, (limit) =>
         connection.updateTaskStatus({ sessionId, updates }, limit),
       );
     const beat = () => ({ sessionId, ...handlers.condition() });
