@@ -8,6 +8,7 @@ import { Semaphore } from '../../../common/async/semaphore.ts';
 import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
 import { peerIdOf, proveGossipIdentity } from '../../../common/crypto/gossip-identity.ts';
 import { createLogger } from '../../../common/logger.ts';
+import { raisePriority } from '../../../common/process/priority.ts';
 import { systemRandom as random } from '../../../common/random.ts';
 import { VERSION } from '../../../common/version.ts';
 import { SecurityConfig } from '../../../manager/ca/security-config.ts';
@@ -57,6 +58,8 @@ const netdriver: AgentComponents['netdriver'] = {
   readGrantsFrom: () => undefined,
 };
 
+// As every daemon does. Below the managers' priority, the agents would starve and miss heartbeats.
+raisePriority();
 process.once('disconnect', () => process.exit());
 process.once('message', async (init: AgentProcessInit) => {
   process.on('message', (peers: number) => {

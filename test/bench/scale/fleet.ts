@@ -42,7 +42,7 @@ export class Fleet {
     const heap = ['--max-old-space-size=8192', '--max-semi-space-size=64'];
     const command = [`--net=/run/netns/${LAB_NAME}-lab-net`, nodeOf(OURS), ...heap];
     const processes = Array.from({ length: PROCESSES }, () =>
-      // A session of its own gets the same CPU share as a manager. Starved agents would miss heartbeats.
+      // Only a session leader can raise its priority under autogroup scheduling.
       spawn('nsenter', [...command, BUNDLE], {
         detached: true,
         stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
