@@ -179,8 +179,8 @@ async function services(near: TestHost, from: string, count: number): Promise<Fi
   const balancer = `lb_${single.id.slice(0, 9)}`;
   const known = async () =>
     (await near.kernel.nftTable(balancer, 'ip swarm'))?.maps.get('backends');
-  const patience = { pollMs: 1000, deadlineMs: 900_000 };
-  await timeUntil(`${count} services are there`, async () => (await known()) === count, patience);
+  const polling = { pollMs: 1000, deadlineMs: 900_000 };
+  await timeUntil(`${count} services are known`, async () => (await known()) === count, polling);
   const answers = () =>
     ask(near.kernel, containerNetns(caller.containerId), VIP, PORT.answer, IMPATIENCE_MS, '?');
   await timeUntil('the service answers', () =>
