@@ -64,6 +64,8 @@ export interface RawNodeApi {
   transferLeader(transferee: number): void;
   /** Lets this follower vote for somebody else before its election timeout, in a later term. */
   forgetLeader(): void;
+  /** Changes `Config.electionTick`, and redraws the randomized timeout. Throws ErrConfig. */
+  setElectionTick(ticks: number): void;
   /** The answer comes as a ReadState with the same `ctx`, or never: retry with a new one. */
   readIndex(ctx: Uint8Array): void;
 }

@@ -61,10 +61,24 @@ export function settingsOf(config: Config): Settings {
   };
 }
 
+/** Throws ErrConfig. */
+export function withElectionTick(settings: Settings, electionTick: number): Settings {
+  checkElectionTick(electionTick, settings.heartbeatTick);
+  return { ...settings, electionTick };
+}
+
+function checkElectionTick(electionTick: number, heartbeatTick: number): void {
+  check(
+    Number.isSafeInteger(electionTick) && electionTick > heartbeatTick,
+    `electionTick ${electionTick} must be an integer above heartbeatTick ${heartbeatTick}`,
+  );
+}
+
+function check(isValid: boolean, rule: string): void {
+  if (!isValid) throw new ErrConfig(`invalid raft configuration: ${rule}`);
+}
+
 function validate(config: Config): void {
-  const check = (isValid: boolean, rule: string) => {
-    if (!isValid) throw new ErrConfig(`invalid raft configuration: ${rule}`);
-  };
   // Also for callers without types: a size that is no number would compare as no limit at all.
   const isSize = (value: unknown) => typeof value === 'number' && value >= 0;
   const isOptionalSize = (value: unknown) => value === undefined || isSize(value);
@@ -78,10 +92,7 @@ function validate(config: Config): void {
     Number.isSafeInteger(config.heartbeatTick) && config.heartbeatTick > 0,
     'heartbeatTick must be an integer of at least 1',
   );
-  check(
-    Number.isSafeInteger(config.electionTick) && config.electionTick > config.heartbeatTick,
-    `electionTick ${config.electionTick} must be an integer above heartbeatTick ${config.heartbeatTick}`,
-  );
+  checkElectionTick(config.electionTick, config.heartbeatTick);
   check(config.maxInflightMsgs > 0, 'maxInflightMsgs must be at least 1');
   check(
     config.applied === undefined || (Number.isSafeInteger(config.applied) && config.applied >= 0),

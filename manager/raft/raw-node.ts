@@ -6,6 +6,7 @@
 import type { RawNodeApi } from './api.ts';
 import { encodeConfChange } from './confchange/codec.ts';
 import { confChangeEntryType } from './confchange/kinds.ts';
+import { withElectionTick } from './config.ts';
 import { applyConfChange } from './core/membership.ts';
 import { areWellFormed } from './core/propose.ts';
 import type { Raft } from './core/raft.ts';
@@ -176,6 +177,11 @@ export class RawNode implements RawNodeApi {
 
   forgetLeader(): void {
     this.#dispatch(message({ type: MessageType.ForgetLeader }));
+  }
+
+  setElectionTick(ticks: number): void {
+    this.raft.settings = withElectionTick(this.raft.settings, ticks);
+    this.raft.redrawElectionTimeout();
   }
 
   readIndex(ctx: Uint8Array): void {

@@ -149,3 +149,16 @@ test('other errors of the storage go to the caller', () => {
   assert.throws(() => node.campaign(), /^Error: the disk is gone$/);
   assert.equal(node.status().fault, undefined);
 });
+
+test('setElectionTick() changes the election timeout, and not the heartbeat interval', () => {
+  const cluster = new Cluster();
+  const leader = cluster.elect(1);
+  for (const { node } of cluster.all) node.setElectionTick(100);
+  leader.node.tick();
+  assert.ok(leader.process().some(({ type }) => type === Types.Heartbeat));
+  const { node } = cluster.member(2);
+  let ticks = 0;
+  for (; node.status().softState.raftState === StateType.Follower; ticks++) node.tick();
+  assert.ok(ticks >= 100 && ticks < 200, `${ticks} ticks`);
+  assert.throws(() => node.setElectionTick(1), /electionTick 1 must be an integer above/);
+});

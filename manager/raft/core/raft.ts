@@ -24,7 +24,7 @@ import {
 } from '../types.ts';
 
 export class Raft {
-  readonly settings: Settings;
+  settings: Settings;
   readonly id: number;
   readonly logger: Logger;
   readonly log: RaftLog;
