@@ -145,7 +145,10 @@ export class Manager implements ManagerApi {
       this.#consensus = consensus;
       consensus.onLeadership((leads) => this.#leadership.follow(leads));
       consensus.onMembers(() => this.#leaderCalls.follow());
-      this.#store.subscribe((commit) => this.#followSnapshotPolicy(consensus, commit));
+      this.#store.subscribe((commit) => {
+        this.#followSnapshotPolicy(consensus, commit);
+        consensus.setSwarmSize(this.#store.view((tx) => tx.count('node')));
+      });
       await consensus.start();
       this.#autolock = this.#newAutolockReconciler(consensus, this.#keys);
       await this.#autolock.start();

@@ -44,6 +44,7 @@ export class Consensus implements ConsensusApi, Startable {
   readonly #announcer: AddressAnnouncer;
   readonly #ticker: Ticker;
   #ticks = 0;
+  #electionMultiplier = 1;
   #stopping: Promise<void> | undefined;
   /** Why Raft stopped on this manager, if it did. */
   #ended: SwarmError | undefined;
@@ -203,6 +204,15 @@ export class Consensus implements ConsensusApi, Startable {
   async transferLeadership(signal?: AbortSignal): Promise<void> {
     this.#checkLeader();
     await this.#transfer.start(signal);
+  }
+
+  /** Scales the election timeout to a swarm of so many nodes. The heartbeat interval stays. */
+  setSwarmSize(nodes: number): void {
+    const multiplier = defaults.electionMultiplier(nodes);
+    if (multiplier === this.#electionMultiplier) return;
+    this.#electionMultiplier = multiplier;
+    const { electionTicks = defaults.ELECTION_TICKS } = this.#init;
+    this.#replica.loop.setElectionTick(multiplier * electionTicks);
   }
 
   setSnapshotPolicy(policy: SnapshotPolicy): void {

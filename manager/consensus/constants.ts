@@ -17,6 +17,18 @@ export function electionMs(init: { tickMs?: number; electionTicks?: number }): n
   return (init.tickMs ?? TICK_MS) * (init.electionTicks ?? ELECTION_TICKS);
 }
 
+const NODES_PER_ELECTION_MULTIPLE = 400;
+const ELECTION_MULTIPLIER_MAX = 5;
+
+/**
+ * GC pauses and bursts of agent calls grow with the swarm, and so does the cost of a needless
+ * election: every node has to register again.
+ */
+export function electionMultiplier(nodes: number): number {
+  const multiplier = Math.ceil(nodes / NODES_PER_ELECTION_MULTIPLE);
+  return Math.max(1, Math.min(ELECTION_MULTIPLIER_MAX, multiplier));
+}
+
 export const SNAPSHOT_POLICY = { interval: 10_000, keep: 500 };
 
 /** Entry bytes in one message to a follower, and under way to it altogether. */

@@ -222,6 +222,10 @@ export class RaftLoop {
     this.schedule();
   }
 
+  setElectionTick(ticks: number): void {
+    this.#node.setElectionTick(ticks);
+  }
+
   transferLeader(to: number): void {
     this.#flushProposals();
     this.#node.transferLeader(to);
