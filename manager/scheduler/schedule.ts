@@ -113,13 +113,17 @@ function placeAll(
   tree: SpreadTree,
 ): Assignment[] {
   const serviceId = tasks[0]?.serviceId ?? '';
-  for (const info of nodes) tree.add(info, info.countOf(serviceId), pipeline.passes(info));
+  // Without branches to choose between, only the nodes that are picked need to be filtered.
+  const isLazy = tree.isFlat;
+  const isCandidate = (info: NodeInfo) => isLazy || pipeline.passes(info);
+  for (const info of nodes) tree.add(info, info.countOf(serviceId), isCandidate(info));
   const assigned: Assignment[] = [];
   for (const task of tasks) {
-    const info = tree.pick();
+    let info = tree.pick();
+    while (isLazy && info && !pipeline.passes(info)) info = tree.pick();
     if (!info) break;
     assigned.push(place(task, info));
-    tree.placed(info, pipeline.passes(info));
+    tree.placed(info, isCandidate(info));
   }
   return assigned;
 }

@@ -31,6 +31,10 @@ export class SpreadTree {
     this.#root = new Branch(compare);
   }
 
+  get isFlat(): boolean {
+    return this.#labels.length === 0;
+  }
+
   /** Every node counts for its branches; only a candidate can be picked. */
   add(info: NodeInfo, tasks: number, isCandidate: boolean): void {
     for (const branch of this.#path(info)) {
