@@ -1,10 +1,14 @@
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { ipBytes, ipText } from '../netlink/message.ts';
 import type { Listener } from '../types.ts';
 
 const TABLES = ['tcp', 'tcp6', 'udp', 'udp6'] as const;
 /** Socket states in /proc/net: listening for TCP, unconnected for UDP. */
 const WAITING = { tcp: '0A', udp: '07' } as const;
+
+/** A row whose peer has a port. */
+const CONNECTION_ROW = /^ *\d+: \S+ \w+:(?!0000)\w{4} /m;
+const PAGE_BYTES = 4_096;
 
 /** The prefix of an IPv4-mapped IPv6 address, in 4-byte words. */
 const MAPPED = 'FFFF0000';
@@ -13,12 +17,30 @@ const MAPPED = 'FFFF0000';
 export function listeners(): Listener[] {
   return TABLES.flatMap((table) => {
     try {
-      const text = readFileSync(`/proc/thread-self/net/${table}`, 'utf8');
-      return parseListeners(text, table.startsWith('tcp') ? 'tcp' : 'udp');
+      const path = `/proc/thread-self/net/${table}`;
+      return table.startsWith('tcp')
+        ? parseListeners(readListeningRows(path), 'tcp')
+        : parseListeners(readFileSync(path, 'utf8'), 'udp');
     } catch {
       return []; // There is no IPv6.
     }
   });
+}
+
+/** The kernel lists listening TCP sockets first, so the connections of a busy host are not read. */
+function readListeningRows(path: string): string {
+  const fd = openSync(path, 'r');
+  try {
+    const page = Buffer.allocUnsafe(PAGE_BYTES);
+    let text = '';
+    for (;;) {
+      const rows = page.toString('latin1', 0, readSync(fd, page));
+      text += rows;
+      if (rows === '' || CONNECTION_ROW.test(rows)) return text;
+    }
+  } finally {
+    closeSync(fd);
+  }
 }
 
 /** Counts the connections to an address in the current namespace. */

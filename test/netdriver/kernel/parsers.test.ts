@@ -1,11 +1,18 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, test } from 'node:test';
 import { flowArguments, replySources } from '../../../netdriver/kernel/conntrack/arguments.ts';
 import { parseTrackerDrops } from '../../../netdriver/kernel/drop-counts.ts';
 import { parseDrops } from '../../../netdriver/kernel/iptables/legacy-drops.ts';
 import { parseElements } from '../../../netdriver/kernel/nftables/nft-json.ts';
-import { countConnections, parseListeners } from '../../../netdriver/kernel/sockets/listeners.ts';
+import {
+  countConnections,
+  listeners,
+  parseListeners,
+} from '../../../netdriver/kernel/sockets/listeners.ts';
 import { inodeOf } from '../../../netdriver/kernel/sockets/port-owner.ts';
+import { LOOPBACK } from '../../support/loopback.ts';
 
 describe('what the kernel and its tools print', () => {
   test('the inode of a socket by its port: of listeners for TCP, of any for UDP', () => {
@@ -28,6 +35,25 @@ describe('what the kernel and its tools print', () => {
     ].join('\n');
     const found = parseListeners(rows, 'tcp').map(({ address, port }) => `${address} ${port}`);
     assert.deepEqual(found, ['127.0.0.1 8080', '::1 80']);
+  });
+
+  test('every listener of this host is found, among more than a page of connections', async (t) => {
+    const servers = Array.from({ length: 60 }, () => createServer().listen(0, LOOPBACK));
+    await Promise.all(servers.map((server) => once(server, 'listening')));
+    const ports = servers.map((server) => (server.address() as AddressInfo).port);
+    const clients = ports.map((port) => connect(port, LOOPBACK));
+    t.after(() => {
+      for (const client of clients) client.destroy();
+      for (const server of servers) server.close();
+    });
+    await Promise.all(clients.map((client) => once(client, 'connect')));
+    const found = listeners().filter(
+      ({ address, protocol }) => address === LOOPBACK && protocol === 'tcp',
+    );
+    assert.deepEqual(
+      ports.filter((port) => !found.some((one) => one.port === port)),
+      [],
+    );
   });
 
   test('connections to an address, also of sockets of IPv6', () => {
