@@ -42,6 +42,7 @@ import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-re
 import { OrphanTimers } from './orphan-timers.ts';
 import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
+import { RegistrationQueue } from './registration-queue.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
 import { SendPacer } from './send-pacer.ts';
 import { Session } from './session.ts';
@@ -96,6 +97,7 @@ export class Dispatcher implements Startable {
   readonly #liveness: Liveness;
   readonly #nodeId: string;
   readonly #limit = new RegistrationLimit();
+  readonly #queue: RegistrationQueue;
   readonly #statuses: StatusQueue;
   readonly #sessions = new Map<string, Session>();
   readonly #orphans: OrphanTimers;
@@ -112,6 +114,7 @@ export class Dispatcher implements Startable {
     this.#orphans = new OrphanTimers(components);
     this.#grants = new Grants(components);
     this.#broadcasts = new BroadcastTimer(components.clock, () => this.#broadcast());
+    this.#queue = new RegistrationQueue(components.clock);
     this.#pacer = new SendPacer(components);
     this.#statuses = new StatusQueue(components, { appliedBy: init.nodeId });
     this.#liveness = new Liveness({
@@ -159,14 +162,16 @@ export class Dispatcher implements Startable {
   /**
    * Registers the caller's node and tells it about the cluster, first at once and then whenever that
    * changes. Throws SWM_NOT_FOUND for a node that is not in the cluster, SWM_UNAVAILABLE when the
-   * dispatcher stops, the node registers anew, or too often.
+   * dispatcher stops, the node registers anew, or too often, and SWM_RESOURCE_EXHAUSTED while too many
+   * others register.
    */
   async *session(
     caller: Caller,
     request: SessionRequest,
     signal: AbortSignal,
   ): AsyncGenerator<SessionMessage> {
-    const session = await this.#register(caller, request);
+    this.#noteRegistration(caller.nodeId);
+    const session = await this.#queue.admit(signal, () => this.#register(caller, request));
     const { clock, store } = this.#components;
     const ended = AbortSignal.any([signal, session.signal]);
     let told: { node: Node | undefined; shared: Shared } | undefined;
@@ -243,6 +248,7 @@ export class Dispatcher implements Startable {
         const granted = await this.#grants.forTasks(changes, grantKey);
         yield { type, appliesTo, resultsIn: `${++sequence}`, changes: granted };
         type = AssignmentsMessage_Type.INCREMENTAL;
+        session.assignmentsSent.fire();
       }
       await session.assignmentsChanged.wait(ended);
       if (dirty.size < ASSIGNMENT_BATCH_MAX) await sleep(clock, ASSIGNMENT_BATCH_MS, ended);
@@ -295,13 +301,20 @@ export class Dispatcher implements Startable {
     for (const { nodeId, alive } of gossip.members()) if (!alive) hear(nodeId, alive);
   }
 
-  async #register(caller: Caller, request: SessionRequest): Promise<Session> {
+  /** Counts as a heartbeat, so that a node is not marked down while it waits for admission. */
+  #noteRegistration(nodeId: string): void {
     if (!this.#running) throw stoppedError();
-    const { store, clock, random, logger } = this.#components;
-    const { nodeId } = caller;
+    const { store, clock } = this.#components;
     store.view((tx) => nodeOf(tx, nodeId));
     this.#limit.admit(nodeId, clock.monotonic());
+    this.#liveness.renew(nodeId);
+  }
 
+  async #register(caller: Caller, request: SessionRequest): Promise<Session> {
+    if (!this.#running) throw stoppedError();
+    const { store, random, logger } = this.#components;
+    const { nodeId } = caller;
+    store.view((tx) => nodeOf(tx, nodeId));
     const session = new Session(nodeId, newId(random));
     this.#sessions
       .get(nodeId)

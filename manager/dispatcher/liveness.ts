@@ -59,6 +59,12 @@ export class Liveness {
     return this.#watch(nodeId, GRACE_PERIODS).period;
   }
 
+  /** Restarts the grace period of a node, if it has one. */
+  renew(nodeId: string): void {
+    const watched = this.#nodes.get(nodeId);
+    if (watched) this.#watch(nodeId, watched.gracePeriods);
+  }
+
   /** Notes that the gossip of node `by` has the node dead, or not any more. */
   gossip(nodeId: string, dead: boolean, by: string): void {
     const reporters = this.#deadBy.get(nodeId) ?? new Set();

@@ -29,20 +29,22 @@ export interface Registration {
 /** Throws when the node is not there, or describes itself with what is not its own. */
 export function registerNode(tx: WriteTx, nodeId: string, registration: Registration): void {
   const node = nodeOf(tx, nodeId);
-  const { leaderId, description = node.description } = registration;
-  if (registration.description) checkGossipIdentity(tx, node, registration.description, leaderId);
+  const { leaderId, description: reported } = registration;
+  if (reported) checkGossipIdentity(tx, node, reported, leaderId);
+  const isNew = reported !== undefined && !isDeepStrictEqual(reported, node.description);
   const status = nextStatus(node, NodeState.READY, '', registration.now, registration.addr);
-  if (isDeepStrictEqual([description, status], [node.description, node.status])) return;
-  tx.update('node', { ...node, description, status });
-  if (description !== node.description) takeDataPath(tx, nodeId, description);
+  if (!isNew && isDeepStrictEqual(status, node.status)) return;
+  tx.update('node', { ...node, description: isNew ? reported : node.description, status });
+  // Not for every registration with a new leader: it scans all nodes.
+  if (isNew) takeDataPath(tx, nodeId, reported);
 }
 
 /**
  * Nodes encrypt what they send to an address for the one node that is there. Another one that had the address
  * before is gone, or will register anew.
  */
-function takeDataPath(tx: WriteTx, nodeId: string, owner: NodeDescription | undefined): void {
-  if (!owner || !canEncrypt(owner)) return;
+function takeDataPath(tx: WriteTx, nodeId: string, owner: NodeDescription): void {
+  if (!canEncrypt(owner)) return;
   const none = Buffer.alloc(0);
   for (const other of [...tx.all('node')]) {
     const { id, description } = other;

@@ -7,6 +7,7 @@ export class Session {
   readonly id: string;
   readonly contentChanged = new Trigger();
   readonly assignmentsChanged = new Trigger();
+  readonly assignmentsSent = new Trigger();
   /** Tasks of the node that changed since the assignments were last computed. */
   readonly dirtyTasks = new Set<string>();
   /** When a heartbeat last led to a write, in milliseconds of the monotonic clock. */
