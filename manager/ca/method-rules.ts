@@ -42,6 +42,8 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/swarm.Dispatcher/Session': { who: 'node', about: 'itself', bytes: 256 * KIB },
   '/swarm.Dispatcher/Heartbeat': { who: 'node', about: 'itself', bytes: SMALL },
   '/swarm.Dispatcher/UpdateTaskStatus': { who: 'node', about: 'its own tasks', bytes: 4 * MIB },
+  '/swarm.Dispatcher/Heartbeats': { who: 'node', about: 'itself', bytes: SMALL },
+  '/swarm.Dispatcher/UpdateTaskStatuses': { who: 'node', about: 'its own tasks', bytes: 4 * MIB },
   '/swarm.Dispatcher/Assignments': { who: 'node', about: 'its own tasks', bytes: SMALL },
   '/swarm.Dispatcher/NeededImages': { who: 'node', about: 'itself', bytes: 256 * KIB },
   '/swarm.Dispatcher/ClaimedVolumes': { who: 'node', about: 'itself', bytes: KIB },

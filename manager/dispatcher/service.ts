@@ -1,10 +1,16 @@
-import type { ServerUnaryCall, ServerWritableStream } from '@grpc/grpc-js';
+import type { Metadata } from '@grpc/grpc-js';
+import { serveExchange } from '../../common/grpc/exchange.ts';
 import { streamHandler, unaryHandler } from '../../common/grpc/stream.ts';
-import type { DispatcherServer } from '../../proto/gen/swarm/dispatcher.ts';
+import type {
+  DispatcherServer,
+  HeartbeatRequest,
+  UpdateTaskStatusRequest,
+} from '../../proto/gen/swarm/dispatcher.ts';
 import type { Caller, Dispatcher } from './dispatcher.ts';
 
-// biome-ignore lint/suspicious/noExplicitAny: a caller is found the same way whatever it sends.
-export type AnyCall = ServerUnaryCall<any, any> | ServerWritableStream<any, any>;
+export interface AnyCall {
+  readonly metadata: Metadata;
+}
 
 /**
  * The gRPC service of the dispatcher. `dispatcher()` is this leadership's, and throws while there is
@@ -15,18 +21,20 @@ export function dispatcherService(components: {
   readonly callerOf: (call: AnyCall) => Caller;
 }): DispatcherServer {
   const { dispatcher, callerOf } = components;
+  const heartbeat = async (call: AnyCall, request: HeartbeatRequest) =>
+    dispatcher().heartbeat(callerOf(call), request.sessionId, request);
+  const report = async (call: AnyCall, { sessionId, updates }: UpdateTaskStatusRequest) => {
+    await dispatcher().updateTaskStatus(callerOf(call), sessionId, updates);
+    return {};
+  };
   return {
     session: streamHandler((call, signal) =>
       dispatcher().session(callerOf(call), call.request, signal),
     ),
-    heartbeat: unaryHandler(async (call) =>
-      dispatcher().heartbeat(callerOf(call), call.request.sessionId, call.request),
-    ),
-    updateTaskStatus: unaryHandler(async (call) => {
-      const { sessionId, updates } = call.request;
-      await dispatcher().updateTaskStatus(callerOf(call), sessionId, updates);
-      return {};
-    }),
+    heartbeat: unaryHandler((call) => heartbeat(call, call.request)),
+    heartbeats: (call) => serveExchange(call, (request) => heartbeat(call, request)),
+    updateTaskStatus: unaryHandler((call) => report(call, call.request)),
+    updateTaskStatuses: (call) => serveExchange(call, (request) => report(call, request)),
     assignments: streamHandler((call, signal) =>
       dispatcher().assignments(callerOf(call), call.request, signal),
     ),

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { isSameReport } from '../../common/task-status.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { confirmClaims, withdrawClaims } from '../store/claim-lifecycle.ts';
@@ -116,14 +117,5 @@ function advances(task: Task, status: TaskStatus): boolean {
   const old = task.status;
   if (!old) return true;
   if (status.state !== old.state) return status.state > old.state;
-  return !sameReport(old, status) && status.state < TaskState.ORPHANED;
-}
-
-function sameReport(a: TaskStatus, b: TaskStatus): boolean {
-  return (
-    a.message === b.message &&
-    a.err === b.err &&
-    JSON.stringify(a.container) === JSON.stringify(b.container) &&
-    JSON.stringify(a.portStatus) === JSON.stringify(b.portStatus)
-  );
+  return !isSameReport(old, status) && status.state < TaskState.ORPHANED;
 }

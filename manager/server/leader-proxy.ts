@@ -3,9 +3,8 @@ import type {
   ClientReadableStream,
   Metadata,
   MethodDefinition,
-  ServerReadableStream,
+  ServerDuplexStream,
   ServerUnaryCall,
-  ServerWritableStream,
   ServiceError,
   sendUnaryData,
   UntypedHandleCall,
@@ -13,6 +12,7 @@ import type {
 } from '@grpc/grpc-js';
 import { SwarmError } from '../../common/errors.ts';
 import { isFromHandler, toServiceError } from '../../common/grpc/errors.ts';
+import { Exchange, serveExchange } from '../../common/grpc/exchange.ts';
 import { findCaller, forwardedBy, forwardingMetadata } from '../ca/index.ts';
 import type { CertificateIdentity } from '../types.ts';
 
@@ -25,9 +25,7 @@ export interface LeaderProxyComponents {
 }
 
 type Method = MethodDefinition<unknown, unknown>;
-type Call = ServerUnaryCall<unknown, unknown> &
-  ServerReadableStream<unknown, unknown> &
-  ServerWritableStream<unknown, unknown>;
+type Call = ServerUnaryCall<unknown, unknown> & ServerDuplexStream<unknown, unknown>;
 type Callback = sendUnaryData<unknown>;
 
 /**
@@ -77,7 +75,9 @@ function forward(
   }
   const client = components.leader();
   const metadata = forwardingMetadata(call.metadata, components.identity());
-  if (method.responseStream) forwardServerStream(client, method, metadata, call);
+  if (method.requestStream && method.responseStream)
+    forwardExchange(components, method, metadata, call);
+  else if (method.responseStream) forwardServerStream(client, method, metadata, call);
   else if (method.requestStream) forwardClientStream(client, method, metadata, call, callback);
   else forwardUnary(client, method, metadata, call, callback);
 }
@@ -123,6 +123,29 @@ function forwardServerStream(client: Client, method: Method, metadata: Metadata,
   });
   call.on('cancelled', () => source.cancel());
   source.pipe(call);
+}
+
+/** Each request goes to the current leader, so that none waits for one that has vanished. */
+function forwardExchange(
+  { leader }: LeaderProxyComponents,
+  { path, requestSerialize, responseDeserialize }: Method,
+  metadata: Metadata,
+  call: Call,
+): void {
+  let client = leader();
+  const upstream = new Exchange(() =>
+    client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata),
+  );
+  const handle = async (request: unknown) => {
+    const current = leader();
+    if (current !== client) upstream.close();
+    client = current;
+    return upstream.call(request);
+  };
+  serveExchange(call, handle, (error) =>
+    error instanceof SwarmError ? toServiceError(error) : answerOf(error as ServiceError, call),
+  );
+  for (const event of ['cancelled', 'finish']) call.on(event, () => upstream.close());
 }
 
 function forwardClientStream(

@@ -23,6 +23,7 @@ import type { Controller } from './controller.ts';
 import { grantKeyOfAll, grantOn, hasOtherGrant, lacksGrant } from './grants.ts';
 import { KnownPeers } from './known-peers.ts';
 import { LogPublisher } from './log-publisher.ts';
+import { type Attempt, ManagerDialer } from './manager-dialer.ts';
 import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
@@ -79,6 +80,7 @@ export class Agent implements AgentApi {
   readonly #components: AgentComponents;
   readonly #init: AgentInit;
   readonly #remotes: Remotes;
+  readonly #dialer: ManagerDialer;
   readonly #peers = new KnownPeers();
   readonly #reporter: Reporter;
   readonly #worker: Worker;
@@ -97,7 +99,6 @@ export class Agent implements AgentApi {
   readonly #registrationTimeout = new RegistrationTimeout();
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
-  #localFailed = false;
   #shutdown = HostShutdown.NONE;
   #grantRenewal: Timer | undefined;
   #loop: Promise<void> = Promise.resolve();
@@ -109,6 +110,11 @@ export class Agent implements AgentApi {
     const { random, clock, db, logger, engine } = components;
     const onChange = init.onPeers ?? (() => undefined);
     this.#remotes = new Remotes({ random, onChange }, { peers: init.peers });
+    this.#dialer = new ManagerDialer({
+      dial: components.dial,
+      remotes: this.#remotes,
+      localManager: () => init.localManager?.(),
+    });
     this.#reporter = new Reporter({ ...components, isStarting: () => this.#worker.isStarting });
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
     this.#devices = new ReservedDevices(engine);
@@ -160,6 +166,7 @@ export class Agent implements AgentApi {
     this.#unsubscribe();
     this.attacher.stop();
     await this.#loop;
+    this.#dialer.closeIdle();
     if (leave) await this.#worker.removeAll();
     else await this.#worker.stop();
     await this.#components.db.close();
@@ -202,43 +209,36 @@ export class Agent implements AgentApi {
     const backoff = new Backoff(random);
     const stopping = this.#stopping.signal;
     while (!stopping.aborted) {
-      const target = this.#chooseManager();
+      let attempt: Attempt | undefined;
       try {
-        if (target === undefined) throw new SwarmError('SWM_UNAVAILABLE', 'no manager is known');
-        await this.#runSession(target, () => backoff.reset());
+        attempt = this.#dialer.next();
+        await this.#runSession(attempt, () => backoff.reset(this.#session?.gossipPeers.length));
       } catch (error) {
-        if (stopping.aborted) return;
-        // Not a failure: the node only introduces itself again.
-        if (error instanceof Redescribed) continue;
-        if (target !== undefined) this.#remotes.failed(target);
+        // Neither is a failure. A redescribed node dials again, since its certificate may be new.
+        if (stopping.aborted || error instanceof Redescribed) {
+          attempt?.connection.close();
+          continue;
+        }
+        if (attempt) this.#dialer.failed(attempt, error);
         if (isSwarmError(error, 'SWM_PERMISSION_DENIED')) this.#init.onRefused?.(error.message);
         this.#init.onSessionFailed?.();
-        this.#localFailed = target === this.#init.localManager?.() && !this.#localFailed;
-        logger.info({ manager: target, err: errorMessage(error) }, 'session ended');
+        logger.info({ manager: attempt?.addr, err: errorMessage(error) }, 'session ended');
       }
       await sleep(clock, backoff.next(), stopping).catch(() => undefined);
     }
   }
 
-  /** The own manager goes first; when it just failed it is given a rest of one attempt. */
-  #chooseManager(): string | undefined {
-    const local = this.#init.localManager?.();
-    return local && !this.#localFailed ? local : (this.#remotes.choose() ?? local);
-  }
-
-  async #runSession(target: string, onEstablished: () => void): Promise<never> {
-    const { clock, dial } = this.#components;
-    const connection = dial(target);
+  async #runSession(attempt: Attempt, onMessage: () => void): Promise<never> {
+    const { clock } = this.#components;
+    const { addr, connection } = attempt;
     this.#redescribe = new AbortController();
     const signal = AbortSignal.any([this.#stopping.signal, this.#redescribe.signal]);
     const grantKey = grantKeyOfAll(this.#worker.liveTasks());
     const handlers: SessionHandlers = {
       onMessage: (message) => {
-        if (message.sessionId !== this.#sessionId) {
-          this.#established(target, connection, message.sessionId);
-          onEstablished();
-        }
-        this.#learn(message, target);
+        if (message.sessionId !== this.#sessionId) this.#established(attempt, message.sessionId);
+        this.#learn(message, addr);
+        onMessage();
       },
       onAssignments: async (message) => {
         await this.#worker.apply(message);
@@ -268,19 +268,16 @@ export class Agent implements AgentApi {
       return await runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
     } finally {
       if (this.#connection === connection) this.#connection = undefined;
-      connection.close();
     }
   }
 
-  #established(target: string, connection: ManagerConnection, sessionId: string): void {
+  #established(attempt: Attempt, sessionId: string): void {
+    const { addr, connection } = attempt;
     this.#sessionId = sessionId;
     this.#connection = connection;
-    this.#localFailed = false;
-    this.#remotes.succeeded(target);
+    this.#dialer.succeeded(attempt);
     this.#init.onRefused?.(undefined);
-    this.#components.logger.info({ manager: target }, 'session established');
-    // The leader may be new and may have missed the last ones.
-    for (const [taskId, status] of this.#worker.statuses()) this.#reporter.add(taskId, status);
+    this.#components.logger.info({ manager: addr }, 'session established');
     for (const waiter of this.#waiters.splice(0)) waiter(connection);
   }
 

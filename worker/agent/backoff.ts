@@ -1,16 +1,19 @@
 import type { Random } from '../../common/random.ts';
 
 const BASE_MS = 100;
-/** A leader takes a thousand registrations in a fraction of this. */
+/** Well within the shortest grace period of a node. */
 const MAX_MS = 3_000;
+/** About what a TLS handshake costs a manager. */
+const MS_PER_NODE = 3;
 
 /**
  * Time between attempts to get a session: the bound grows from 100 ms to 3 s, and the delay is
- * uniform below it, so that the agents of a cluster do not come back all at once.
+ * uniform below it, so that the agents of a cluster do not come back all at once. In a large cluster
+ * the bound starts higher.
  */
 export class Backoff {
   readonly #random: Random;
-  #boundMs = 0;
+  #boundMs = BASE_MS;
 
   constructor(random: Random) {
     this.#random = random;
@@ -18,11 +21,12 @@ export class Backoff {
 
   /** The next delay, milliseconds. */
   next(): number {
-    this.#boundMs = Math.min(MAX_MS, BASE_MS + 2 * this.#boundMs);
-    return this.#random.float() * this.#boundMs;
+    const boundMs = Math.min(MAX_MS, this.#boundMs);
+    this.#boundMs = BASE_MS + 2 * boundMs;
+    return this.#random.float() * boundMs;
   }
 
-  reset(): void {
-    this.#boundMs = 0;
+  reset(nodes = 0): void {
+    this.#boundMs = Math.max(BASE_MS, MS_PER_NODE * nodes);
   }
 }

@@ -32,6 +32,8 @@ export interface ManagerConnection {
   listenSubscriptions(signal: AbortSignal): AsyncIterable<SubscriptionMessage>;
   /** Resolves when the manager has taken all of `messages`. */
   publishLogs(messages: AsyncIterable<PublishLogsMessage>, signal: AbortSignal): Promise<void>;
+  /** Whether the transport is up, so that a call needs no handshake. */
+  isConnected(): boolean;
   close(): void;
 }
 

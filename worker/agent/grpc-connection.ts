@@ -1,11 +1,14 @@
-import type {
-  ChannelCredentials,
-  ClientOptions,
-  ClientUnaryCall,
-  ClientWritableStream,
-  ServiceError,
+import {
+  type ChannelCredentials,
+  type ClientOptions,
+  type ClientUnaryCall,
+  type ClientWritableStream,
+  connectivityState,
+  type ServiceError,
+  status,
 } from '@grpc/grpc-js';
 import { fromServiceError } from '../../common/grpc/errors.ts';
+import { Exchange } from '../../common/grpc/exchange.ts';
 import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import { readStream } from '../../common/grpc/stream.ts';
 import { DispatcherClient, ResourceAllocatorClient } from '../../proto/gen/swarm/dispatcher.ts';
@@ -41,12 +44,23 @@ function connect(
   const channelOverride = dispatcher.getChannel();
   const allocator = new ResourceAllocatorClient(addr, credentials, { channelOverride });
   const logs = new LogBrokerClient(addr, credentials, { channelOverride });
+  const heartbeats = new Exchange(() => dispatcher.heartbeats());
+  const reports = new Exchange(() => dispatcher.updateTaskStatuses());
+  const report = preferring(reports, (request, done) => dispatcher.updateTaskStatus(request, done));
+  const closeExchanges = () => {
+    heartbeats.close();
+    reports.close();
+  };
   return {
-    session: (request, signal) => readStream(dispatcher.session(request), signal),
+    session(request, signal) {
+      // Those of an earlier session may end at an earlier leader.
+      closeExchanges();
+      return readStream(dispatcher.session(request), signal);
+    },
     assignments: (request, signal) => readStream(dispatcher.assignments(request), signal),
-    heartbeat: (request, signal) => unary(signal, (done) => dispatcher.heartbeat(request, done)),
+    heartbeat: preferring(heartbeats, (request, done) => dispatcher.heartbeat(request, done)),
     async updateTaskStatus(request, signal) {
-      await unary(signal, (done) => dispatcher.updateTaskStatus(request, done));
+      await report(request, signal);
     },
     async leave(request, signal) {
       await unary(signal, (done) => dispatcher.leave(request, done));
@@ -63,11 +77,35 @@ function connect(
     },
     listenSubscriptions: (signal) => readStream(logs.listenSubscriptions({}), signal),
     publishLogs: (messages, signal) => publish(logs, messages, signal),
-    close: () => dispatcher.close(),
+    isConnected: () => channelOverride.getConnectivityState(false) === connectivityState.READY,
+    close() {
+      closeExchanges();
+      dispatcher.close();
+    },
   };
 }
 
 type Done<R> = (error: ServiceError | null, response: R) => void;
+
+/** Uses the exchange, or the unary method while that is busy and with managers that lack it. */
+function preferring<Q, R>(
+  exchange: Exchange<Q, R>,
+  single: (request: Q, done: Done<R>) => ClientUnaryCall,
+): (request: Q, signal: AbortSignal) => Promise<R> {
+  let isSupported = true;
+  return async (request, signal) => {
+    if (isSupported && !exchange.isBusy) {
+      try {
+        return await exchange.call(request, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        if ((error as ServiceError).code !== status.UNIMPLEMENTED) throw fromServiceError(error);
+        isSupported = false;
+      }
+    }
+    return unary(signal, (done) => single(request, done));
+  };
+}
 
 function unary<R>(signal: AbortSignal, call: (done: Done<R>) => ClientUnaryCall): Promise<R> {
   return new Promise((resolve, reject) => {

@@ -2,6 +2,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { isSameReport } from '../../common/task-status.ts';
 import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
@@ -102,10 +103,6 @@ export class Worker {
     return false;
   }
 
-  statuses(): ReadonlyMap<string, TaskStatus> {
-    return new Map([...this.#managers].map(([taskId, { status }]) => [taskId, status]));
-  }
-
   /** Calls `listener` with every task that is assigned or changed from now on. */
   onTask(listener: (task: Task) => void): () => void {
     this.#listeners.add(listener);
@@ -117,8 +114,15 @@ export class Worker {
     const { run, remove, complete } = this.assigned.take(message);
     const gone = complete ? this.#othersThan(run) : remove;
     for (const taskId of gone) this.#remove(taskId);
+    if (complete) for (const task of run) this.#reportIfMissed(task);
     await Promise.all(run.map((task) => this.#run(task)));
     if (complete) this.#sweep();
+  }
+
+  /** The managers may lack a status from before a restart, or have been restored from a backup. */
+  #reportIfMissed({ id, status: stored }: Task): void {
+    const status = this.#managers.get(id)?.status;
+    if (status && !(stored && isSameReport(stored, status))) this.#components.report(id, status);
   }
 
   /** In the background, and not of what is being removed gently at this moment. */

@@ -54,6 +54,8 @@ NodeCA/Withdraw                        no       yes    yes     yes     yes      
 Dispatcher/Session                     no       yes    yes     yes     yes      no      no      no
 Dispatcher/Heartbeat                   no       yes    yes     yes     yes      no      no      no
 Dispatcher/UpdateTaskStatus            no       yes    yes     yes     yes      no      no      no
+Dispatcher/Heartbeats                  no       yes    yes     yes     yes      no      no      no
+Dispatcher/UpdateTaskStatuses          no       yes    yes     yes     yes      no      no      no
 Dispatcher/Assignments                 no       yes    yes     yes     yes      no      no      no
 Dispatcher/NeededImages                no       yes    yes     yes     yes      no      no      no
 Dispatcher/ClaimedVolumes              no       yes    yes     yes     yes      no      no      no

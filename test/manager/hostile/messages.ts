@@ -122,6 +122,14 @@ function typedMessages({ sessionId, ids, csr }: Knowledge): Record<string, fc.Ar
     term: fc.maxSafeNat(),
     index: fc.maxSafeNat(),
   });
+  const heartbeat = encoded(HeartbeatRequest, fc.record({ sessionId: session }));
+  const statusReport = encoded(
+    UpdateTaskStatusRequest,
+    fc.record({
+      sessionId: session,
+      updates: fc.array(fc.record({ taskId: text, status: option(status) }), { maxLength: 4 }),
+    }),
+  );
   return {
     '/swarm.NodeCA/IssueNodeCertificate': encoded(
       IssueNodeCertificateRequest,
@@ -135,15 +143,11 @@ function typedMessages({ sessionId, ids, csr }: Knowledge): Record<string, fc.Ar
       SessionRequest,
       fc.record({ description: option(description), sessionId: session }),
     ),
-    '/swarm.Dispatcher/Heartbeat': encoded(HeartbeatRequest, fc.record({ sessionId: session })),
+    '/swarm.Dispatcher/Heartbeat': heartbeat,
+    '/swarm.Dispatcher/Heartbeats': heartbeat,
     '/swarm.Dispatcher/Assignments': encoded(AssignmentsRequest, fc.record({ sessionId: session })),
-    '/swarm.Dispatcher/UpdateTaskStatus': encoded(
-      UpdateTaskStatusRequest,
-      fc.record({
-        sessionId: session,
-        updates: fc.array(fc.record({ taskId: text, status: option(status) }), { maxLength: 4 }),
-      }),
-    ),
+    '/swarm.Dispatcher/UpdateTaskStatus': statusReport,
+    '/swarm.Dispatcher/UpdateTaskStatuses': statusReport,
     '/swarm.ResourceAllocator/AttachNetwork': encoded(
       AttachNetworkRequest,
       fc.record({

@@ -1,4 +1,10 @@
-import { type Channel, Metadata, type StatusObject, status } from '@grpc/grpc-js';
+import {
+  type Channel,
+  connectivityState,
+  Metadata,
+  type StatusObject,
+  status,
+} from '@grpc/grpc-js';
 import type { Timer } from '../../../common/async/clock.ts';
 import type { SimGrpc } from './grpc.ts';
 import type { Line } from './network.ts';
@@ -29,6 +35,10 @@ export class SimChannel {
 
   /** As in grpc-js: calls that are under way go on. */
   close(): void {}
+
+  getConnectivityState(): connectivityState {
+    return this.#grpc.isListening(this.#target) ? connectivityState.READY : connectivityState.IDLE;
+  }
 
   getTarget(): string {
     return this.#target;

@@ -54,6 +54,10 @@ export class SimGrpc {
     };
   }
 
+  isListening(addr: string): boolean {
+    return this.#servers.has(addr);
+  }
+
   /** Serves until the process ends or the returned function is called; open calls break then. */
   listen(
     addr: string,

@@ -49,3 +49,22 @@ test('a node is not marked down while its registration waits for a busy leader',
   await world.run(3 * BACKLOG_MS);
   assert.deepEqual(down, ['n1']);
 });
+
+test('a new leader is sent only the statuses that it lacks', async (t) => {
+  const world = await AgentWorld.start();
+  await world.manager.put({ tasks: [task('t1', 'n1'), task('t2', 'n1')] });
+  for (const id of ['t1', 't2']) await world.reaches(id, TaskState.RUNNING);
+  await world.run(5_000);
+  await world.newLeader();
+  await world.manager.store.update((tx) => {
+    const stored = tx.get('task', 't2')!;
+    tx.update('task', { ...stored, status: { ...stored.status!, state: TaskState.STARTING } });
+  });
+  const reports = t.mock.method(world.dispatcher, 'updateTaskStatus');
+  await world.reaches('t2', TaskState.RUNNING);
+  const sent = reports.mock.calls.flatMap(({ arguments: [, , updates] }) => updates);
+  assert.deepEqual(
+    sent.map(({ taskId }) => taskId),
+    ['t2'],
+  );
+});

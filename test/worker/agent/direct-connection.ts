@@ -56,6 +56,7 @@ export function directConnection(
     async publishLogs(messages) {
       await broker().publish(caller.nodeId, messages);
     },
+    isConnected: () => !cut.aborted,
     close: () => undefined,
   };
 }

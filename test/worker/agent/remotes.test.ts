@@ -86,3 +86,12 @@ test('the address that serves is kept, though the managers advertise others', ()
   subject.replace(list, '10.0.0.1:2377');
   assert.deepEqual(subject.peers(), [{ nodeId: 'm1', addr: '10.0.0.1:2377' }]);
 });
+
+test('the nodes of a large cluster spread their first attempt', () => {
+  const backoff = new Backoff({ float: () => 1, bytes: (size) => new Uint8Array(size) });
+  const first = [3, 100, 1_000, 5_000].map((nodes) => {
+    backoff.reset(nodes);
+    return backoff.next();
+  });
+  assert.deepEqual(first, [100, 300, 3_000, 3_000]);
+});
