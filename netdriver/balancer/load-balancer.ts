@@ -1,18 +1,12 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { Contributions } from '../base/contributions.ts';
 import { DirtyKeys } from '../base/dirty-keys.ts';
-import { ipOf } from '../base/ipv4.ts';
 import { eachOf, paced } from '../base/steps.ts';
 import type { FlowFilter } from '../kernel/conntrack/arguments.ts';
-import {
-  type Kernel,
-  type LinkAddress,
-  type LinkOp,
-  LOCAL_TABLE,
-  type Netns,
-} from '../kernel/types.ts';
+import type { Kernel, LinkOp, Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
-import { restore } from '../reconcile/restore.ts';
+import { restore, restoreSysctls, sysctlsFor } from '../reconcile/restore.ts';
+import { type Alias, aliasesIn, aliasesOf, aliasOps } from './aliases.ts';
 import type { BalancerEngine, BalancerEngineFactory } from './engine.ts';
 import { RelayedPorts } from './relayed-ports.ts';
 import { type BalancerPlan, isRelayed, type PlanChange, type PortRelay } from './types.ts';
@@ -48,14 +42,11 @@ export class LoadBalancer {
   /** Adopted, and no plan has been applied yet. */
   #adopted = false;
   readonly #deviceOf: (address: string) => string;
-  /** Virtual addresses as `device address/length`. */
-  #aliases = new Set<string>();
+  #aliases = new Set<Alias>();
   readonly #wantedAliases = new Contributions<true>();
   /** Those of a failed change, which may or may not have been made. */
   readonly #uncertainAliases = new Set<string>();
   readonly #dirtyAliases = new DirtyKeys();
-  /** Those that an earlier release made addresses of the device, where these are routes now. */
-  #outdated: readonly LinkAddress[] = [];
 
   constructor(
     components: {
@@ -85,21 +76,13 @@ export class LoadBalancer {
   /** Takes over the namespace of an earlier life, aliases and rules as they are, if it has `address`. */
   adopt(address: string): boolean {
     if (!this.#kernel.hasNetns(this.netns)) return false;
-    const { addresses, ipv6, routes } = this.#kernel.state(this.netns);
-    const present = [...addresses, ...ipv6.addresses];
+    const state = this.#kernel.state(this.netns);
+    const present = [...state.addresses, ...state.ipv6.addresses];
     if (!present.some((entry) => entry.address === address)) return false;
-    const isVirtual = (entry: LinkAddress) =>
-      entry.dev !== 'lo' && /\/32$|:.*\/128$/.test(entry.address);
-    const own = new Set(addresses.map((entry) => ipOf(entry.address)));
-    const virtual = [
-      ...routes
-        .filter(({ table, to }) => table === LOCAL_TABLE && !own.has(ipOf(to)))
-        .map(({ dev, to }) => ({ dev, address: to })),
-      ...ipv6.addresses,
-    ].filter(isVirtual);
-    this.#aliases = new Set(virtual.map((entry) => `${entry.dev} ${entry.address}`));
-    this.#dirtyAliases.add(this.#aliases);
-    this.#outdated = addresses.filter(isVirtual);
+    const { all, incomplete } = aliasesIn(state);
+    this.#aliases = new Set(all);
+    this.#dirtyAliases.add(all);
+    for (const alias of incomplete) this.#uncertainAliases.add(alias);
     this.#engine = this.#newEngine({ netns: this.netns, fresh: false });
     this.#adopted = true;
     return true;
@@ -111,7 +94,7 @@ export class LoadBalancer {
   async repair(ops: readonly LinkOp[]): Promise<Repair[] | undefined> {
     if (!this.#kernel.hasNetns(this.netns)) return undefined;
     const state = await this.#kernel.pacedState(this.netns);
-    const aliases = [...this.#aliases].map((alias) => aliasOp('add', alias));
+    const aliases = [...this.#aliases].flatMap((alias) => aliasOps('add', alias));
     return restore(
       this.#kernel,
       this.netns,
@@ -145,9 +128,6 @@ export class LoadBalancer {
     await this.#relayed?.apply({ base, services });
     await engine.apply({ base, services: forKernel });
     await this.#dirtyAliases.flush((aliases) => this.#changeAliases(aliases));
-    const outdated = this.#outdated.map((entry) => ({ op: 'del-address', ...entry }) as const);
-    await this.#kernel.tryApply(this.netns, outdated);
-    this.#outdated = [];
     const old = [...services.keys()].flatMap((id) => this.#applied.get(id) ?? []);
     await this.#forgetFlows(
       old,
@@ -167,13 +147,7 @@ export class LoadBalancer {
   }
 
   #aliasesOf(plan: BalancerPlan | undefined): Map<string, true> {
-    const virtual = familiesOf(plan).flatMap(({ ports, services }) => [
-      ...services.map(({ vip }) => vip),
-      ...ports.flatMap(({ on }) => on?.address ?? []),
-    ]);
-    return new Map(
-      virtual.map((ip) => [`${this.#deviceOf(ip)} ${ip}/${ip.includes(':') ? 128 : 32}`, true]),
-    );
+    return new Map(aliasesOf(familiesOf(plan), this.#deviceOf).map((alias) => [alias, true]));
   }
 
   async #changeAliases(aliases: readonly string[]): Promise<void> {
@@ -181,9 +155,16 @@ export class LoadBalancer {
     const changed = aliases.filter(
       (alias) => isWanted(alias) !== this.#aliases.has(alias) || this.#uncertainAliases.has(alias),
     );
-    const ops = changed.map((alias) => aliasOp(isWanted(alias) ? 'add' : 'del', alias));
+    // Additions first: one may replace an alias of the other kind.
+    const ops = [
+      ...changed.filter(isWanted).flatMap((alias) => aliasOps('add', alias)),
+      ...changed.filter((alias) => !isWanted(alias)).flatMap((alias) => aliasOps('del', alias)),
+    ];
     try {
-      if (this.#engine) await this.#kernel.tryApply(this.netns, ops);
+      if (this.#engine) {
+        restoreSysctls(this.#kernel, this.netns, sysctlsFor(ops));
+        await this.#kernel.tryApply(this.netns, ops);
+      }
     } catch (error) {
       for (const alias of changed) this.#uncertainAliases.add(alias);
       throw error;
@@ -243,16 +224,6 @@ function withoutRelayed(plan: BalancerPlan): BalancerPlan {
     ports: one.ports.filter((port) => !isRelayed(port)),
   });
   return { ...kept(plan), ...(plan.ipv6 ? { ipv6: kept(plan.ipv6) } : {}) };
-}
-
-/**
- * Of IPv4 a route to this machine, which is answered for as an address is. For each address that comes the
- * kernel looks at all that the device has, so 10,000 took it minutes. IPv6 neighbours hear of addresses alone.
- */
-function aliasOp(verb: 'add' | 'del', alias: string): LinkOp {
-  const [dev = '', address = ''] = alias.split(' ');
-  if (address.includes(':')) return { op: `${verb}-address`, dev, address };
-  return { op: verb === 'add' ? 'set-route' : 'del-route', to: address, dev, table: LOCAL_TABLE };
 }
 
 /**

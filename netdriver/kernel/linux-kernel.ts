@@ -426,7 +426,7 @@ export class LinuxKernel implements Kernel {
 /** Configures an existing device, so its lookups do not depend on earlier operations. */
 function isBatchable(op: LinkOp): boolean {
   if (op.op === 'set-link') return op.up === true && !op.master;
-  return ['add-address', 'set-route', 'set-neighbour', 'set-fdb'].includes(op.op);
+  return ['add-address', 'add-ndp-proxy', 'set-route', 'set-neighbour', 'set-fdb'].includes(op.op);
 }
 
 function describeIn(netns: Netns, op: LinkOp): string {

@@ -68,6 +68,9 @@ export type LinkOp =
   /** A permanent entry; replaces an existing one. */
   | { op: 'set-neighbour'; dev: string; ip: string; mac: string }
   | { op: 'del-neighbour'; dev: string; ip: string }
+  /** The device answers neighbour solicitations for this IPv6 address. */
+  | { op: 'add-ndp-proxy'; dev: string; ip: string }
+  | { op: 'del-ndp-proxy'; dev: string; ip: string }
   /** An FDB entry of a VXLAN device. */
   | { op: 'set-fdb'; dev: string; mac: string; vtep: string }
   | { op: 'del-fdb'; dev: string; mac: string; vtep: string }
@@ -240,6 +243,7 @@ export interface NamespaceState {
   readonly rules: readonly PolicyRule[];
   /** The IPv6 state, without link-local entries. */
   readonly ipv6: Pick<NamespaceState, 'addresses' | 'routes' | 'rules'>;
+  readonly ndpProxies: readonly { readonly dev: string; readonly ip: string }[];
   /** The devices with a carrier but no IPv6 link-local address. */
   readonly withoutLinkLocal: readonly string[];
 }

@@ -17,6 +17,8 @@ export function describeDrift(op: LinkOp): string {
       return `no route to ${op.to}${op.via ? ` via ${op.via}` : ''}`;
     case 'set-neighbour':
       return `no neighbour ${op.ip} (${op.mac}) on ${op.dev}`;
+    case 'add-ndp-proxy':
+      return `no NDP proxy entry for ${op.ip} on ${op.dev}`;
     case 'set-fdb':
       return `no FDB entry for ${op.mac} to node ${op.vtep} on ${op.dev}`;
     case 'add-rule':
@@ -27,6 +29,8 @@ export function describeDrift(op: LinkOp): string {
       return `unexpected route to ${op.to}`;
     case 'del-neighbour':
       return `stale neighbour ${op.ip} on ${op.dev}`;
+    case 'del-ndp-proxy':
+      return `stale NDP proxy entry for ${op.ip} on ${op.dev}`;
     case 'del-fdb':
       return `stale FDB entry for ${op.mac} to node ${op.vtep} on ${op.dev}`;
     case 'del-rule':

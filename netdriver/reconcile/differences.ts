@@ -27,6 +27,8 @@ export function differences(plan: readonly LinkOp[], state: NamespaceState): Lin
         return linkOps(op, present);
       case 'add-address':
         return addressOps(op, present);
+      case 'add-ndp-proxy':
+        return present.proxied.has(`${op.dev} ${op.ip}`) ? [] : [op];
       case 'set-route':
         return hasRoute(op, present) ? [] : [op];
       case 'add-rule':
@@ -40,10 +42,16 @@ export function differences(plan: readonly LinkOp[], state: NamespaceState): Lin
   return [...ops, ...linkLocalOps(plan, state)];
 }
 
+export function needsIpv6(op: LinkOp): op is LinkOp & { op: 'add-address' | 'add-ndp-proxy' } {
+  return op.op === 'add-ndp-proxy' || (op.op === 'add-address' && op.address.includes(':'));
+}
+
 /** Indexed, because a load balancer has thousands of addresses and routes. */
 interface Present extends NamespaceState {
   /** As `device address/length`. */
   readonly known: ReadonlySet<string>;
+  /** As `device ip`. */
+  readonly proxied: ReadonlySet<string>;
   /** Routes by destination. */
   readonly routesTo: ReadonlyMap<string, readonly Route[]>;
 }
@@ -57,7 +65,8 @@ function indexed(state: NamespaceState): Present {
     if (others) others.push(route);
     else routesTo.set(route.to, [route]);
   }
-  return { ...state, known: new Set(known), routesTo };
+  const proxied = new Set(state.ndpProxies.map(({ dev, ip }) => `${dev} ${ip}`));
+  return { ...state, known: new Set(known), proxied, routesTo };
 }
 
 /** Sets only the properties that differ: resetting the others could disrupt traffic. */
@@ -97,8 +106,7 @@ function addressOps(op: LinkOp & { op: 'add-address' }, present: Present): LinkO
  * discovery for forwarded packets.
  */
 function linkLocalOps(plan: readonly LinkOp[], state: NamespaceState): LinkOp[] {
-  const hasIpv6 = (dev: string) =>
-    plan.some((op) => op.op === 'add-address' && op.dev === dev && op.address.includes(':'));
+  const hasIpv6 = (dev: string) => plan.some((op) => needsIpv6(op) && op.dev === dev);
   return state.links
     .filter(({ name }) => state.withoutLinkLocal.includes(name) && hasIpv6(name))
     .map(({ mac, name }) => ({ op: 'add-address', dev: name, address: `${linkLocalOf(mac)}/64` }));

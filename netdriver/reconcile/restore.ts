@@ -1,6 +1,6 @@
 import type { Kernel, LinkOp, Netns } from '../kernel/types.ts';
 import { describeDrift } from './describe-drift.ts';
-import { differences } from './differences.ts';
+import { differences, needsIpv6 } from './differences.ts';
 import type { Repair } from './reconciler.ts';
 
 /** The desired state of a namespace. */
@@ -24,6 +24,8 @@ const KINDS: Readonly<Record<LinkOp['op'], string>> = {
   'del-rule': 'rule',
   'set-neighbour': 'neighbour',
   'del-neighbour': 'neighbour',
+  'add-ndp-proxy': 'neighbour',
+  'del-ndp-proxy': 'neighbour',
   'set-fdb': 'forwarding',
   'del-fdb': 'forwarding',
 };
@@ -40,16 +42,25 @@ export async function restore(
   present = kernel.state(netns),
 ): Promise<Repair[]> {
   const ops = differences(plan.ops, present);
-  const sysctls = { ...Object.assign({}, ...plan.ops.map(familySysctls)), ...plan.sysctls };
+  const sysctls = { ...sysctlsFor(plan.ops), ...plan.sysctls };
   const settings = restoreSysctls(kernel, netns, sysctls);
   await kernel.apply(netns, ops);
   const more = ops.length > 0 ? restoreSysctls(kernel, netns, sysctls) : [];
   return [...settings, ...more, ...repairsOf(netns, ops)];
 }
 
-function familySysctls(op: LinkOp): Record<string, string> {
-  const isIpv6 = op.op === 'add-address' && op.address.includes(':');
-  return isIpv6 ? { [`net/ipv6/conf/${op.dev}/disable_ipv6`]: '0' } : {};
+/** The settings without which these operations fail or have no effect. */
+export function sysctlsFor(ops: readonly LinkOp[]): Record<string, string> {
+  const sysctls: Record<string, string> = {};
+  for (const op of ops) {
+    if (!needsIpv6(op)) continue;
+    sysctls[`net/ipv6/conf/${op.dev}/disable_ipv6`] = '0';
+    if (op.op !== 'add-ndp-proxy') continue;
+    sysctls[`net/ipv6/conf/${op.dev}/proxy_ndp`] = '1';
+    // By default, the kernel delays each answer by up to 0.8 s.
+    sysctls[`net/ipv6/neigh/${op.dev}/proxy_delay`] = '0';
+  }
+  return sysctls;
 }
 
 /**
@@ -73,7 +84,8 @@ export function repairsOf(netns: Netns, ops: readonly LinkOp[]): Repair[] {
   });
 }
 
-function restoreSysctls(
+/** Writes those that differ. */
+export function restoreSysctls(
   kernel: Kernel,
   netns: Netns,
   wanted: Readonly<Record<string, string>>,

@@ -111,6 +111,7 @@ export const TABLE_MAIN = 254;
 export const NDA = { DST: 1, LLADDR: 2 } as const;
 export const NUD_PERMANENT = 0x80;
 export const NTF_SELF = 0x02;
+export const NTF_PROXY = 0x08;
 
 export const FRA = { PRIORITY: 6, FWMARK: 10, TABLE: 15, FWMASK: 16 } as const;
 export const ACT_TO_TABLE = 1;

@@ -12,6 +12,7 @@ import {
   IFLA,
   INFO,
   NDA,
+  NTF_PROXY,
   NUD_PERMANENT,
   RTA,
   RTM,
@@ -40,6 +41,7 @@ export const dumps = {
   ipv6Rules: dump(RTM.GETRULE, AF_INET6, 12),
   neighbours: dump(RTM.GETNEIGH, AF_INET, 12),
   ipv6Neighbours: dump(RTM.GETNEIGH, AF_INET6, 12),
+  ndpProxies: proxyDump(),
   fdb: dump(RTM.GETNEIGH, AF_BRIDGE, 12),
 } as const;
 
@@ -122,8 +124,22 @@ export function decodePeer(body: Buffer, index: number): { ip: string; mac: stri
   return ip && mac && { ip: ipText(ip), mac: macText(mac) };
 }
 
+function proxyDump(): NetlinkRequest {
+  const request = dump(RTM.GETNEIGH, AF_INET6, 12);
+  request.body.writeUInt8(NTF_PROXY, 10);
+  return request;
+}
+
 function dump(type: number, family: number, headerSize: number): NetlinkRequest {
   const body = Buffer.alloc(headerSize);
   body.writeUInt8(family, 0);
   return { type, flags: NLM_F_DUMP, body };
+}
+
+export function decodeNdpProxy(
+  body: Buffer,
+  nameOf: (index: number) => string,
+): { dev: string; ip: string } | undefined {
+  const ip = decodeAttributes(body.subarray(12)).get(NDA.DST);
+  return ip && { dev: nameOf(body.readInt32LE(4)), ip: ipText(ip) };
 }

@@ -1,6 +1,14 @@
 import type { Steps } from '../../base/steps.ts';
 import type { Link, NamespaceState, PeerEntries } from '../types.ts';
-import { decodeAddress, decodeLink, decodePeer, decodeRoute, decodeRule, dumps } from './dumps.ts';
+import {
+  decodeAddress,
+  decodeLink,
+  decodeNdpProxy,
+  decodePeer,
+  decodeRoute,
+  decodeRule,
+  dumps,
+} from './dumps.ts';
 import type { NetlinkRequest } from './message.ts';
 import type { NetlinkSocket } from './socket.ts';
 
@@ -43,7 +51,12 @@ export function* readState(socket: NetlinkSocket): Steps<NamespaceState> {
   const withoutLinkLocal = links
     .filter(({ hasCarrier, name }) => hasCarrier && !linked.has(name))
     .map(({ name }) => name);
-  return { links, ...ipv4, ipv6, withoutLinkLocal };
+  const ndpProxies = yield* socket.dumpSteps(
+    dumps.ndpProxies,
+    'listing NDP proxy entries',
+    (body) => decodeNdpProxy(body, nameOf),
+  );
+  return { links, ...ipv4, ipv6, ndpProxies, withoutLinkLocal };
 }
 
 /** The permanent entries of the device with this index. */

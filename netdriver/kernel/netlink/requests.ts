@@ -15,6 +15,7 @@ import {
   IFLA,
   INFO,
   NDA,
+  NTF_PROXY,
   NTF_SELF,
   NUD_PERMANENT,
   RTA,
@@ -106,6 +107,12 @@ export function* requestsOf(op: LinkOp, lookup: Lookup): Generator<NetlinkReques
       yield neighbour(RTM.DELNEIGH, 0, familyOf(op.ip), lookup.index(op.dev), 0, [
         attribute(NDA.DST, ipBytes(op.ip)),
       ]);
+      return;
+    case 'add-ndp-proxy':
+      yield ndpProxy(RTM.NEWNEIGH, REPLACE, op, lookup);
+      return;
+    case 'del-ndp-proxy':
+      yield ndpProxy(RTM.DELNEIGH, 0, op, lookup);
       return;
     case 'set-fdb':
       yield fdb(RTM.NEWNEIGH, REPLACE, op, lookup);
@@ -283,6 +290,17 @@ function route(
 
 function familyOf(ip: string): number {
   return ip.includes(':') ? AF_INET6 : AF_INET;
+}
+
+function ndpProxy(
+  type: number,
+  flags: number,
+  op: { dev: string; ip: string },
+  lookup: Lookup,
+): NetlinkRequest {
+  return neighbour(type, flags, AF_INET6, lookup.index(op.dev), NTF_PROXY, [
+    attribute(NDA.DST, ipBytes(op.ip)),
+  ]);
 }
 
 function fdb(

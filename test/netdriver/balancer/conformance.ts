@@ -45,6 +45,10 @@ const backends = (weights: Weights) =>
   }));
 const service = (weights: Weights, more: Partial<BalancerPlan> = {}) =>
   plan({ services: [{ vip: VIP, backends: backends(weights) }], ...more });
+const dualStack = (weight = 1) => {
+  const services = [{ vip: IPV6.vip, backends: [{ ip: IPV6.one, weight }] }];
+  return service({ two: 1 }, { ipv6: plan({ address: IPV6.own, services }) });
+};
 const mesh = (weights: Weights, ...ports: Partial<PublishedPort>[]) =>
   plan({
     ports: ports.map((port) => ({
@@ -135,15 +139,45 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
     });
 
     test('IPv6 does the same', async () => {
-      const ipv6 = plan({
-        address: IPV6.own,
-        services: [{ vip: IPV6.vip, backends: [{ ip: IPV6.one, weight: 1 }] }],
-      });
-      await balancer.apply(asChange(service({ two: 1 }, { ipv6 })));
+      await balancer.apply(asChange(dualStack()));
       assert.deepEqual(await answers(1, 'probe', IPV6.vip), { [`one ${IPV6.own}`]: 1 });
       const routes = kernel.state('balancer').ipv6.routes;
       const tables = routes.filter(({ to }) => to === `${IPV6.vip}/128`).map(({ table }) => table);
       assert.deepEqual(tables, [LOCAL_TABLE]);
+      assert.equal(kernel.sysctl('balancer', 'net.ipv6.neigh.eth0.proxy_delay'), '0');
+
+      await balancer.apply(asChange(dualStack(0)));
+      await assert.rejects(ask(kernel, 'probe', IPV6.vip, 80), /ECONNREFUSED/);
+      await balancer.apply(asChange(service({ two: 1 })));
+      assert.deepEqual(kernel.state('balancer').ndpProxies, []);
+    });
+
+    test('an IPv6 VIP answers again after an upgrade, a crash or drift', async () => {
+      const [dev, address] = ['eth0', `${IPV6.vip}/128`];
+      const noProxy = { op: 'del-ndp-proxy', dev, ip: IPV6.vip } as const;
+      const noRoute = { op: 'del-route', dev, to: address, table: LOCAL_TABLE } as const;
+      const check = async () => {
+        await kernel.tryApply('probe', [{ op: 'del-neighbour', dev, ip: IPV6.vip }]);
+        assert.deepEqual(await answers(1, 'probe', IPV6.vip), { [`one ${IPV6.own}`]: 1 });
+        assert.ok(!kernel.state('balancer').ipv6.addresses.some((one) => one.address === address));
+      };
+      await balancer.apply(asChange(dualStack()));
+      await kernel.apply('balancer', [noProxy]);
+      assert.deepEqual(
+        (await balancer.repair([]))?.map(({ what }) => what),
+        [`no NDP proxy entry for ${IPV6.vip} on eth0`],
+      );
+      await check();
+      for (const ops of [
+        [noProxy],
+        [noProxy, noRoute, { op: 'add-address', dev, address } as const],
+      ]) {
+        await kernel.apply('balancer', ops);
+        const next = newBalancer(chooser === 'ipvs');
+        assert.ok(next.adopt(`${OWN}/24`));
+        await next.apply(asChange(dualStack()));
+        await check();
+      }
     });
 
     test('a task that drains keeps its connections, and one that is gone loses them', async () => {

@@ -36,6 +36,7 @@ function kernel(
     links,
     addresses: ADDRESSES,
     ipv6: { ...NOTHING, addresses: ipv6 },
+    ndpProxies: [],
     withoutLinkLocal: [],
   };
   return {

@@ -31,6 +31,7 @@ export class FakeNamespace {
   readonly links = new Map<string, FakeLink>();
   addresses: LinkAddress[] = [];
   routes: Route[] = [];
+  ndpProxies: { dev: string; ip: string }[] = [];
   rules: PolicyRule[] = [];
   ipv6Rules: PolicyRule[] = [];
   readonly neighbours = new Map<string, string>();
@@ -80,6 +81,7 @@ export class FakeDevices {
         routes: this.#routes(netns).filter(({ to }) => to.includes(':')),
         rules: ipv6Rules,
       },
+      ndpProxies: this.get(netns).ndpProxies,
       withoutLinkLocal: [],
     };
   }
@@ -147,6 +149,11 @@ export class FakeDevices {
         return;
       case 'del-neighbour':
         ns.neighbours.delete(`${op.dev} ${op.ip}`);
+        return;
+      case 'add-ndp-proxy':
+      case 'del-ndp-proxy':
+        ns.ndpProxies = ns.ndpProxies.filter(({ ip }) => ip !== op.ip);
+        if (op.op === 'add-ndp-proxy') ns.ndpProxies.push({ dev: op.dev, ip: op.ip });
         return;
       case 'set-fdb':
         ns.fdb.set(`${op.dev} ${op.mac}`, op.vtep);
@@ -237,6 +244,7 @@ export class FakeDevices {
     ns.links.delete(name);
     ns.addresses = ns.addresses.filter((entry) => entry.dev !== name);
     ns.routes = ns.routes.filter((route) => route.dev !== name);
+    ns.ndpProxies = ns.ndpProxies.filter(({ dev }) => dev !== name);
     for (const port of ns.links.values()) if (port.master === name) port.master = '';
     for (const entries of [ns.neighbours, ns.fdb]) {
       for (const key of entries.keys()) if (key.startsWith(`${name} `)) entries.delete(key);
