@@ -25,6 +25,7 @@ export {
   unlockKeyNeeded,
   wantedIssuer,
 } from './ca/index.ts';
+export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export { featuresInUse } from './control/feature-gate.ts';
 export { objectsOverLimits, serviceWarnings } from './control/stored-problems.ts';

@@ -47,7 +47,7 @@ const RESTART_WAIT_MS = 5_000;
 const ENTRY_WAIT_MS = 30_000;
 const LEAVE_TIMEOUT_MS = 10_000;
 const STOP_LIMIT_MS = 5_000;
-/** How long an election takes at most, where managers do not want for a processor. */
+/** How long a read waits for an election before it uses the local store. */
 const ELECTION_MS = 2_000;
 
 /**

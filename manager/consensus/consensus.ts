@@ -1,4 +1,5 @@
 import { describeStatus, type SoftState, StateType } from 'raft-ts';
+import { endsWithin } from '../../common/async/deadline.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { RaftMember, RaftMembership } from '../../proto/gen/swarm/raft.ts';
@@ -44,7 +45,6 @@ export class Consensus implements ConsensusApi, Startable {
   readonly #announcer: AddressAnnouncer;
   readonly #ticker: Ticker;
   #ticks = 0;
-  #electionMultiplier = 1;
   #stopping: Promise<void> | undefined;
   /** Why Raft stopped on this manager, if it did. */
   #ended: SwarmError | undefined;
@@ -70,7 +70,10 @@ export class Consensus implements ConsensusApi, Startable {
     this.#components = components;
     this.#init = init;
     this.#proposals = new Proposals(components);
-    this.#leaderWatch = new LeaderWatch(components, { electionMs: defaults.electionMs(init) });
+    this.#leaderWatch = new LeaderWatch(components, {
+      baseElectionMs: defaults.electionMs(init),
+      electionMs: () => this.#replica.electionMs,
+    });
     this.#leadership = new Leadership(components, { onLost: () => this.#onLeadershipLost() });
     this.#reads = this.#newReads();
     this.#replica = this.#newReplica(stored);
@@ -208,11 +211,7 @@ export class Consensus implements ConsensusApi, Startable {
 
   /** Scales the election timeout to a swarm of so many nodes. The heartbeat interval stays. */
   setSwarmSize(nodes: number): void {
-    const multiplier = defaults.electionMultiplier(nodes);
-    if (multiplier === this.#electionMultiplier) return;
-    this.#electionMultiplier = multiplier;
-    const { electionTicks = defaults.ELECTION_TICKS } = this.#init;
-    this.#replica.loop.setElectionTick(multiplier * electionTicks);
+    this.#replica.setElectionMultiplier(defaults.electionMultiplier(nodes));
   }
 
   setSnapshotPolicy(policy: SnapshotPolicy): void {
@@ -399,7 +398,11 @@ export class Consensus implements ConsensusApi, Startable {
   async #handOver(): Promise<void> {
     const { loop } = this.#replica;
     if (!loop.isRaftLeader || loop.confState.voters.length < 2) return;
-    await this.#transfer.start().catch(() => undefined);
+    // The core gives up after an election timeout, which is too long to wait in a large swarm.
+    const timeoutMs = 2 * defaults.electionMs(this.#init);
+    await endsWithin(this.#components.clock, timeoutMs, this.#transfer.start()).catch(
+      () => undefined,
+    );
   }
 
   async #close(): Promise<void> {

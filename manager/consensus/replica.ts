@@ -66,6 +66,7 @@ export class Replica {
   readonly #closing = new AbortController();
   #lastChangeIndex = 0;
   #isLoaded = false;
+  #electionMultiplier = 1;
   #farewell: Timer | undefined;
 
   constructor(
@@ -114,6 +115,17 @@ export class Replica {
       },
       { raftId: this.raftId, areMembersCurrent: () => events.areMembersCurrent() },
     );
+  }
+
+  /** The shortest election timeout. */
+  get electionMs(): number {
+    return this.#electionMultiplier * defaults.electionMs(this.#init);
+  }
+
+  setElectionMultiplier(multiplier: number): void {
+    if (multiplier === this.#electionMultiplier) return;
+    this.#electionMultiplier = multiplier;
+    this.loop.setElectionTick(multiplier * (this.#init.electionTicks ?? defaults.ELECTION_TICKS));
   }
 
   /** The index of the last entry that changed the members. */
@@ -272,7 +284,7 @@ export class Replica {
       return;
     }
     const { clock } = this.#components;
-    const ms = REMOVAL_GRACE_ELECTIONS * defaults.electionMs(this.#init);
+    const ms = REMOVAL_GRACE_ELECTIONS * this.electionMs;
     this.#farewell ??= clock.setTimer(ms, () => this.#events.removed());
   }
 

@@ -4,7 +4,13 @@ import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { type Diagnosis, OBJECT_TYPES, type ObjectType } from '../../../common/findings.ts';
 import { FINDING_LIMITS } from '../../../common/limits/findings.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { diagnose, type ManagerApi, type ReadTx, resolveTarget } from '../../../manager/index.ts';
+import {
+  diagnose,
+  electionMultiplier,
+  type ManagerApi,
+  type ReadTx,
+  resolveTarget,
+} from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { withLogs } from '../finding-logs.ts';
 import { requireManager } from '../guards.ts';
@@ -12,7 +18,9 @@ import { badRequest } from '../http/errors.ts';
 import { Query } from '../http/query.ts';
 
 /** Longer than an election, and shorter than other reads wait for a leader. */
-const LEADER_TIMEOUT_MS = 5_000;
+function leaderTimeoutMs(manager: ManagerApi): number {
+  return 3_000 + 2_000 * electionMultiplier(manager.readLocal((tx) => tx.count('node')));
+}
 
 export const findingRoutes: RouteGroup = (app, components) => {
   const { node, clock, yieldTurn } = components;
@@ -39,7 +47,7 @@ export const findingRoutes: RouteGroup = (app, components) => {
 async function hasLeader(manager: ManagerApi, clock: Clock): Promise<boolean> {
   const late = () => new SwarmError('SWM_NO_LEADER', 'no leader responded');
   try {
-    return await within(clock, { ms: LEADER_TIMEOUT_MS, late }, (signal) =>
+    return await within(clock, { ms: leaderTimeoutMs(manager), late }, (signal) =>
       manager.read(() => true, signal),
     );
   } catch (error) {
