@@ -1,6 +1,6 @@
 import { RetryLater } from './retry-later.ts';
 
-/** A node has three streams, one more for each reader of its logs, and a call now and then. */
+/** A node has five streams, one more for each reader of its logs, and a call now and then. */
 const CALLS_PER_NODE = 1_000;
 
 /**

@@ -42,7 +42,7 @@ import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-re
 import { OrphanTimers } from './orphan-timers.ts';
 import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
-import { RegistrationQueue } from './registration-queue.ts';
+import { NEXT_ATTEMPT_MS, RegistrationQueue } from './registration-queue.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
 import { SendPacer } from './send-pacer.ts';
 import { Session } from './session.ts';
@@ -307,7 +307,7 @@ export class Dispatcher implements Startable {
     const { store, clock } = this.#components;
     store.view((tx) => nodeOf(tx, nodeId));
     this.#limit.admit(nodeId, clock.monotonic());
-    this.#liveness.renew(nodeId);
+    this.#liveness.renew(nodeId, NEXT_ATTEMPT_MS);
   }
 
   async #register(caller: Caller, request: SessionRequest): Promise<Session> {

@@ -59,10 +59,10 @@ export class Liveness {
     return this.#watch(nodeId, GRACE_PERIODS).period;
   }
 
-  /** Restarts the grace period of a node, if it has one. */
-  renew(nodeId: string): void {
+  /** Restarts the grace period of a node, if it has one, `delayMs` from now. */
+  renew(nodeId: string, delayMs: number): void {
     const watched = this.#nodes.get(nodeId);
-    if (watched) this.#watch(nodeId, watched.gracePeriods);
+    if (watched) this.#watch(nodeId, watched.gracePeriods, delayMs);
   }
 
   /** Notes that the gossip of node `by` has the node dead, or not any more. */
@@ -84,11 +84,11 @@ export class Liveness {
     for (const nodeId of [...this.#nodes.keys()]) this.forget(nodeId);
   }
 
-  #watch(nodeId: string, gracePeriods: number): Watched {
+  #watch(nodeId: string, gracePeriods: number, delayMs = 0): Watched {
     const { clock, random, period } = this.#components;
     const spread = 1 + (2 * random.float() - 1) * HEARTBEAT_SPREAD;
     const watched: Watched = {
-      lastBeat: clock.monotonic(),
+      lastBeat: clock.monotonic() + delayMs,
       period: period() * spread,
       gracePeriods,
       restarting: false,

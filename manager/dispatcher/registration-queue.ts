@@ -7,6 +7,8 @@ import type { Session } from './session.ts';
 export const CONCURRENT_REGISTRATIONS = 32;
 /** Below the agents' registration timeout, whose expiry would cost a new TLS connection. */
 export const QUEUE_TIMEOUT_MS = 3_000;
+/** From one attempt of a rejected node to its next: the queue, and its longest backoff. */
+export const NEXT_ATTEMPT_MS = QUEUE_TIMEOUT_MS + 3_000;
 /** A node that does not ask for its assignments holds its slot for this long. */
 const ASSIGNMENTS_TIMEOUT_MS = 1_000;
 

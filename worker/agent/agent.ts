@@ -96,6 +96,7 @@ export class Agent implements AgentApi {
   #redescribe = new AbortController();
   #session: SessionState | undefined;
   #sessionId = '';
+  #heartbeatPeriodMs = 0;
   readonly #registrationTimeout = new RegistrationTimeout();
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
@@ -201,6 +202,7 @@ export class Agent implements AgentApi {
   describe(description: NodeDescription): void {
     if (isDeepStrictEqual(this.#description, description)) return;
     this.#description = description;
+    this.#dialer.closeIdle();
     this.#redescribe.abort(new Redescribed());
   }
 
@@ -210,10 +212,16 @@ export class Agent implements AgentApi {
     const stopping = this.#stopping.signal;
     while (!stopping.aborted) {
       let attempt: Attempt | undefined;
+      const sessionId = this.#sessionId;
       try {
         attempt = this.#dialer.next();
-        await this.#runSession(attempt, () => backoff.reset(this.#session?.gossipPeers.length));
+        await this.#runSession(attempt);
       } catch (error) {
+        if (sessionId !== this.#sessionId) {
+          // Heartbeats time out at different moments anyway, and have used up much of the grace period.
+          if (isSwarmError(error, 'SWM_TIMEOUT')) backoff.reset();
+          else backoff.spread(this.#session?.gossipPeers.length ?? 0, this.#heartbeatPeriodMs);
+        }
         // Neither is a failure. A redescribed node dials again, since its certificate may be new.
         if (stopping.aborted || error instanceof Redescribed) {
           attempt?.connection.close();
@@ -228,7 +236,7 @@ export class Agent implements AgentApi {
     }
   }
 
-  async #runSession(attempt: Attempt, onMessage: () => void): Promise<never> {
+  async #runSession(attempt: Attempt): Promise<never> {
     const { clock } = this.#components;
     const { addr, connection } = attempt;
     this.#redescribe = new AbortController();
@@ -238,7 +246,6 @@ export class Agent implements AgentApi {
       onMessage: (message) => {
         if (message.sessionId !== this.#sessionId) this.#established(attempt, message.sessionId);
         this.#learn(message, addr);
-        onMessage();
       },
       onAssignments: async (message) => {
         await this.#worker.apply(message);
@@ -248,6 +255,9 @@ export class Agent implements AgentApi {
       },
       reportStatuses: (send, ending) => this.#reporter.run(send, ending),
       condition: () => this.#condition(),
+      onHeartbeatPeriod: (ms) => {
+        this.#heartbeatPeriodMs = ms;
+      },
       beside: [
         (line, ending) => this.#logs.run(line, ending),
         (line, ending) =>
@@ -355,8 +365,12 @@ export class Agent implements AgentApi {
     this.#shutdown = shutdown;
     await within(clock, { ms: SHUTDOWN_REPORT_TIMEOUT_MS, late }, async (signal) => {
       if (shutdown === HostShutdown.STOPPED) await this.#reporter.flush(signal);
-      const connection = await this.#connected(signal);
-      await connection.heartbeat({ sessionId: this.#sessionId, ...this.#condition() }, signal);
+      const send = async () => {
+        const connection = await this.#connected(signal);
+        await connection.heartbeat({ sessionId: this.#sessionId, ...this.#condition() }, signal);
+      };
+      // It fails with a session that ends meanwhile.
+      await send().catch(send);
     }).catch((error: unknown) => {
       logger.warn({ err: errorMessage(error) }, 'failed to notify the managers of the shutdown');
     });

@@ -1,15 +1,13 @@
 import type { Random } from '../../common/random.ts';
 
 const BASE_MS = 100;
-/** Well within the shortest grace period of a node. */
 const MAX_MS = 3_000;
 /** About what a TLS handshake costs a manager. */
 const MS_PER_NODE = 3;
 
 /**
  * Time between attempts to get a session: the bound grows from 100 ms to 3 s, and the delay is
- * uniform below it, so that the agents of a cluster do not come back all at once. In a large cluster
- * the bound starts higher.
+ * uniform below it, so that the agents of a cluster do not come back all at once.
  */
 export class Backoff {
   readonly #random: Random;
@@ -26,7 +24,15 @@ export class Backoff {
     return this.#random.float() * boundMs;
   }
 
-  reset(nodes = 0): void {
-    this.#boundMs = Math.max(BASE_MS, MS_PER_NODE * nodes);
+  reset(): void {
+    this.#boundMs = BASE_MS;
+  }
+
+  /**
+   * For a failure that all nodes may see at once: starts at a bound that grows with the cluster, but
+   * stays within the node's grace period, in case the leader is still the same.
+   */
+  spread(nodes: number, heartbeatPeriodMs: number): void {
+    this.#boundMs = Math.max(BASE_MS, Math.min(MS_PER_NODE * nodes, heartbeatPeriodMs / 2));
   }
 }

@@ -44,6 +44,9 @@ export class ManagerDialer {
 
   /** The caller closes the connection, or passes it to `failed`. Throws SWM_UNAVAILABLE if no manager is known. */
   next(): Attempt {
+    if (this.#retryAt !== undefined && !this.#idle.get(this.#retryAt)?.isConnected()) {
+      this.#avoid(this.#retryAt);
+    }
     const addr = this.#retryAt ?? this.#choose();
     this.#retryAt = undefined;
     if (addr === undefined) throw new SwarmError('SWM_UNAVAILABLE', 'no manager is known');
@@ -66,17 +69,24 @@ export class ManagerDialer {
     const isHealthy = isSwarmError(error, ...LEADER_CHANGE) && connection.isConnected();
     if (isHealthy) this.#idle.set(addr, connection);
     else connection.close();
-    if (isHealthy && (attempt === this.#established || isSwarmError(error, ...LEADER_NOT_READY))) {
+    // One without a leader may be partitioned from the others.
+    const hasServed = attempt === this.#established && !isSwarmError(error, 'SWM_NO_LEADER');
+    if (isHealthy && (hasServed || isSwarmError(error, ...LEADER_NOT_READY))) {
       this.#retryAt = addr;
-      return;
+    } else {
+      this.#avoid(addr);
     }
-    this.#components.remotes.failed(addr);
-    this.#localFailed = addr === this.#components.localManager() && !this.#localFailed;
   }
 
   closeIdle(): void {
     for (const connection of this.#idle.values()) connection.close();
     this.#idle.clear();
+  }
+
+  #avoid(addr: string): void {
+    this.#retryAt = undefined;
+    this.#components.remotes.failed(addr);
+    this.#localFailed = addr === this.#components.localManager() && !this.#localFailed;
   }
 
   /** The local manager goes first, but is skipped once after a failure. */

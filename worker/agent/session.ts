@@ -24,6 +24,7 @@ export interface SessionHandlers {
   ) => Promise<never>;
   /** Called for each heartbeat. */
   readonly condition: () => Omit<HeartbeatRequest, 'sessionId'>;
+  readonly onHeartbeatPeriod: (ms: number) => void;
   /** Whatever else goes on for as long as the session lasts. */
   readonly beside: readonly ((
     connection: ManagerConnection,
@@ -70,10 +71,9 @@ export async function runSession(
       timed({ clock, ms: REPORT_TIMEOUT_MS }, 'a status report', sending, (limit) =>
         connection.updateTaskStatus({ sessionId, updates }, limit),
       );
-    const beat = () => ({ sessionId, ...handlers.condition() });
     parts = [
       follow(messages, handlers.onMessage),
-      heartbeats(connection, clock, beat, ended),
+      heartbeats({ connection, clock, handlers }, sessionId, ended),
       assignments(connection, { sessionId, grantKey: init.grantKey }, handlers, ended),
       handlers.reportStatuses(send, ended),
       ...handlers.beside.map((part) => part(connection, ended)),
@@ -99,16 +99,21 @@ async function follow(
 }
 
 async function heartbeats(
-  connection: ManagerConnection,
-  clock: Clock,
-  beat: () => HeartbeatRequest,
+  {
+    connection,
+    clock,
+    handlers,
+  }: { connection: ManagerConnection; clock: Clock; handlers: SessionHandlers },
+  sessionId: string,
   signal: AbortSignal,
 ): Promise<never> {
   for (;;) {
     const { period } = await timed({ clock }, 'a heartbeat', signal, (limit) =>
-      connection.heartbeat(beat(), limit),
+      connection.heartbeat({ sessionId, ...handlers.condition() }, limit),
     );
-    await sleep(clock, durationMs(period, DEFAULT_PERIOD_MS), signal);
+    const periodMs = durationMs(period, DEFAULT_PERIOD_MS);
+    handlers.onHeartbeatPeriod(periodMs);
+    await sleep(clock, periodMs, signal);
   }
 }
 

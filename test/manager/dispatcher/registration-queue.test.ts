@@ -4,8 +4,10 @@ import { sleep } from '../../../common/async/clock.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import {
   CONCURRENT_REGISTRATIONS,
+  NEXT_ATTEMPT_MS,
   QUEUE_TIMEOUT_MS,
 } from '../../../manager/dispatcher/registration-queue.ts';
+import { ClusterSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import { type Harness, harness, Reader } from './harness.ts';
 import { node } from './objects.ts';
@@ -41,17 +43,25 @@ test('a burst of registrations is admitted as fast as the nodes take their assig
 });
 
 test('a node that is told to retry stays up for as long as it does', async (t) => {
-  const world = await started();
+  const world = await harness(ids.map((id) => node(id)));
+  await world.store.update((tx) => {
+    const spec = ClusterSpec.fromPartial({
+      dispatcher: { heartbeatPeriod: { seconds: 0, nanos: 5e8 } },
+    });
+    tx.update('cluster', { ...tx.get('cluster', 'cluster')!, spec });
+  });
+  await world.dispatcher.start();
   const update = world.store.update.bind(world.store);
   t.mock.method(world.store, 'update', async (write: Parameters<typeof update>[0]) => {
     await sleep(world.clock, 100_000);
     return update(write);
   });
   for (const id of ids.slice(1)) register(world, id);
-  for (let attempt = 0; attempt < 20; attempt++) {
+  for (let attempt = 0; attempt < 10; attempt++) {
     const session = register(world, 'n0');
     await world.clock.advance(QUEUE_TIMEOUT_MS);
     assert.ok(isSwarmError(session.error, 'SWM_RESOURCE_EXHAUSTED'), String(session.error));
+    await world.clock.advance(NEXT_ATTEMPT_MS - QUEUE_TIMEOUT_MS);
   }
   const lastAttempt = world.clock.now();
   await world.clock.until(() => world.node('n0').status?.state === NodeState.DOWN, 200_000, 1_000);

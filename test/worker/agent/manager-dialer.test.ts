@@ -60,8 +60,16 @@ test('a connection is not reused after a timeout or a refusal, nor once it has d
     dialed.map(({ isOpen }) => isOpen),
     Array(10).fill(false),
   );
-  fail('SWM_NOT_LEADER');
+  const stopped = fail('SWM_NOT_LEADER');
   dialed[10]!.isOpen = false;
-  fail('SWM_NOT_LEADER');
+  assert.notEqual(fail('SWM_NOT_LEADER'), stopped);
   assert.equal(dialed.length, 12);
+});
+
+test('a manager that has lost the leader is left at once', () => {
+  const { dialer } = setUp();
+  const session = dialer.next();
+  dialer.succeeded(session);
+  dialer.failed(session, new SwarmError('SWM_NO_LEADER', 'no leader'));
+  assert.notEqual(dialer.next().addr, session.addr);
 });

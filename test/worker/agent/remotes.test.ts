@@ -87,11 +87,11 @@ test('the address that serves is kept, though the managers advertise others', ()
   assert.deepEqual(subject.peers(), [{ nodeId: 'm1', addr: '10.0.0.1:2377' }]);
 });
 
-test('the nodes of a large cluster spread their first attempt', () => {
+test('the nodes of a large cluster spread their first attempt, over at most half a heartbeat period', () => {
   const backoff = new Backoff({ float: () => 1, bytes: (size) => new Uint8Array(size) });
   const first = [3, 100, 1_000, 5_000].map((nodes) => {
-    backoff.reset(nodes);
+    backoff.spread(nodes, 5_000);
     return backoff.next();
   });
-  assert.deepEqual(first, [100, 300, 3_000, 3_000]);
+  assert.deepEqual(first, [100, 300, 2_500, 2_500]);
 });
