@@ -61,8 +61,14 @@ export class ProbeSchedule {
       this.#sweep.add(id);
     }
     const isSpotCheck = ++this.#turns % SPOT_CHECK_TURNS === 0;
-    const spot = isSpotCheck ? randomInt(this.#random, 0, swept.length - 1) : -1;
-    return [...monitored, ...swept.filter((id, i) => isDegraded || i === spot || isInDoubt(id))];
+    // Not from `swept`, which can be the same peers at every spot check.
+    const spot = isSpotCheck ? this.#randomPeer() : [];
+    return [...monitored, ...swept.filter((id) => isDegraded || isInDoubt(id)), ...spot];
+  }
+
+  #randomPeer(): string[] {
+    const at = randomInt(this.#random, 0, this.#sweep.size - 1);
+    return [...this.#sweep].slice(at, at + 1);
   }
 }
 

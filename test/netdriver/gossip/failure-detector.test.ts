@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Effect, FailureDetector } from '../../../netdriver/gossip/failure-detector.ts';
+import { ProbeSchedule } from '../../../netdriver/gossip/probe-schedule.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 
 function detectorOf(...others: string[]): FailureDetector {
@@ -143,4 +144,16 @@ test('a blocked ring successor is marked down and reported once, although it ref
   };
   const { judged, told } = run(detector, { ms: 30_000, answering: [...'bcdefgh'], before });
   assert.deepEqual({ judged, told }, { judged: ['a false'], told: ['a'] });
+});
+
+test('spot checks reach every peer, whatever their number', () => {
+  for (const count of [24, 25, 50]) {
+    const peers = Array.from({ length: count }, (_, i) => `n${i}`);
+    const schedule = new ProbeSchedule({ random: seededRandom(1) }, { selfId: 'self' });
+    schedule.setPeers(peers);
+    schedule.setSweep(new Set(peers));
+    const facts = { isDegraded: false, answers: () => true, isInDoubt: () => false };
+    const probed = Array.from({ length: 5_000 }, () => schedule.nextTurn(facts)).flat();
+    assert.equal(new Set(probed).size, count);
+  }
 });
