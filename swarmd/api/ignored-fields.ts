@@ -151,8 +151,14 @@ export const IGNORED_FIELDS: readonly IgnoredFields[] = [
     reason: 'the golang template driver takes no options',
   },
   ...ofSwarm('Raft.KeepOldSnapshots', { reason: 'only the newest snapshot is kept' }),
-  ...ofSwarm('Raft.ElectionTick', { reason: 'Raft timeouts are fixed', harmless: [0, 10] }),
-  ...ofSwarm('Raft.HeartbeatTick', { reason: 'Raft timeouts are fixed', harmless: [0, 1] }),
+  ...ofSwarm('Raft.ElectionTick', {
+    reason: 'Raft timeouts are not configurable',
+    harmless: [0, 10],
+  }),
+  ...ofSwarm('Raft.HeartbeatTick', {
+    reason: 'Raft timeouts are not configurable',
+    harmless: [0, 1],
+  }),
   ...ofSwarm('CAConfig.ExternalCAs.Options', { reason: 'the cfssl protocol takes no options' }),
 ];
 
