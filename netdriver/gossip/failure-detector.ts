@@ -51,8 +51,8 @@ interface Silence {
   readonly doubters: Set<string>;
   /** Until then nobody's doubts count: another one has just reached it. */
   vouchedUntil: number;
-  /** When the next check is due, if none is under way. */
-  recheckAt: number;
+  /** When the next probe is due. Unset until the next tick: the last one may be a second old. */
+  recheckAt: number | undefined;
 }
 
 interface Member {
@@ -335,6 +335,7 @@ export class FailureDetector {
     }
     const { silence } = member;
     if (!silence) return effects;
+    silence.recheckAt ??= this.#now + REFUTATION_MS;
     if (silence.failures > 0 && this.#isOver(silence)) effects.push(...this.#judge(member, false));
     else if (!member.check && this.#now >= silence.recheckAt) this.hint(member.nodeId);
     return effects;
@@ -404,7 +405,7 @@ export class FailureDetector {
       refusals: 0,
       doubters: new Set(),
       vouchedUntil: 0,
-      recheckAt: this.#now + REFUTATION_MS,
+      recheckAt: undefined,
     };
     this.#pending.add(member);
     return member.silence;

@@ -137,6 +137,16 @@ test('a refutation clears an accusation without a probe', () => {
   assert.deepEqual(run(detector, { ms: 10_000, answering: [...'abdefgh'] }).judged, []);
 });
 
+test('an accused node gets the whole time to refute, however long the detector was idle', () => {
+  const detector = partialMesh();
+  run(detector, { ms: 100, answering: [...'abcdefgh'] });
+  detector.accused('c', 'd');
+  const isProbed = (effects: Effect[]) =>
+    effects.some((effect) => effect.type === 'ping' && effect.target === 'c');
+  const ticks = [detector.tick(900, 900), ...[1_000, 1_100, 1_200].map((at) => detector.tick(at))];
+  assert.deepEqual(ticks.map(isProbed), [false, false, false, true]);
+});
+
 test('a blocked ring successor is marked down and reported once, although it refutes', () => {
   const detector = partialMesh();
   const before = (now: number) => {

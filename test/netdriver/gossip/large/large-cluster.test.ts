@@ -52,16 +52,20 @@ describe('a cluster too large for a full mesh', () => {
   });
 
   test('a node that stalls briefly refutes, and is not dialled by all', async () => {
-    const { traffic } = node(7).host;
-    const before = traffic.handshakes;
-    for (let i = 0; i < 5; i++) {
-      node(7).host.freeze();
-      await cluster.clock.advance(720);
-      node(7).host.thaw();
-      await cluster.clock.advance(600);
+    // Only a stall that begins just before a probe is reported, so several nodes stall repeatedly.
+    for (const { host } of cluster.nodes.slice(20, 26)) {
+      for (let i = 0; i < 4; i++) {
+        const before = host.traffic.handshakes;
+        host.freeze();
+        await cluster.clock.advance(720);
+        host.thaw();
+        await cluster.clock.advance(600);
+        // Two monitors and their three helpers each may dial it.
+        const handshakes = host.traffic.handshakes - before;
+        assert.ok(handshakes <= 8, `${handshakes} handshakes`);
+      }
     }
     assert.equal(cluster.verdicts, 0);
-    assert.ok(traffic.handshakes - before < 25, `${traffic.handshakes - before} handshakes`);
   });
 
   test('all mark a frozen node down, a newcomer too, and all see it return', async () => {
