@@ -41,8 +41,8 @@ export class Manager {
   }
 
   /** Unlike `cluster.sh kill`, this adds nothing to the measured time. */
-  kill(): void {
-    process.kill(this.#pid, 'SIGKILL');
+  kill(signal: NodeJS.Signals): void {
+    process.kill(this.#pid, signal);
   }
 
   term(): Promise<number> {

@@ -36,8 +36,8 @@ const REST_MS = 5_000;
 const SCRAPE_MS = 250;
 const DEADLINE_MS = 600_000;
 
-/** Builds a cluster with `nodes` workers, measures it and removes it. */
-export async function runRound(nodes: number): Promise<RoundResult> {
+/** Builds a cluster with `nodes` workers, measures it and removes it. The leader fails by `fault`. */
+export async function runRound(nodes: number, fault: NodeJS.Signals): Promise<RoundResult> {
   const lab = await Lab.up({ managers: MANAGERS, workers: 0, registry: false });
   let fleet: Fleet | undefined;
   let managers: Manager[] = [];
@@ -52,7 +52,7 @@ export async function runRound(nodes: number): Promise<RoundResult> {
     await lab.reach(...lab.hosts);
     fleet = await Fleet.start(lab, nodes);
     managers = await Manager.watchAll(lab);
-    return await new Round(lab, fleet, managers, nodes).run();
+    return await new Round(lab, fleet, managers, nodes).run(fault);
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
     await down();
@@ -79,7 +79,7 @@ class Round {
     return this.#managers[0] as Manager;
   }
 
-  async run(): Promise<RoundResult> {
+  async run(fault: NodeJS.Signals): Promise<RoundResult> {
     const all = this.#managers;
     const term = await this.#findLeader();
     await enlargeIngress(this.#leader.api);
@@ -92,7 +92,7 @@ class Round {
     await this.#reportManagers();
     await this.#requireTerm(term, 'before the leader was killed');
     const killed = await this.#leader.nodeId();
-    await this.#failOver(before);
+    await this.#failOver(before, fault);
     const down = all.flatMap((manager) => manager.markedDown()).filter((id) => id !== killed);
     if (down.length > 0) this.#violations.push(`${down.length} live nodes were marked down`);
     return { rows: this.#rows, violations: this.#violations };
@@ -176,13 +176,13 @@ class Round {
     this.#add(`  without CPU wait and GC, ${when}`, 'ms', max('workMs'));
   }
 
-  async #failOver(placements: ReadonlySet<string>): Promise<void> {
+  async #failOver(placements: ReadonlySet<string>, fault: NodeJS.Signals): Promise<void> {
     const before = await this.#counts();
     const old = this.#leader;
     this.#managers = this.#managers.slice(1);
     let term = 0;
     await this.#phase('all agents return after a failover', async () => {
-      old.kill();
+      old.kill(fault);
       term = await this.#findLeader();
       await this.#untilAgents(({ connected, sessions }) => {
         return connected === this.#nodes && sessions >= before.sessions + this.#nodes;
@@ -203,6 +203,7 @@ class Round {
       const containers = `${stopped} containers stopped, ${started} started`;
       this.#violations.push(`the failover rescheduled ${moved} tasks: ${containers}`);
     }
+    if (fault === 'SIGSTOP') old.kill('SIGKILL');
     this.#add('sessions per node; 2 is the minimum', 'count', after.sessions / this.#nodes);
   }
 
