@@ -116,6 +116,7 @@ export class Allocator implements Startable {
       attachNode(tx, id);
     } catch (error) {
       this.#logger.warn({ node: id, err: errorMessage(error) }, 'node is not attached');
+      if (error instanceof AddressesExhausted) this.#backlog.waitForAddress(id);
     }
   }
 

@@ -26,6 +26,7 @@ export class Backlog {
   #nodes = new Set<string>();
   #removedNetworks = new Set<string>();
   readonly #waiting = new Set<string>();
+  readonly #waitingNodes = new Set<string>();
   #retry = false;
   #allNodes = false;
 
@@ -59,6 +60,11 @@ export class Backlog {
     this.#waiting.add(taskId);
   }
 
+  /** Queues a node for the ingress address of the next node that is removed. */
+  waitForAddress(nodeId: string): void {
+    this.#waitingNodes.add(nodeId);
+  }
+
   take(tx: ReadTx): Work {
     const retried = this.#retry ? this.#waiting : [];
     const all = this.#allNodes ? Array.from(tx.all('node'), ({ id }) => id) : [];
@@ -75,6 +81,7 @@ export class Backlog {
     this.#nodes = new Set();
     this.#removedNetworks = new Set();
     if (this.#retry) this.#waiting.clear();
+    for (const id of work.nodes) this.#waitingNodes.delete(id);
     this.#retry = false;
     this.#allNodes = false;
     return work;
@@ -102,9 +109,19 @@ export class Backlog {
         else if (change.type === 'remove' || freedAddress(change.old, change.object)) {
           this.#retry = true;
         }
+        if (change.type === 'remove') this.#noteRemovedNode(id);
         break;
       default:
     }
+  }
+
+  /** Not for an ended task's address, which its replacement needs. */
+  #noteRemovedNode(id: string): void {
+    if (this.#waitingNodes.delete(id)) return;
+    const [next] = this.#waitingNodes;
+    if (next === undefined) return;
+    this.#waitingNodes.delete(next);
+    this.#nodes.add(next);
   }
 
   #noteTask(task: Task, old: Task | undefined): void {

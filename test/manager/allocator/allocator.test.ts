@@ -226,6 +226,24 @@ test('every node is on the ingress, and on other overlays while it has a task th
   assert.deepEqual(attached('n1'), ['ingress']);
 });
 
+test('the ingress address of a removed node goes to a node that has none', async () => {
+  const { w, store } = await world();
+  await w.network('ingress', { ingress: true, ...small });
+  for (const id of 'abcdefgh') await w.node(id);
+  const unattached = async () => {
+    await settle();
+    const nodes = store.view((tx) => [...tx.all('node')]);
+    return nodes.filter(({ attachments }) => attachments.length === 0).map(({ id }) => id);
+  };
+  assert.deepEqual(await unattached(), ['f', 'g', 'h']);
+  await w.remove('node', 'f');
+  assert.deepEqual(await unattached(), ['g', 'h']);
+  await w.remove('node', 'a');
+  assert.deepEqual(await unattached(), ['h']);
+  await w.remove('node', 'b');
+  assert.deepEqual(await unattached(), []);
+});
+
 test('what a removed network leaves behind is removed with it', async () => {
   const { w, store } = await world();
   await w.ingress();
