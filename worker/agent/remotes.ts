@@ -13,7 +13,8 @@ export class Remotes {
   readonly #onChange: (peers: readonly Peer[]) => void;
   /** By address: two managers never share one, and before the first session there is no node id. */
   readonly #weights = new Map<string, { nodeId: string; weight: number }>();
-  #lastFailed: string | undefined;
+  /** The addresses that failed since the last success, the least recent first. */
+  readonly #failed = new Set<string>();
 
   /** `onChange` gets the whole list, sorted by node id, to be kept for the next start. */
   constructor(
@@ -35,15 +36,14 @@ export class Remotes {
   }
 
   /**
-   * Random, in proportion to the weights; undefined when no manager is known. The one that failed last has
-   * its turn after another one: to wait for it again takes time in which this node is given up.
+   * Random, in proportion to the weights; undefined when no manager is known. A failed manager is retried
+   * only after all others: each timeout on a frozen one uses up much of this node's grace period.
    */
   choose(): string | undefined {
-    const others = [...this.#weights].filter(([addr]) => addr !== this.#lastFailed);
-    const shares = (others.length > 0 ? others : [...this.#weights]).map(([addr, { weight }]) => ({
-      addr,
-      share: Math.max(0, weight) + BIAS,
-    }));
+    const shares = [...this.#weights]
+      .filter(([addr]) => !this.#failed.has(addr))
+      .map(([addr, { weight }]) => ({ addr, share: Math.max(0, weight) + BIAS }));
+    if (shares.length === 0) return [...this.#failed].find((addr) => this.#weights.has(addr));
     let left = this.#random.float() * shares.reduce((sum, { share }) => sum + share, 0);
     for (const { addr, share } of shares) {
       left -= share;
@@ -53,12 +53,13 @@ export class Remotes {
   }
 
   succeeded(addr: string): void {
-    this.#lastFailed = undefined;
+    this.#failed.clear();
     this.#observe(addr, OBSERVATION);
   }
 
   failed(addr: string): void {
-    this.#lastFailed = addr;
+    this.#failed.delete(addr);
+    this.#failed.add(addr);
     this.#observe(addr, -OBSERVATION);
   }
 

@@ -35,15 +35,19 @@ test('one that served well is preferred, one that failed is avoided', () => {
   assert.ok((counts['a'] ?? 0) > 2_900);
   subject.failed('a');
   subject.failed('a');
-  assert.ok((shares(subject)['a'] ?? 0) < 1_200, 'and forgotten when it fails');
+  subject.succeeded('c');
+  assert.ok((shares(subject)['a'] ?? 0) < 100, 'and forgotten when it fails');
 });
 
-test('one that has just failed is not the next, whatever became of the others before', () => {
+test('a manager that failed is retried only after all others, whatever their weights', () => {
   const subject = remotes(['a', 'b', 'c']);
-  for (const addr of ['b', 'c', 'a']) subject.failed(addr);
-  assert.equal(shares(subject)['a'], undefined);
-  subject.failed('b');
-  assert.ok((shares(subject)['a'] ?? 0) > 0);
+  subject.succeeded('a');
+  for (const addr of ['a', 'b']) subject.failed(addr);
+  assert.deepEqual(shares(subject), { c: 3_000 });
+  subject.failed('c');
+  assert.deepEqual(shares(subject), { a: 3_000 });
+  subject.failed('a');
+  assert.deepEqual(shares(subject), { b: 3_000 });
   const only = remotes(['a']);
   only.failed('a');
   assert.equal(only.choose(), 'a');
