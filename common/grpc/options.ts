@@ -5,3 +5,6 @@ export const GRPC_OPTIONS = {
   // Per-call statistics are not used.
   'grpc.enable_channelz': 0,
 } as const;
+
+/** The longest delay between an agent's attempts to register. The dispatcher's grace period allows for it. */
+export const REGISTRATION_BACKOFF_MAX_MS = 3_000;

@@ -2,13 +2,14 @@ import type { Clock } from '../../common/async/clock.ts';
 import { deadline, endsWithin } from '../../common/async/deadline.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { REGISTRATION_BACKOFF_MAX_MS } from '../../common/grpc/options.ts';
 import type { Session } from './session.ts';
 
 export const CONCURRENT_REGISTRATIONS = 32;
 /** Below the agents' registration timeout, whose expiry would cost a new TLS connection. */
 export const QUEUE_TIMEOUT_MS = 3_000;
 /** From one attempt of a rejected node to its next: the queue, and its longest backoff. */
-export const NEXT_ATTEMPT_MS = QUEUE_TIMEOUT_MS + 3_000;
+export const NEXT_ATTEMPT_MS = QUEUE_TIMEOUT_MS + REGISTRATION_BACKOFF_MAX_MS;
 /** A node that does not ask for its assignments holds its slot for this long. */
 const ASSIGNMENTS_TIMEOUT_MS = 1_000;
 

@@ -1,7 +1,7 @@
+import { REGISTRATION_BACKOFF_MAX_MS } from '../../common/grpc/options.ts';
 import type { Random } from '../../common/random.ts';
 
 const BASE_MS = 100;
-const MAX_MS = 3_000;
 /** About what a TLS handshake costs a manager. */
 const MS_PER_NODE = 3;
 
@@ -19,7 +19,7 @@ export class Backoff {
 
   /** The next delay, milliseconds. */
   next(): number {
-    const boundMs = Math.min(MAX_MS, this.#boundMs);
+    const boundMs = Math.min(REGISTRATION_BACKOFF_MAX_MS, this.#boundMs);
     this.#boundMs = BASE_MS + 2 * boundMs;
     return this.#random.float() * boundMs;
   }
