@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { unlessAborted } from '../../common/async/abort.ts';
-import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -20,8 +20,10 @@ import { ReservedDevices } from './container/devices.ts';
 import { ImagePuller } from './container/image-puller.ts';
 import { sweepContainers } from './container/sweep.ts';
 import type { Controller } from './controller.ts';
-import { grantKeyOfAll, grantOn, hasOtherGrant, lacksGrant } from './grants.ts';
+import { GrantRenewal } from './grant-renewal.ts';
+import { grantKeyOfAll, grantOn, lacksGrant } from './grants.ts';
 import { KnownPeers } from './known-peers.ts';
+import { announceLeave } from './leave.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { type Attempt, ManagerDialer } from './manager-dialer.ts';
 import { neededImages } from './needed-images.ts';
@@ -67,13 +69,8 @@ export interface AgentInit {
   readonly onPeers?: (peers: readonly Peer[]) => void;
 }
 
-const LEAVE_TIMEOUT_MS = 5_000;
 /** How long a host shutdown waits for the managers, at its start and at its end. */
 const SHUTDOWN_REPORT_TIMEOUT_MS = 3_000;
-/** Within it all nodes get grants of a new key; the ones that they have are good for 12 hours more. */
-const GRANT_RENEWAL_MS = 60 * 60 * 1000;
-/** The same for grants that nobody believes any more. */
-const GRANT_REPAIR_MS = 2_000;
 
 /** See `AgentApi`. The session comes and goes; the tasks of the worker live on. */
 export class Agent implements AgentApi {
@@ -101,7 +98,7 @@ export class Agent implements AgentApi {
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #shutdown = HostShutdown.NONE;
-  #grantRenewal: Timer | undefined;
+  readonly #grantRenewal: GrantRenewal;
   #loop: Promise<void> = Promise.resolve();
 
   constructor(components: AgentComponents, init: AgentInit) {
@@ -132,6 +129,12 @@ export class Agent implements AgentApi {
     components.netdriver.readGrantsFrom((taskId, networkId) =>
       grantOn(this.#worker.task(taskId), networkId),
     );
+    this.#grantRenewal = new GrantRenewal({
+      clock,
+      random,
+      liveTasks: () => this.#worker.liveTasks(),
+      reconnect: () => this.#redescribe.abort(new Redescribed()),
+    });
     this.#logs = new LogPublisher(
       { engine, tasks: this.#worker, clock, logger },
       { nodeId: init.nodeId },
@@ -161,9 +164,12 @@ export class Agent implements AgentApi {
   }
 
   async stop({ leave }: { leave: boolean }): Promise<void> {
-    if (leave) await this.#leave();
+    if (leave && this.#sessionId !== '') {
+      const managers = { connection: this.#connection, peers: this.#remotes.peers() };
+      await announceLeave({ ...this.#components, ...managers }, this.#sessionId);
+    }
     this.#stopping.abort(new SwarmError('SWM_UNAVAILABLE', 'the agent is stopping'));
-    this.#grantRenewal?.cancel();
+    this.#grantRenewal.stop();
     this.#unsubscribe();
     this.attacher.stop();
     await this.#loop;
@@ -304,35 +310,13 @@ export class Agent implements AgentApi {
       incompatibleNodes: message.incompatibleNodes?.names,
     };
     this.#session = state;
-    this.#askForGrants();
+    this.#grantRenewal.setKeys(state.grantKeys);
     // Before the listeners, who have the networks of this node set up.
     const { logger, netdriver } = this.#components;
     netdriver.setDataPathPort(state.vxlanUdpPort).catch((error: unknown) => {
       logger.error({ err: errorMessage(error) }, 'cannot use the swarm data path port');
     });
     for (const listener of this.#listeners) listener(state);
-  }
-
-  /** A new session brings them: not all nodes at once, since the leader signs each. */
-  #askForGrants(): void {
-    const { clock, random } = this.#components;
-    const within = this.#renewalWithin();
-    if (within === undefined || (this.#grantRenewal && within === GRANT_RENEWAL_MS)) return;
-    this.#grantRenewal?.cancel();
-    this.#grantRenewal = clock.setTimer(random.float() * within, () => {
-      this.#grantRenewal = undefined;
-      // They may have come meanwhile, with a session that began for another reason.
-      if (this.#renewalWithin() !== undefined) this.#redescribe.abort(new Redescribed());
-    });
-  }
-
-  /** In how many milliseconds there are to be new grants; undefined while all are of the current key. */
-  #renewalWithin(): number | undefined {
-    const keys = (this.#session?.grantKeys ?? []).map((key) => Buffer.from(key).toString('base64'));
-    const tasks = this.#worker.liveTasks();
-    const isAnyOther = (known: string[]) => tasks.some((task) => hasOtherGrant(task, known));
-    if (keys.length < 2 || !isAnyOther(keys.slice(1, 2))) return undefined;
-    return isAnyOther(keys) ? GRANT_REPAIR_MS : GRANT_RENEWAL_MS;
   }
 
   #renewGrants(task: Task): void {
@@ -374,44 +358,6 @@ export class Agent implements AgentApi {
     }).catch((error: unknown) => {
       logger.warn({ err: errorMessage(error) }, 'failed to notify the managers of the shutdown');
     });
-  }
-
-  async #leave(): Promise<void> {
-    const { clock, logger } = this.#components;
-    if (this.#sessionId === '') return;
-    const late = () => new Error('no response');
-    try {
-      await within(clock, { ms: LEAVE_TIMEOUT_MS, late }, (limit) => this.#announceLeave(limit));
-    } catch (error) {
-      logger.warn(
-        { err: errorMessage(error) },
-        'failed to notify the managers that this node is leaving',
-      );
-    }
-  }
-
-  /** A manager that leaves has been removed from Raft and lost its session, so it tells another one. */
-  async #announceLeave(signal: AbortSignal): Promise<void> {
-    const request = { sessionId: this.#sessionId };
-    let failure: unknown = new SwarmError('SWM_UNAVAILABLE', 'no manager is known');
-    if (this.#connection) {
-      try {
-        return await this.#connection.leave(request, signal);
-      } catch (error) {
-        failure = error;
-      }
-    }
-    for (const { addr } of this.#remotes.peers()) {
-      const connection = this.#components.dial(addr);
-      try {
-        return await connection.leave(request, signal);
-      } catch (error) {
-        failure = error;
-      } finally {
-        connection.close();
-      }
-    }
-    throw failure;
   }
 
   #controllerFor(task: Task): Controller {
