@@ -71,6 +71,7 @@ export interface AgentInit {
 
 /** How long a host shutdown waits for the managers, at its start and at its end. */
 const SHUTDOWN_REPORT_TIMEOUT_MS = 3_000;
+const SHUTDOWN_RETRY_MS = 100;
 
 /** See `AgentApi`. The session comes and goes; the tasks of the worker live on. */
 export class Agent implements AgentApi {
@@ -349,12 +350,16 @@ export class Agent implements AgentApi {
     this.#shutdown = shutdown;
     await within(clock, { ms: SHUTDOWN_REPORT_TIMEOUT_MS, late }, async (signal) => {
       if (shutdown === HostShutdown.STOPPED) await this.#reporter.flush(signal);
-      const send = async () => {
+      for (;;) {
         const connection = await this.#connected(signal);
-        await connection.heartbeat({ sessionId: this.#sessionId, ...this.#condition() }, signal);
-      };
-      // It fails with a session that ends meanwhile.
-      await send().catch(send);
+        const request = { sessionId: this.#sessionId, ...this.#condition() };
+        try {
+          return await connection.heartbeat(request, signal);
+        } catch {
+          // Its session is ending, and the next one takes a moment to replace it.
+          await sleep(clock, SHUTDOWN_RETRY_MS, signal);
+        }
+      }
     }).catch((error: unknown) => {
       logger.warn({ err: errorMessage(error) }, 'failed to notify the managers of the shutdown');
     });

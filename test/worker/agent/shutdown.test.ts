@@ -75,3 +75,20 @@ test('a host shutdown needs no manager, and its tasks are reported after the boo
   await world.reaches('t1', TaskState.SHUTDOWN);
   await world.agent.stop({ leave: false });
 });
+
+test('the end of a host shutdown reaches a leader that changes at that moment', async () => {
+  const world = await withTwoTasks();
+  const others = gate();
+  const done = world.agent.shutDown(others.opened).then(() => world.agent.stop({ leave: false }));
+  await world.run(1_000);
+  const { heartbeat } = world.dispatcher;
+  world.dispatcher.heartbeat = (...call) => {
+    const old = world.dispatcher;
+    void world.newLeader();
+    return heartbeat.apply(old, call);
+  };
+  others.open();
+  await world.run(3_100);
+  await done;
+  assert.equal(world.manager.node('n1').status?.state, NodeState.DOWN);
+});
