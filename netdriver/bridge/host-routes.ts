@@ -1,14 +1,11 @@
-import { LOCAL_TABLE, type NamespaceState } from '../kernel/types.ts';
+import { LOCAL_TABLE, type Route } from '../kernel/types.ts';
 
 /** Shorter prefixes are ways to everywhere: VPNs split the default route into two or more. */
 const SHORTEST = { ipv4: 8, ipv6: 7 } as const;
 
 /** CIDR: where a host has routes to, but for default routes and those over the devices of `ours`. */
-export function prefixesElsewhere(
-  { routes, ipv6 }: Pick<NamespaceState, 'routes' | 'ipv6'>,
-  ours: ReadonlySet<string>,
-): string[] {
-  const elsewhere = [...routes, ...ipv6.routes].filter(
+export function prefixesElsewhere(routes: readonly Route[], ours: ReadonlySet<string>): string[] {
+  const elsewhere = routes.filter(
     ({ to, dev, table }) =>
       table !== LOCAL_TABLE &&
       !ours.has(dev) &&

@@ -149,7 +149,7 @@ export class LocalNetworks {
   /** CIDR: what the host reaches by routes of its own, and not over bridges of ours. */
   routesElsewhere(): string[] {
     return prefixesElsewhere(
-      this.#components.kernel.state(HOST),
+      this.#components.kernel.routes(HOST),
       new Set(this.list().map(deviceOf)),
     );
   }

@@ -1,19 +1,16 @@
-import { closeSync } from 'node:fs';
 import { paced, type Steps, unpaced } from '../base/steps.ts';
 import type { FlowFilter } from './conntrack/arguments.ts';
 import { ConnectionTracker } from './conntrack/connection-tracker.ts';
-import { describe } from './describe.ts';
 import { dropCounts } from './drop-counts.ts';
 import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
 import { Ipsec } from './ipsec.ts';
 import { Iptables } from './iptables/iptables.ts';
 import { Ipvs } from './ipvs.ts';
+import { LinkWriter } from './link-writer.ts';
 import { Namespaces, type NamespacesInit } from './namespaces.ts';
 import { ChangeFeed, nftablesChanges, peerChanges, routeChanges } from './netlink/changes.ts';
-import type { NetlinkRequest } from './netlink/message.ts';
-import { readLinks, readPeerEntries, readState } from './netlink/namespace-state.ts';
+import { readLinks, readPeerEntries, readRoutes, readState } from './netlink/namespace-state.ts';
 import { OwnEntries } from './netlink/own-entries.ts';
-import { deleteLinkRequest, requestsOf } from './netlink/requests.ts';
 import { NetlinkSocket } from './netlink/socket.ts';
 import { Nft } from './nftables/nft.ts';
 import { PacketWatches } from './nftables/packet-watch.ts';
@@ -33,7 +30,6 @@ import {
   type HookedPacket,
   type IpvsOp,
   type IpvsService,
-  isKernelError,
   type Kernel,
   type L4Protocol,
   type Link,
@@ -45,14 +41,9 @@ import {
   type PacketWatch,
   type PeerEntries,
   type PortReservation,
+  type Route,
 } from './types.ts';
 import { WireguardKeys } from './wireguard.ts';
-
-/** Not there (any more), which is what a removal wants. */
-const GONE = ['ENODEV', 'ENOENT', 'ESRCH', 'EADDRNOTAVAIL', 'EEXIST'];
-
-/** Bounds the time for which a batch is encoded without yielding. */
-const BATCH_OPS_MAX = 64;
 
 /** The real thing. Needs CAP_SYS_ADMIN and CAP_NET_ADMIN. */
 export class LinuxKernel implements Kernel {
@@ -65,6 +56,7 @@ export class LinuxKernel implements Kernel {
   readonly #deviceChanges: ChangeFeed;
   readonly #peerChanges: ChangeFeed;
   readonly #ownEntries = new OwnEntries();
+  readonly #links: LinkWriter;
   readonly #ipsec: Ipsec;
   readonly #wireguard: WireguardKeys;
   readonly #ipvs: Ipvs;
@@ -82,6 +74,7 @@ export class LinuxKernel implements Kernel {
     );
     this.#deviceChanges = new ChangeFeed(this.#namespaces, routeChanges(this.#ownEntries));
     this.#peerChanges = new ChangeFeed(this.#namespaces, peerChanges(this.#ownEntries));
+    this.#links = new LinkWriter(this.#namespaces, this.#ownEntries);
     this.#ipsec = new Ipsec(this.#namespaces);
     this.#wireguard = new WireguardKeys(this.#namespaces);
     this.#ipvs = new Ipvs(this.#namespaces);
@@ -123,34 +116,15 @@ export class LinuxKernel implements Kernel {
   }
 
   apply(netns: Netns, ops: readonly LinkOp[]): Promise<void> {
-    return this.#apply(netns, ops, []);
+    return this.#links.apply(netns, ops);
   }
 
-  async tryApply(netns: Netns, ops: readonly LinkOp[]): Promise<void> {
-    try {
-      await this.#apply(netns, ops, GONE);
-    } catch (error) {
-      if (!isKernelError(error, 'ENOENT')) throw error;
-    }
+  tryApply(netns: Netns, ops: readonly LinkOp[]): Promise<void> {
+    return this.#links.tryApply(netns, ops);
   }
 
-  async deleteLinks(netns: Netns, names: readonly string[]): Promise<void> {
-    if (names.length === 0 || !this.#namespaces.exists(netns)) return;
-    const opened = this.#namespaces.inside(netns, () => ({
-      socket: new NetlinkSocket(),
-      links: names.flatMap((name) => existingLink(name)),
-    }));
-    try {
-      for (const { name, index } of opened.links) {
-        try {
-          await opened.socket.request(deleteLinkRequest(index), `deleting ${name}`);
-        } catch (error) {
-          if (!isKernelError(error, ...GONE)) throw error;
-        }
-      }
-    } finally {
-      opened.socket.close();
-    }
+  deleteLinks(netns: Netns, names: readonly string[]): Promise<void> {
+    return this.#links.delete(netns, names);
   }
 
   hasLink(netns: Netns, name: string): boolean {
@@ -163,6 +137,10 @@ export class LinuxKernel implements Kernel {
 
   links(netns: Netns): readonly Link[] {
     return this.#socket(netns, readLinks);
+  }
+
+  routes(netns: Netns): readonly Route[] {
+    return this.#socket(netns, readRoutes);
   }
 
   state(netns: Netns): NamespaceState {
@@ -334,74 +312,6 @@ export class LinuxKernel implements Kernel {
     return this.#namespaces.inside(netns, () => portOwner(protocol, port));
   }
 
-  /**
-   * Names are looked up one operation after the other, since an earlier one may have made what a
-   * later one names; descriptors of other namespaces are opened first, in the host's view.
-   */
-  async #apply(netns: Netns, ops: readonly LinkOp[], forgiven: readonly string[]): Promise<void> {
-    if (ops.length === 0) return;
-    if (ops.length <= BATCH_OPS_MAX && ops.every(isBatchable))
-      return this.#applyBatch(netns, ops, forgiven);
-    const open = new Map<Netns, number>();
-    let socket: NetlinkSocket | undefined;
-    try {
-      for (const name of [netns, ...ops.flatMap(otherNamespaces)]) {
-        if (!open.has(name)) open.set(name, this.#namespaces.open(name));
-      }
-      const fd = open.get(netns) ?? -1;
-      const lookup = { index: interfaceIndex, netns: (name: string) => open.get(name) ?? -1 };
-      socket = this.#namespaces.enter(fd, () => new NetlinkSocket());
-      for (const op of ops) {
-        try {
-          this.#ownEntries.add(netns, op);
-          const requests = requestsOf(op, lookup);
-          for (;;) {
-            const { done, value } = this.#namespaces.enter(fd, () => requests.next());
-            if (done) break;
-            await socket.request(value, describeIn(netns, op));
-          }
-        } catch (error) {
-          if (forgiven.length === 0 || !isKernelError(error, ...forgiven)) throw error;
-        }
-      }
-    } finally {
-      socket?.close();
-      for (const fd of open.values()) closeSync(fd);
-    }
-  }
-
-  /** Sends all requests in one round trip. Later ones are made even if an earlier one fails. */
-  async #applyBatch(
-    netns: Netns,
-    ops: readonly LinkOp[],
-    forgiven: readonly string[],
-  ): Promise<void> {
-    const lookup = { index: interfaceIndex, netns: () => -1 };
-    const isForgiven = (error: unknown) => forgiven.length > 0 && isKernelError(error, ...forgiven);
-    const batch: { op: LinkOp; request: NetlinkRequest }[] = [];
-    const socket = this.#namespaces.inside(netns, () => {
-      for (const op of ops) {
-        try {
-          this.#ownEntries.add(netns, op);
-          for (const request of requestsOf(op, lookup)) batch.push({ op, request });
-        } catch (error) {
-          if (!isForgiven(error)) throw error;
-        }
-      }
-      return new NetlinkSocket();
-    });
-    try {
-      const errors = await socket.requests(
-        batch.map(({ request }) => request),
-        (index) => describeIn(netns, batch[index]?.op as LinkOp),
-      );
-      const failure = errors.find((error) => error && !isForgiven(error));
-      if (failure) throw failure;
-    } finally {
-      socket.close();
-    }
-  }
-
   async #paced<T>(netns: Netns, read: (socket: NetlinkSocket) => Steps<T>): Promise<T> {
     const socket = this.#namespaces.inside(netns, () => new NetlinkSocket());
     try {
@@ -421,24 +331,4 @@ export class LinuxKernel implements Kernel {
       }
     });
   }
-}
-
-/** Configures an existing device, so its lookups do not depend on earlier operations. */
-function isBatchable(op: LinkOp): boolean {
-  if (op.op === 'set-link') return op.up === true && !op.master;
-  return ['add-address', 'add-ndp-proxy', 'set-route', 'set-neighbour', 'set-fdb'].includes(op.op);
-}
-
-function describeIn(netns: Netns, op: LinkOp): string {
-  return `${describe(op)}${netns ? ` in ${netns}` : ''}`;
-}
-
-function otherNamespaces(op: LinkOp): string[] {
-  if (op.op === 'add-veth') return [op.peer.netns];
-  return op.op === 'add-vxlan' || op.op === 'add-wireguard' ? [op.netns] : [];
-}
-
-function existingLink(name: string): { name: string; index: number }[] {
-  const index = findInterface(name);
-  return index === undefined ? [] : [{ name, index }];
 }

@@ -278,6 +278,8 @@ export interface Kernel {
   hasLink(netns: Netns, name: string): boolean;
   linkName(netns: Netns, index: number): string | undefined;
   links(netns: Netns): readonly Link[];
+  /** Of both families. Cheaper than `state`. */
+  routes(netns: Netns): readonly Route[];
   state(netns: Netns): NamespaceState;
   /** Like `state`, but yields to the event loop: a load balancer has a route per VIP. */
   pacedState(netns: Netns): Promise<NamespaceState>;

@@ -135,8 +135,7 @@ export class PathRoutes {
   }
 
   #mainRoutes(): Route[] {
-    const { routes, ipv6 } = this.#components.kernel.state(HOST);
-    return [...routes, ...ipv6.routes].filter(({ table }) => table === MAIN_TABLE);
+    return this.#components.kernel.routes(HOST).filter(({ table }) => table === MAIN_TABLE);
   }
 
   async #keep(routes: readonly PathRoute[]): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Steps } from '../../base/steps.ts';
-import type { Link, NamespaceState, PeerEntries } from '../types.ts';
+import { interfaceName } from '../syscalls.ts';
+import type { Link, NamespaceState, PeerEntries, Route } from '../types.ts';
 import {
   decodeAddress,
   decodeLink,
@@ -57,6 +58,24 @@ export function* readState(socket: NetlinkSocket): Steps<NamespaceState> {
     (body) => decodeNdpProxy(body, nameOf),
   );
   return { links, ...ipv4, ipv6, ndpProxies, withoutLinkLocal };
+}
+
+/**
+ * The routes of `readState`, both families, without dumping the links: the host has one per container.
+ * Call it inside the socket's namespace.
+ */
+export function readRoutes(socket: NetlinkSocket): Route[] {
+  const names = new Map<string, string>();
+  return [dumps.routes, dumps.ipv6Routes]
+    .flatMap((request) => socket.dump(request, 'listing routes'))
+    .flatMap((body) => decodeRoute(body, String) ?? [])
+    .filter(({ to }) => !isOfLink(to))
+    .map((route) => {
+      const index = route.dev;
+      const dev = names.get(index) ?? interfaceName(Number(index)) ?? '';
+      names.set(index, dev);
+      return { ...route, dev };
+    });
 }
 
 /** The permanent entries of the device with this index. */

@@ -22,8 +22,7 @@ test('routes to everywhere, to this host and over our bridges do not count', () 
     route('172.18.0.0/16', 'swarm_gwbridge'),
   ];
   const ipv6 = [route('2000::/3'), route('fd00:1::/64'), route('fd00:1::5/128', 'lo', LOCAL_TABLE)];
-  const state = { routes, ipv6: { routes: ipv6, addresses: [], rules: [] } };
-  assert.deepEqual(prefixesElsewhere(state, new Set(['swarm_gwbridge'])), [
+  assert.deepEqual(prefixesElsewhere([...routes, ...ipv6], new Set(['swarm_gwbridge'])), [
     '10.8.0.0/16',
     'fd00:1::/64',
   ]);

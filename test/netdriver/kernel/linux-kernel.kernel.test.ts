@@ -94,6 +94,8 @@ describe('the kernel adapter', { skip: noRoot }, () => {
       '10.9.0.0/16 10.0.1.1 167772162',
     ]);
     assert.deepEqual(kernel.state('b').rules, [{ mark: 7, table: 0x0a000002, priority: 1000 }]);
+    const state = kernel.state('b');
+    assert.deepEqual(kernel.routes('b'), [...state.routes, ...state.ipv6.routes]);
   });
 
   test('the route that came with an address can be deleted', async () => {

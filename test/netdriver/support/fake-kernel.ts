@@ -108,6 +108,11 @@ export class FakeKernel implements Kernel {
     return this.#devices.peerEntries(netns, dev);
   }
 
+  routes(netns: Netns) {
+    const { routes, ipv6 } = this.state(netns);
+    return [...routes, ...ipv6.routes];
+  }
+
   async pacedState(netns: Netns): Promise<NamespaceState> {
     return this.state(netns);
   }
