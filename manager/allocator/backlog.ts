@@ -110,6 +110,10 @@ export class Backlog {
           this.#retry = true;
         }
         if (change.type === 'remove') this.#noteRemovedNode(id);
+        // The scheduler attaches nodes too.
+        if (change.type === 'update' && isAttachedAnew(change.old, change.object)) {
+          this.#waitingNodes.delete(id);
+        }
         break;
       default:
     }
@@ -155,4 +159,8 @@ function freedAddress(old: Node, node: Node): boolean {
   return old.attachments.some(
     ({ network }) => !node.attachments.some((held) => held.network?.id === network?.id),
   );
+}
+
+function isAttachedAnew(old: Node, node: Node): boolean {
+  return node.attachments.length > old.attachments.length;
 }

@@ -244,6 +244,21 @@ test('the ingress address of a removed node goes to a node that has none', async
   assert.deepEqual(await unattached(), []);
 });
 
+test('a node that got an ingress address with a task no longer waits for one', async () => {
+  const { w, store } = await world();
+  await w.network('ingress', { ingress: true, ...small });
+  await w.network('net');
+  await w.service('s', [], { ports: [{ targetPort: 80, publishedPort: 80 }] });
+  for (const id of 'abcdef') await w.node(id);
+  await settle();
+  await w.remove('service', 's');
+  await w.task('pinned', ['net'], { nodeId: 'e' });
+  await settle();
+  await w.remove('node', 'a');
+  await settle();
+  assert.equal(store.view((tx) => tx.get('node', 'f'))?.attachments.length, 1);
+});
+
 test('what a removed network leaves behind is removed with it', async () => {
   const { w, store } = await world();
   await w.ingress();
