@@ -144,6 +144,7 @@ export class Manager implements ManagerApi {
       }
       this.#consensus = consensus;
       consensus.onLeadership((leads) => this.#leadership.follow(leads));
+      consensus.onMembers(() => this.#leaderLink.follow());
       consensus.onMembers(() => this.#leaderCalls.follow());
       this.#store.subscribe((commit) => {
         this.#followSnapshotPolicy(consensus, commit);
@@ -406,6 +407,7 @@ export class Manager implements ManagerApi {
       controlContext: this.#controlContext(),
       isLeader: () => this.isLeader,
       leader: () => this.#leaderLink.client(),
+      onLeaderReplaced: (listener) => this.#leaderLink.onReplaced(listener),
       identity: () => this.#components.securityConfig.identity,
     });
   }

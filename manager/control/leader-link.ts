@@ -22,6 +22,8 @@ export class LeaderLink {
   readonly #unsubscribe: () => void;
   #client: Client | undefined;
   #target = '';
+  #leaderId: string | undefined;
+  readonly #onReplaced = new Set<() => void>();
 
   constructor(components: LeaderLinkComponents) {
     this.#components = components;
@@ -31,6 +33,7 @@ export class LeaderLink {
   /** Throws SWM_NO_LEADER when none is known. */
   client(): Client {
     const { consensus } = this.#components;
+    this.follow();
     const leader = consensus.leader();
     if (!leader) throw noLeader(consensus.members());
     if (leader.self) {
@@ -46,6 +49,22 @@ export class LeaderLink {
       ...clientOptions,
     });
     return this.#client;
+  }
+
+  /** Calls `listener` once, when another manager leads. Returns a function that removes it. */
+  onReplaced(listener: () => void): () => void {
+    this.#onReplaced.add(listener);
+    return () => this.#onReplaced.delete(listener);
+  }
+
+  /** Call when the leader may have changed. Having none is no change: the same one may return. */
+  follow(): void {
+    const leaderId = this.#components.consensus.leader()?.nodeId ?? this.#leaderId;
+    if (leaderId === this.#leaderId) return;
+    this.#leaderId = leaderId;
+    const listeners = [...this.#onReplaced];
+    this.#onReplaced.clear();
+    for (const listener of listeners) listener();
   }
 
   close(): void {

@@ -20,6 +20,8 @@ export interface LeaderProxyComponents {
   readonly isLeader: () => boolean;
   /** A connection to the leader. Throws SWM_NO_LEADER. */
   readonly leader: () => Client;
+  /** See `LeaderLink.onReplaced`. */
+  readonly onLeaderReplaced: (listener: () => void) => () => void;
   /** This manager, which vouches for those it forwards for. */
   readonly identity: () => CertificateIdentity;
 }
@@ -77,7 +79,7 @@ function forward(
   const metadata = forwardingMetadata(call.metadata, components.identity());
   if (method.requestStream && method.responseStream)
     forwardExchange(components, method, metadata, call);
-  else if (method.responseStream) forwardServerStream(client, method, metadata, call);
+  else if (method.responseStream) forwardServerStream(components, method, metadata, call);
   else if (method.requestStream) forwardClientStream(client, method, metadata, call, callback);
   else forwardUnary(client, method, metadata, call, callback);
 }
@@ -107,8 +109,14 @@ function forwardUnary(
   call.on('cancelled', cancel);
 }
 
-function forwardServerStream(client: Client, method: Method, metadata: Metadata, call: Call): void {
-  const source: ClientReadableStream<unknown> = client.makeServerStreamRequest(
+/** It ends when the leader is replaced: a frozen or partitioned one would leave the caller to time out. */
+function forwardServerStream(
+  { leader, onLeaderReplaced }: LeaderProxyComponents,
+  method: Method,
+  metadata: Metadata,
+  call: Call,
+): void {
+  const source: ClientReadableStream<unknown> = leader().makeServerStreamRequest(
     method.path,
     method.requestSerialize,
     method.responseDeserialize,
@@ -116,10 +124,16 @@ function forwardServerStream(client: Client, method: Method, metadata: Metadata,
     metadata,
     { deadline: call.getDeadline() },
   );
+  let replaced: SwarmError | undefined;
+  const unsubscribe = onLeaderReplaced(() => {
+    replaced = new SwarmError('SWM_NOT_LEADER', 'another manager has become the leader');
+    source.cancel();
+  });
+  source.on('status', unsubscribe);
   source.on('error', (error) => {
     // Or the pipe would end the call as if all were well.
     source.unpipe(call);
-    call.emit('error', answerOf(error as ServiceError, call));
+    call.emit('error', replaced ? toServiceError(replaced) : answerOf(error as ServiceError, call));
   });
   call.on('cancelled', () => source.cancel());
   source.pipe(call);

@@ -14,11 +14,13 @@ import { SwarmError } from '../../../common/errors.ts';
 import { serveExchange } from '../../../common/grpc/exchange.ts';
 import { unaryHandler } from '../../../common/grpc/stream.ts';
 import { setCaller } from '../../../manager/ca/caller.ts';
+import { LeaderLink } from '../../../manager/control/leader-link.ts';
 import { leaderProxy } from '../../../manager/server/leader-proxy.ts';
 import {
   DispatcherClient,
   DispatcherService,
   HeartbeatRequest,
+  SessionRequest,
 } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
@@ -66,6 +68,7 @@ async function leader(t: TestContext, { hasExchange = true } = {}) {
   };
   const addr = await listen(t, {
     heartbeat: unaryHandler<HeartbeatRequest, object>(({ request }) => answer('unary', request)),
+    session: () => void log.push('session'),
     ...(hasExchange && { heartbeats }),
   });
   const client = new DispatcherClient(addr, credentials.createInsecure());
@@ -73,9 +76,13 @@ async function leader(t: TestContext, { hasExchange = true } = {}) {
   return { addr, client, log };
 }
 
-function follower(t: TestContext, currentLeader: () => DispatcherClient): Promise<string> {
+function follower(
+  t: TestContext,
+  currentLeader: () => DispatcherClient,
+  onLeaderReplaced = (_listener: () => void) => () => {},
+): Promise<string> {
   const identity = () => ({ nodeId: 'm2', clusterId: 'c', role: NodeRole.MANAGER });
-  const components = { isLeader: () => false, leader: currentLeader, identity };
+  const components = { isLeader: () => false, leader: currentLeader, onLeaderReplaced, identity };
   return listen(t, leaderProxy(components, DispatcherService, {}));
 }
 
@@ -152,4 +159,31 @@ test('requests cannot pile up behind one that is not answered', async (t) => {
   const [{ code }] = await once(call, 'error');
   assert.equal(code, status.INVALID_ARGUMENT);
   assert.equal(manager.log.filter((line) => line === 'stream slow').length, 1);
+});
+
+test('a follower ends the streams to a silent leader when another one leads, and not before', {
+  timeout: 10_000,
+}, async (t) => {
+  const manager = await leader(t);
+  let known: { nodeId: string } | undefined = { nodeId: 'm1' };
+  const link = new LeaderLink({
+    consensus: { leader: () => known },
+    security: { onChange: () => () => {} },
+  } as never);
+  link.follow();
+  let ended = 0;
+  const onReplaced = (listener: () => void) =>
+    link.onReplaced(() => {
+      ended++;
+      listener();
+    });
+  const connection = connect(t, await follower(t, () => manager.client, onReplaced));
+  const first = connection.session(SessionRequest.create(), NEVER)[Symbol.asyncIterator]().next();
+  await eventually(() => assert.deepEqual(manager.log, ['session']));
+  for (known of [undefined, { nodeId: 'm1' }]) link.follow();
+  assert.equal(ended, 0);
+  known = { nodeId: 'm3' };
+  link.follow();
+  await assert.rejects(first, { code: 'SWM_NOT_LEADER' });
+  assert.ok(connection.isConnected());
 });
