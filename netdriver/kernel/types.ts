@@ -278,7 +278,7 @@ export interface Kernel {
   hasLink(netns: Netns, name: string): boolean;
   linkName(netns: Netns, index: number): string | undefined;
   links(netns: Netns): readonly Link[];
-  /** Of both families. Cheaper than `state`. */
+  /** IPv4 and IPv6. Cheaper than `state`. */
   routes(netns: Netns): readonly Route[];
   state(netns: Netns): NamespaceState;
   /** Like `state`, but yields to the event loop: a load balancer has a route per VIP. */

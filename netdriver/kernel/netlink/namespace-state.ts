@@ -61,7 +61,7 @@ export function* readState(socket: NetlinkSocket): Steps<NamespaceState> {
 }
 
 /**
- * The routes of `readState`, both families, without dumping the links: the host has one per container.
+ * The IPv4 and IPv6 routes of `readState`, without dumping the links: the host has one per container.
  * Call it inside the socket's namespace.
  */
 export function readRoutes(socket: NetlinkSocket): Route[] {
