@@ -345,6 +345,7 @@ export class Consensus implements ConsensusApi, Startable {
     if (leads) this.#leadership.elected(term, lastIndex);
     else this.#leadership.lost();
     this.#leaderWatch.set(state.lead);
+    if (state.lead !== 0) this.#reads.leaderChanged();
     this.#transfer.check();
     this.#replica.view.refresh();
   }

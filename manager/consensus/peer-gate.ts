@@ -142,8 +142,16 @@ export class PeerGate {
     if (!isManager) {
       throw new SwarmError('SWM_PERMISSION_DENIED', 'Only managers may send Raft messages.');
     }
-    const isUpToDate = await this.#init.areMembersCurrent();
+    const isUpToDate = await this.#areMembersCurrentOr(isNamed);
     if (isUpToDate && !isNamed()) throw noMember();
+  }
+
+  /** Stops waiting once the sender is named: if it is the leader, the read needs its stream. */
+  #areMembersCurrentOr(isNamed: () => boolean): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const unsubscribe = this.#components.view.listen(() => isNamed() && resolve(true));
+      this.#init.areMembersCurrent().then(resolve, reject).finally(unsubscribe);
+    });
   }
 
   /** Ends the stream of one that was let in without being named, if it turns out to be no member. */

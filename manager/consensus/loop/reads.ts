@@ -83,6 +83,14 @@ export class Reads {
     this.#ask(this.#round);
   }
 
+  /** Restarts the round in progress: its request was dropped, or went to the previous leader. */
+  leaderChanged(): void {
+    if (!this.#round) return;
+    this.#waiting = [...this.#round.waiters, ...this.#waiting];
+    this.#round = undefined;
+    this.#init.wake();
+  }
+
   answered(ctx: Uint8Array, index: number): void {
     const round = this.#round;
     if (!round || round.key !== keyOf(ctx)) return;

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
+import { silentLogger } from '../../../common/logger.ts';
+import { MembersView } from '../../../manager/consensus/membership/members-view.ts';
 import { Membership } from '../../../manager/consensus/membership/membership.ts';
 import {
   PeerGate,
@@ -19,9 +21,16 @@ function gate(areMembersCurrent: () => Promise<boolean>) {
   const members = [{ raftId: SELF, nodeId: 'self', addr: 'self:2377', learner: false }];
   const membership = new Membership({ members, removed: [5] });
   const transport = { hint: () => undefined };
-  const components = { clock, membership, transport } as unknown as PeerGateComponents;
+  const view = new MembersView(
+    { clock, logger: silentLogger, membership },
+    { selfId: SELF, silenceMs: 1_500, leaderId: () => 0, isUp: () => false },
+  );
+  const components = { clock, membership, transport, view } as unknown as PeerGateComponents;
   const peers = new PeerGate(components, { raftId: SELF, areMembersCurrent });
-  const learn = () => membership.restore({ members: [...members, NEW], removed: [5] });
+  const learn = () => {
+    membership.restore({ members: [...members, NEW], removed: [5] });
+    view.refresh();
+  };
   return { clock, peers, learn };
 }
 
@@ -34,6 +43,28 @@ test('a member that the log has yet to name is let in once the log is up to date
     return true;
   });
   await peers.accept(sender, end);
+});
+
+// If the new member has become the leader, the read needs the very stream that waits for it.
+test('a new member is accepted when its entry is applied, even if the read is pending', async () => {
+  let timeOut!: (error: Error) => void;
+  const { peers, learn } = gate(
+    () =>
+      new Promise((_, reject) => {
+        timeOut = reject;
+      }),
+  );
+  let isAccepted = false;
+  void peers.accept(sender, end).then(() => {
+    isAccepted = true;
+  });
+  await settle();
+  assert.ok(!isAccepted);
+  learn();
+  await settle();
+  assert.ok(isAccepted);
+  timeOut(new SwarmError('SWM_UNAVAILABLE', 'the read timed out'));
+  await settle();
 });
 
 test('a sender that is still no member is refused, and asks again', async () => {

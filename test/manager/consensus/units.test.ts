@@ -252,6 +252,20 @@ describe('reads', () => {
     assert.equal(await read, 9);
   });
 
+  it('ask a new leader at once', async () => {
+    const { asked, reads, state } = setUp();
+    state.applied = 10;
+    const lost = reads.read();
+    reads.pump();
+    const later = reads.read();
+    reads.leaderChanged();
+    reads.pump();
+    assert.equal(asked.length, 2);
+    reads.answered(asked[0]!, 1);
+    reads.answered(asked[1]!, 9);
+    assert.deepEqual(await Promise.all([lost, later]), [9, 9]);
+  });
+
   it('fail when there is no leader for too long', async () => {
     const { reads, state } = setUp();
     const read = reads.read();
