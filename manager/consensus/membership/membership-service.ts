@@ -49,8 +49,8 @@ function atLeader<Q, R>(
   return (call, callback) => {
     const run = async () => {
       const consensus = running(components);
-      if (!consensus.isLeader) throw elsewhere(consensus);
-      // A follower or a deposed leader may not know of a recent promotion yet.
+      if (!consensus.leader()?.self) throw elsewhere(consensus);
+      // A newly elected or deposed leader may not know of a recent promotion yet.
       await consensus.readIndex();
       const { nodeId } = checkManager(components, call);
       return handle(consensus, nodeId, call.request, call);

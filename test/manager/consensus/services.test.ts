@@ -150,8 +150,7 @@ describe('the services of a manager', () => {
   it('look at the role of the caller after the leader made sure that it still leads', async () => {
     const calls: string[] = [];
     const consensus = {
-      isLeader: true,
-      leader: () => undefined,
+      leader: () => ({ self: true }),
       readIndex: async () => {
         calls.push('readIndex');
         if (calls.length > 2) throw new SwarmError('SWM_NO_LEADER', 'no quorum');
@@ -196,4 +195,25 @@ describe('the services of a manager', () => {
     const end = await streamEnd(nodeId, join.raftId, leader.api.raftId);
     assert.deepEqual([end.code, end.details], [status.NOT_FOUND, 'member was removed']);
   });
+});
+
+it('a leader serves a membership call that arrives before its first entry is applied', async (t) => {
+  const cluster = await TestCluster.create(3, { tickMs: 50 });
+  t.after(() => cluster.stop());
+  const old = await cluster.leader();
+  const followers = await cluster.followers();
+  const elected = ({ api }: TestManager) =>
+    new Promise<unknown>((resolve) => {
+      const unsubscribe = api.onMembers(() => {
+        if (!api.leader()?.self) return;
+        unsubscribe();
+        const { leave } = createRaftMembershipService({
+          consensus: () => api,
+          callerOf: () => ({ nodeId: old.nodeId, role: NodeRole.MANAGER }),
+        });
+        resolve(call((done) => leave({ request: {} } as never, done as never)));
+      });
+    });
+  await Promise.all([Promise.race(followers.map(elected)), old.api.transferLeadership()]);
+  await until(() => old.removed === 1, 'the previous leader is removed');
 });
