@@ -136,10 +136,9 @@ export class Dispatcher implements Startable {
     this.#running = true;
     this.#listenToGossip();
     const nodes = store.view((tx) => [...tx.all('node')]);
-    for (const node of nodes) {
-      if (node.status?.state === NodeState.DOWN) this.#orphans.schedule(node);
-      else this.#liveness.expect(node.id);
-    }
+    const isDown = (node: Node) => node.status?.state === NodeState.DOWN;
+    for (const node of nodes.filter(isDown)) this.#orphans.schedule(node);
+    this.#liveness.expect(nodes.filter((node) => !isDown(node)).map(({ id }) => id));
     await store.batch(nodes, (tx, { id }) => {
       // Those that registered meanwhile are known.
       const state = tx.get('node', id)?.status?.state;
@@ -412,7 +411,7 @@ export class Dispatcher implements Startable {
       this.#sessions.get(node.id)?.end(error);
       this.#sessions.delete(node.id);
     } else if (node.status?.state === NodeState.DOWN) this.#orphans.schedule(node);
-    else if (change.type === 'create') this.#liveness.expect(node.id);
+    else if (change.type === 'create') this.#liveness.expect([node.id]);
   }
 
   #refreshLater(isJoin = false): void {

@@ -5,6 +5,7 @@ import {
   GRACE_PERIODS,
   HEARTBEAT_SPREAD,
   LATENESS_MAX_MS,
+  NODES_PER_UNKNOWN_GRACE_PERIOD,
   UNKNOWN_GRACE_PERIODS,
 } from './constants.ts';
 
@@ -49,9 +50,10 @@ export class Liveness {
     this.#components = components;
   }
 
-  /** Expects a node that has not been heard of under this leader. */
-  expect(nodeId: string): void {
-    this.#watch(nodeId, UNKNOWN_GRACE_PERIODS);
+  /** Expects nodes that have not registered with this leader. */
+  expect(nodeIds: readonly string[]): void {
+    const extraPeriods = Math.floor(nodeIds.length / NODES_PER_UNKNOWN_GRACE_PERIOD);
+    for (const nodeId of nodeIds) this.#watch(nodeId, UNKNOWN_GRACE_PERIODS + extraPeriods);
   }
 
   /** Notes a sign of life. Returns the time until the next is due, milliseconds. */

@@ -203,6 +203,23 @@ test('a new leader does not know its nodes, and waits twice as long for them', a
   assert.equal(world.node('n1').status?.state, NodeState.DOWN);
 });
 
+test('a new leader waits longer for the nodes of a large swarm, unless gossip has them dead', async () => {
+  const ids = Array.from({ length: 1_000 }, (_, index) => `n${index}`);
+  const world = await harness([]);
+  await world.store.batch(ids, (tx, id) => {
+    tx.create('node', node(id, { status: { state: NodeState.READY } }));
+  });
+  const down = () => ids.filter((id) => world.node(id).status?.state === NodeState.DOWN);
+  await world.dispatcher.start();
+  world.gossip.changed('n7', false);
+  await world.clock.advance(9_000);
+  assert.deepEqual(down(), ['n7']);
+  await world.clock.advance(61_000);
+  assert.deepEqual(down(), ['n7']);
+  await world.clock.advance(20_000);
+  assert.equal(down().length, ids.length);
+});
+
 test('the tasks of a node that is down for a day are given up, counted over leaders', async () => {
   const since = new Date(1_000_000 - 23 * 3_600_000);
   const world = await harness([node('n1', { status: { state: NodeState.DOWN, since } })]);
