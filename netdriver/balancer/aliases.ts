@@ -27,19 +27,21 @@ export function aliasesOf(
 export function aliasesIn(state: NamespaceState): { all: Alias[]; incomplete: Alias[] } {
   const isAlias = (dev: string, cidr: string) => dev !== 'lo' && /^[^:]*\/32$|\/128$/.test(cidr);
   const addresses = [...state.addresses, ...state.ipv6.addresses];
-  // The kernel has a local route of its own for each address.
   const assigned = new Set(addresses.map(({ address }) => ipOf(address)));
-  const routes = [...state.routes, ...state.ipv6.routes].filter(
-    ({ dev, table, to }) => table === LOCAL_TABLE && isAlias(dev, to) && !assigned.has(ipOf(to)),
-  );
   const proxied = new Set(state.ndpProxies.map(({ ip }) => ip));
+  // The kernel has a local route of its own for each address, but never an NDP proxy entry.
+  const isOurs = (ip: string) => proxied.has(ip) || !assigned.has(ip);
+  const routes = [...state.routes, ...state.ipv6.routes].filter(
+    ({ dev, table, to }) => table === LOCAL_TABLE && isAlias(dev, to) && isOurs(ipOf(to)),
+  );
   const ofRoute = ({ dev, to }: (typeof routes)[number]) => `route ${dev} ${to}`;
   return {
+    // Addresses first: while one exists, deleting a route of its IP deletes the kernel's instead.
     all: [
-      ...routes.map(ofRoute),
       ...addresses
         .filter(({ dev, address }) => isAlias(dev, address))
         .map(({ dev, address }) => `address ${dev} ${address}`),
+      ...routes.map(ofRoute),
     ],
     incomplete: routes.filter(({ to }) => isIpv6(to) && !proxied.has(ipOf(to))).map(ofRoute),
   };

@@ -180,6 +180,18 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       }
     });
 
+    test('a removed IPv6 VIP leaves nothing, even if its migration was interrupted', async () => {
+      const address = `${IPV6.vip}/128`;
+      await balancer.apply(asChange(dualStack()));
+      await kernel.apply('balancer', [{ op: 'add-address', dev: 'eth0', address }]);
+      const next = newBalancer(chooser === 'ipvs');
+      assert.ok(next.adopt(`${OWN}/24`));
+      await next.apply(asChange(service({ two: 1 })));
+      const { ipv6, ndpProxies } = kernel.state('balancer');
+      assert.deepEqual(ndpProxies, []);
+      assert.ok(!ipv6.routes.some(({ to }) => to === address));
+    });
+
     test('a task that drains keeps its connections, and one that is gone loses them', async () => {
       await balancer.apply(asChange(service({ one: 1 })));
       const talk = await Talk.begin(kernel, 'probe', VIP);
