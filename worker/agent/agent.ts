@@ -346,7 +346,8 @@ export class Agent implements AgentApi {
   /** Sends a heartbeat ahead of its time. Later heartbeats repeat it, to a new leader too. */
   async #reportShutdown(shutdown: HostShutdown): Promise<void> {
     const { clock, logger } = this.#components;
-    const late = () => new Error('no response');
+    let failure = 'no response';
+    const late = () => new Error(failure);
     this.#shutdown = shutdown;
     await within(clock, { ms: SHUTDOWN_REPORT_TIMEOUT_MS, late }, async (signal) => {
       if (shutdown === HostShutdown.STOPPED) await this.#reporter.flush(signal);
@@ -355,7 +356,8 @@ export class Agent implements AgentApi {
         const request = { sessionId: this.#sessionId, ...this.#condition() };
         try {
           return await connection.heartbeat(request, signal);
-        } catch {
+        } catch (error) {
+          if (!signal.aborted) failure = errorMessage(error);
           // Its session is ending, and the next one takes a moment to replace it.
           await sleep(clock, SHUTDOWN_RETRY_MS, signal);
         }

@@ -1,3 +1,4 @@
+import { pino } from 'pino';
 import { grantKeyOf } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
@@ -16,6 +17,8 @@ export class AgentWorld {
   readonly manager: Harness;
   readonly engine = new FakeEngine();
   readonly db = new MemoryTaskDb();
+  /** The agent's log lines. */
+  readonly warnings: string[] = [];
   readonly netCalls: string[] = [];
   /** By task, the key that its last grant is signed with. */
   grantSource = (_taskId: string, _networkId: string) => '';
@@ -121,7 +124,7 @@ export class AgentWorld {
         db: this.db,
         clock,
         random: seededRandom(3),
-        logger: silentLogger,
+        logger: pino({ level: 'warn' }, { write: (line) => void this.warnings.push(line) }),
       },
       {
         nodeId: 'n1',

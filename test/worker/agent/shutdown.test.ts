@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SwarmError } from '../../../common/errors.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { task } from '../../manager/dispatcher/objects.ts';
 import { AgentWorld } from './harness.ts';
@@ -91,4 +92,16 @@ test('the end of a host shutdown reaches a leader that changes at that moment', 
   await world.run(3_100);
   await done;
   assert.equal(world.manager.node('n1').status?.state, NodeState.DOWN);
+});
+
+test('a shutdown report that the managers refuse is logged with their reason', async () => {
+  const world = await withTwoTasks();
+  world.dispatcher.heartbeat = () => {
+    throw new SwarmError('SWM_UNAVAILABLE', 'no quorum');
+  };
+  const done = world.agent.shutDown(Promise.resolve());
+  await world.run(6_500);
+  await done;
+  assert.match(world.warnings.find((line) => line.includes('the shutdown')) ?? '', /no quorum/);
+  await world.agent.stop({ leave: false });
 });
