@@ -8,31 +8,25 @@ import { newId } from '../../common/ids.ts';
 import type { Logger } from '../../common/logger.ts';
 import { hostOf } from '../../common/net/ip-port.ts';
 import type { Random } from '../../common/random.ts';
-import {
-  type AssignmentsMessage,
-  AssignmentsMessage_Type,
-  type AssignmentsRequest,
-  type HeartbeatResponse,
-  type RemovedVolumesRequest,
-  type SessionMessage,
-  type SessionRequest,
-  type TaskStatusUpdate,
+import type {
+  AssignmentsMessage,
+  AssignmentsRequest,
+  HeartbeatResponse,
+  RemovedVolumesRequest,
+  SessionMessage,
+  SessionRequest,
+  TaskStatusUpdate,
 } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { forgetVolume } from '../store/claim-lifecycle.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
-import { AssignmentSet, belongsTo } from './assignment-set.ts';
+import { belongsTo } from './assignment-set.ts';
+import { assignmentStream } from './assignment-stream.ts';
 import { BroadcastTimer } from './broadcast-timer.ts';
 import { claimedVolumes } from './claimed-volumes.ts';
-import {
-  ASSIGNMENT_BATCH_MAX,
-  ASSIGNMENT_BATCH_MS,
-  SESSION_BATCH_MS,
-  stoppedError,
-  UNKNOWN_MESSAGE,
-} from './constants.ts';
+import { SESSION_BATCH_MS, stoppedError, UNKNOWN_MESSAGE } from './constants.ts';
 import { Grants } from './grants.ts';
 import { heartbeatPeriodOf } from './heartbeat-period.ts';
 import { type GossipOpinion, Liveness } from './liveness.ts';
@@ -227,37 +221,8 @@ export class Dispatcher implements Startable {
     signal: AbortSignal,
   ): AsyncGenerator<AssignmentsMessage> {
     const session = this.#require(caller, sessionId);
-    const { store, clock } = this.#components;
-    const ended = AbortSignal.any([signal, session.openAssignments()]);
-    const set = new AssignmentSet(caller.nodeId);
-    const dirty = session.dirtyTasks;
-    let sequence = 0;
-    await this.#pacer.admit();
-    let changes = store.view((tx) => {
-      const tasks = tx.find('task', { nodeId: caller.nodeId });
-      return set.reconcile(
-        tx,
-        tasks.map((task) => task.id),
-      );
-    });
-    let type = AssignmentsMessage_Type.COMPLETE;
-    for (;;) {
-      if (type === AssignmentsMessage_Type.COMPLETE || changes.length > 0) {
-        const appliesTo = sequence === 0 ? '' : `${sequence}`;
-        const granted = await this.#grants.forTasks(changes, grantKey);
-        yield { type, appliesTo, resultsIn: `${++sequence}`, changes: granted };
-        type = AssignmentsMessage_Type.INCREMENTAL;
-        session.assignmentsSent.fire();
-      }
-      await session.assignmentsChanged.wait(ended);
-      if (dirty.size < ASSIGNMENT_BATCH_MAX) await sleep(clock, ASSIGNMENT_BATCH_MS, ended);
-      await this.#pacer.admit();
-      // `dirty` may belong to the next stream by now.
-      ended.throwIfAborted();
-      const taskIds = [...dirty];
-      dirty.clear();
-      changes = store.view((tx) => set.reconcile(tx, taskIds));
-    }
+    const components = { ...this.#components, grants: this.#grants, pacer: this.#pacer };
+    yield* assignmentStream(components, { session, grantKey }, signal);
   }
 
   neededImages(keys: readonly string[], isLocalOnly: boolean): string[] {

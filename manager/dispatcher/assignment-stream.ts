@@ -1,0 +1,54 @@
+import { type Clock, sleep } from '../../common/async/clock.ts';
+import {
+  type AssignmentsMessage,
+  AssignmentsMessage_Type,
+  type AssignmentsRequest,
+} from '../../proto/gen/swarm/dispatcher.ts';
+import type { Store } from '../store/types.ts';
+import { AssignmentSet } from './assignment-set.ts';
+import { ASSIGNMENT_BATCH_MAX, ASSIGNMENT_BATCH_MS } from './constants.ts';
+import type { Grants } from './grants.ts';
+import type { SendPacer } from './send-pacer.ts';
+import type { Session } from './session.ts';
+
+export interface AssignmentStreamComponents {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly grants: Grants;
+  readonly pacer: SendPacer;
+}
+
+/** All assignments of the session's node, then their changes. Ends the session's previous stream. */
+export async function* assignmentStream(
+  { clock, grants, pacer, store }: AssignmentStreamComponents,
+  { session, grantKey }: { readonly session: Session } & Pick<AssignmentsRequest, 'grantKey'>,
+  signal: AbortSignal,
+): AsyncGenerator<AssignmentsMessage> {
+  const { nodeId, dirtyTasks: dirty } = session;
+  const ended = AbortSignal.any([signal, session.openAssignments()]);
+  const set = new AssignmentSet(nodeId);
+  let sequence = 0;
+  await pacer.admit();
+  let changes = store.view((tx) => {
+    const taskIds = tx.find('task', { nodeId }).map(({ id }) => id);
+    return set.reconcile(tx, taskIds);
+  });
+  let type = AssignmentsMessage_Type.COMPLETE;
+  for (;;) {
+    if (type === AssignmentsMessage_Type.COMPLETE || changes.length > 0) {
+      const appliesTo = sequence === 0 ? '' : `${sequence}`;
+      const granted = await grants.forTasks(changes, grantKey);
+      yield { type, appliesTo, resultsIn: `${++sequence}`, changes: granted };
+      type = AssignmentsMessage_Type.INCREMENTAL;
+      session.assignmentsSent.fire();
+    }
+    await session.assignmentsChanged.wait(ended);
+    if (dirty.size < ASSIGNMENT_BATCH_MAX) await sleep(clock, ASSIGNMENT_BATCH_MS, ended);
+    await pacer.admit();
+    // `dirty` may belong to the next stream by now.
+    ended.throwIfAborted();
+    const taskIds = [...dirty];
+    dirty.clear();
+    changes = store.view((tx) => set.reconcile(tx, taskIds));
+  }
+}
