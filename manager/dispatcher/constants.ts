@@ -13,6 +13,11 @@ export const NODES_PER_UNKNOWN_GRACE_PERIOD = 100;
 export const GOSSIP_DEAD_PERIODS = 1.5;
 /** Who judges later than this was busy, and may have missed the heartbeats rather than the node sent none. */
 export const LATENESS_MAX_MS = 1_000;
+/**
+ * The end of a grace period has its own timer, so that the event loop reads its sockets before the
+ * verdict. A single timer that expires near the end of a long stall would seem to be on time.
+ */
+export const FINAL_WAIT_MS = 1_000;
 /** A node that is down this long will not bring its tasks back. */
 export const ORPHAN_AFTER_MS = 24 * 60 * 60 * 1000;
 

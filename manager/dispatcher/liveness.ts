@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Random } from '../../common/random.ts';
 import {
+  FINAL_WAIT_MS,
   GOSSIP_DEAD_PERIODS,
   GRACE_PERIODS,
   HEARTBEAT_SPREAD,
@@ -111,17 +112,21 @@ export class Liveness {
       : watched.gracePeriods;
     const now = clock.monotonic();
     const due = Math.max(now, watched.lastBeat + grace * watched.period);
+    const checkAt = (at: number, isFinal: boolean) => {
+      watched.timer = clock.setTimer(at - clock.monotonic(), () => {
+        const firedAt = clock.monotonic();
+        if (firedAt - at > LATENESS_MAX_MS) {
+          // This manager stalled: heartbeats that came meanwhile are still to be read.
+          watched.lastBeat = firedAt + (1 - grace) * watched.period;
+          this.#arm(nodeId);
+        } else if (!isFinal) checkAt(firedAt + FINAL_WAIT_MS, true);
+        else if (isEarly) void this.#doubt(nodeId, watched);
+        else this.#bury(nodeId);
+      });
+    };
     watched.timer?.cancel();
-    watched.timer = clock.setTimer(due - now, () => {
-      if (clock.monotonic() - due > LATENESS_MAX_MS) {
-        // This manager got no processor time: heartbeats that came meanwhile are still to be read.
-        watched.lastBeat = clock.monotonic() + (1 - grace) * watched.period;
-        this.#arm(nodeId);
-        return;
-      }
-      if (isEarly) void this.#doubt(nodeId, watched);
-      else this.#bury(nodeId);
-    });
+    if (due - now > FINAL_WAIT_MS) checkAt(due - FINAL_WAIT_MS, false);
+    else checkAt(due, true);
   }
 
   /** Gossip has it dead: is it the machine, or only the daemon? */

@@ -36,6 +36,21 @@ test('a manager that got no processor time first reads the heartbeats that came 
   assert.deepEqual(dead, ['b']);
 });
 
+test('heartbeats that arrived during a stall are read first, wherever the grace period ends in it', () => {
+  for (let startMs = 8_000; startMs <= 11_000; startMs += 100) {
+    for (const stallMs of [2_500, 5_000, 8_000]) {
+      const { clock, dead, liveness } = watching('a');
+      clock.pass(startMs);
+      // Timers run before socket I/O.
+      clock.freeze(stallMs);
+      assert.deepEqual(dead, [], `a stall of ${stallMs} ms after ${startMs} ms`);
+      liveness.beat('a');
+      clock.pass(2 * PERIOD_MS);
+      assert.deepEqual(dead, []);
+    }
+  }
+});
+
 test('gossip shortens the grace of a node that is gone, and not of one whose daemon is restarted', async () => {
   const { clock, dead, liveness, machinesUp } = watching('gone', 'upgraded', 'stopped');
   machinesUp.add('upgraded').add('stopped');
