@@ -76,15 +76,23 @@ export class BalancerRules {
       this.#chains.delete(id);
       return undefined;
     }
-    // Sorted, so that the rules do not depend on the order of the changes.
-    const selectors = all
-      .flatMap((one) => one.selectors)
-      .sort((a, b) => (a.draw < b.draw ? -1 : 1));
-    const old = this.#chains.get(id) ?? { selectors, rewrites: 0 };
-    const rewrites = old.rewrites + (isDeepStrictEqual(old.selectors, selectors) ? 0 : 1);
+    const old = this.#chains.get(id) ?? { selectors: [], rewrites: 0 };
+    const selectors = keepingOrder(
+      old.selectors,
+      all.flatMap((one) => one.selectors),
+    );
+    const isAppended = isDeepStrictEqual(old.selectors, selectors.slice(0, old.selectors.length));
+    const rewrites = old.rewrites + (isAppended ? 0 : 1);
     this.#chains.set(id, { selectors, rewrites });
     // Hashed, because a counter could keep step with a periodic change.
     const rules = selectors.flatMap((selector) => rulesOf(selector, mix(rewrites)));
     return bucketPart(all[0].bucket, rules);
   }
+}
+
+/** New targets go last, so that adding one leaves the other rules of its chain in place. */
+function keepingOrder(old: readonly Selector[], next: readonly Selector[]): Selector[] {
+  const positions = new Map(old.map(({ draw }, position) => [draw, position]));
+  const positionOf = ({ draw }: Selector) => positions.get(draw) ?? old.length;
+  return next.toSorted((a, b) => positionOf(a) - positionOf(b) || (a.draw < b.draw ? -1 : 1));
 }

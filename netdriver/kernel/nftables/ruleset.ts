@@ -118,7 +118,7 @@ function changeLines(old: Ruleset, next: Ruleset): RuleText[] {
   const lines: RuleText[] = [];
   for (const [name, chain] of Object.entries(next.chains)) {
     if (!(name in old.chains)) lines.push(addChain(next, name, chain));
-    else if (!sameRules(old.chains[name], chain)) {
+    else if (!isPrefix(old.chains[name], chain)) {
       lines.push(rule`flush chain ${nameOf(next)} ${word(name)}`);
     }
   }
@@ -133,7 +133,9 @@ function changeLines(old: Ruleset, next: Ruleset): RuleText[] {
     lines.push(...elementLines(next, 'add', name, missing));
   }
   for (const [name, chain] of Object.entries(next.chains)) {
-    if (!sameRules(old.chains[name], chain)) lines.push(...ruleLines(next, name, chain));
+    const present = old.chains[name];
+    const kept = present && isPrefix(present, chain) ? present.rules.length : 0;
+    lines.push(...ruleLines(next, name, { rules: chain.rules.slice(kept) }));
   }
   for (const name of Object.keys(old.chains)) {
     if (name in next.chains) continue;
@@ -153,8 +155,9 @@ function hasOtherTypes(old: Ruleset, next: Ruleset): boolean {
   return retyped || rehooked;
 }
 
-function sameRules(old: NftChain | undefined, next: NftChain): boolean {
-  return (old?.rules ?? []).join('\n') === next.rules.join('\n');
+/** Such a chain needs no flush, which would reset its counters and wait for an RCU grace period. */
+function isPrefix(old: NftChain | undefined, next: NftChain): boolean {
+  return (old?.rules ?? []).every((text, index) => text === next.rules[index]);
 }
 
 /** Adds the table first, so that the deletion succeeds if it does not exist. */

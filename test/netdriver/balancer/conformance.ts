@@ -236,6 +236,19 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       assert.deepEqual(Object.values(await answers(6, 'client', OUTSIDE, 8000)), [2, 2, 2]);
     });
 
+    test('a round robin keeps its turn while ports are added next to it', async () => {
+      const all = { one: 1, two: 1, three: 1 };
+      const ports = [{ port: 8000 }];
+      const reached: string[] = [];
+      for (let port = 8031; port > 8019; port--) {
+        await balancer.apply(asChange(mesh(all, ...ports)));
+        reached.push(await ask(kernel, 'client', OUTSIDE, 8000));
+        ports.push({ port });
+      }
+      assert.equal(new Set(reached).size, 3);
+      assert.deepEqual(reached.slice(3), reached.slice(0, -3));
+    });
+
     test('a client that goes on sending datagrams follows the tasks', async () => {
       const dns = { protocol: 'udp', port: 53 } as const;
       await balancer.apply(asChange(mesh({ one: 1 }, dns)));

@@ -83,6 +83,17 @@ describe('rulesets', () => {
     );
   });
 
+  test('rules at the end of a chain are appended without a flush', () => {
+    const of = (...rules: RuleText[]): Ruleset[] => [
+      { family: 'ip', table: 'swarm', maps: {}, chains: { a: { rules } } },
+    ];
+    const [one, two] = [rule`dnat to 10.0.0.1`, rule`dnat to 10.0.0.2`];
+    const changes = (next: Ruleset[]) => renderChanges(of(one), next).split('\n').slice(1, -2);
+    assert.deepEqual(changes(of(one, two)), [`add rule ip swarm a ${two}`]);
+    assert.equal(changes(of(two, one))[0], 'flush chain ip swarm a');
+    assert.deepEqual(changes(of()), ['flush chain ip swarm a']);
+  });
+
   test('one backend more touches one chain', () => {
     const of = (backends: RuleText): Ruleset => ({
       family: 'ip',
