@@ -7,8 +7,8 @@ export const HEARTBEAT_SPREAD = 0.1;
 export const GRACE_PERIODS = 3;
 /** The same for nodes that a new leader has not heard of yet: their agents look for it. */
 export const UNKNOWN_GRACE_PERIODS = 6;
-/** They get one more period per this many nodes, because all reconnect at once. */
-export const NODES_PER_UNKNOWN_GRACE_PERIOD = 100;
+/** A reconnecting node gets one more period per this many nodes, because all may reconnect at once. */
+export const NODES_PER_RECONNECT_PERIOD = 100;
 /** The same once gossip declares the node dead too: one beat missed is proof enough. */
 export const GOSSIP_DEAD_PERIODS = 1.5;
 /** Who judges later than this was busy, and may have missed the heartbeats rather than the node sent none. */

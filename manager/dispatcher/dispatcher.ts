@@ -302,7 +302,7 @@ export class Dispatcher implements Startable {
         throw error;
       })
       .finally(() => {
-        if (this.#sessions.get(nodeId) === session) this.#liveness.beat(nodeId);
+        if (this.#sessions.get(nodeId) === session) this.#liveness.registered(nodeId);
       });
     session.signal.throwIfAborted();
     return session;

@@ -6,7 +6,7 @@ import {
   GRACE_PERIODS,
   HEARTBEAT_SPREAD,
   LATENESS_MAX_MS,
-  NODES_PER_UNKNOWN_GRACE_PERIOD,
+  NODES_PER_RECONNECT_PERIOD,
   UNKNOWN_GRACE_PERIODS,
 } from './constants.ts';
 
@@ -53,8 +53,13 @@ export class Liveness {
 
   /** Expects nodes that have not registered with this leader. */
   expect(nodeIds: readonly string[]): void {
-    const extraPeriods = Math.floor(nodeIds.length / NODES_PER_UNKNOWN_GRACE_PERIOD);
-    for (const nodeId of nodeIds) this.#watch(nodeId, UNKNOWN_GRACE_PERIODS + extraPeriods);
+    const gracePeriods = UNKNOWN_GRACE_PERIODS + reconnectPeriods(nodeIds.length);
+    for (const nodeId of nodeIds) this.#watch(nodeId, gracePeriods);
+  }
+
+  /** Awaits the first heartbeat of a session. Its agent may have timed out and gone elsewhere. */
+  registered(nodeId: string): void {
+    this.#watch(nodeId, GRACE_PERIODS + reconnectPeriods(this.#nodes.size));
   }
 
   /** Notes a sign of life. Returns the time until the next is due, milliseconds. */
@@ -62,10 +67,11 @@ export class Liveness {
     return this.#watch(nodeId, GRACE_PERIODS).period;
   }
 
-  /** Restarts the grace period of a node, if it has one, `delayMs` from now. */
+  /** Restarts the grace period of a registering node, if it has one, `delayMs` from now. */
   renew(nodeId: string, delayMs: number): void {
     const watched = this.#nodes.get(nodeId);
-    if (watched) this.#watch(nodeId, watched.gracePeriods, delayMs);
+    const atLeast = GRACE_PERIODS + reconnectPeriods(this.#nodes.size);
+    if (watched) this.#watch(nodeId, Math.max(watched.gracePeriods, atLeast), delayMs);
   }
 
   /** Notes that the gossip of node `by` has the node dead, or not any more. */
@@ -143,4 +149,8 @@ export class Liveness {
     this.#nodes.delete(nodeId);
     this.#components.onDead(nodeId);
   }
+}
+
+function reconnectPeriods(nodes: number): number {
+  return Math.floor(nodes / NODES_PER_RECONNECT_PERIOD);
 }

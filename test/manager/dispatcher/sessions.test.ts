@@ -203,13 +203,18 @@ test('a new leader does not know its nodes, and waits twice as long for them', a
   assert.equal(world.node('n1').status?.state, NodeState.DOWN);
 });
 
-test('a new leader waits longer for the nodes of a large swarm, unless gossip has them dead', async () => {
+async function largeSwarm() {
   const ids = Array.from({ length: 1_000 }, (_, index) => `n${index}`);
   const world = await harness([]);
   await world.store.batch(ids, (tx, id) => {
     tx.create('node', node(id, { status: { state: NodeState.READY } }));
   });
   const down = () => ids.filter((id) => world.node(id).status?.state === NodeState.DOWN);
+  return { down, ids, world };
+}
+
+test('a new leader waits longer for the nodes of a large swarm, unless gossip has them dead', async () => {
+  const { down, ids, world } = await largeSwarm();
   await world.dispatcher.start();
   world.gossip.changed('n7', false);
   await world.clock.advance(9_000);
@@ -218,6 +223,17 @@ test('a new leader waits longer for the nodes of a large swarm, unless gossip ha
   assert.deepEqual(down(), ['n7']);
   await world.clock.advance(20_000);
   assert.equal(down().length, ids.length);
+});
+
+// Its agent may have timed out just before the commit, and be waiting for a frozen manager.
+test('a node of a large swarm has a longer grace period until its first heartbeat', async () => {
+  const { down, world } = await largeSwarm();
+  await world.dispatcher.start();
+  const { last } = await register(world, 'n1');
+  await register(world, 'n2');
+  world.dispatcher.heartbeat(caller, last.sessionId);
+  await world.clock.advance(55_000);
+  assert.deepEqual(down(), ['n1']);
 });
 
 test('the tasks of a node that is down for a day are given up, counted over leaders', async () => {
