@@ -49,6 +49,8 @@ const QUORUM_LOSS_MESSAGE =
 const PROMOTE_LAG_MAX = 256;
 const RETRY_MS = 50;
 const RETRIES_MAX = 100;
+/** After a stall of the leader, all members seem silent until they answer its next heartbeat. */
+const SILENT_CHECKS_MAX = 10;
 
 /**
  * Serializes membership changes on the leader. A new member starts as a learner, so that it does
@@ -92,15 +94,17 @@ export class MemberChanges {
     const { clock } = this.#components;
     const askedAt = clock.monotonic();
     const calls = new Map<number, CallState>();
-    const mayAnswer = (id: number) => !isSilent(id) && calls.get(id) !== 'failed';
+    const hasNotFailed = (id: number) => calls.get(id) !== 'failed';
+    const mayAnswer = (id: number) => !isSilent(id) && hasNotFailed(id);
     const hasAnswered = (id: number) => calls.get(id) === 'answered' && heardSince(id, askedAt);
     // Terminates: each call is answered or fails, and each member is heard from or times out.
-    for (;;) {
+    for (let silentChecks = 0; ; ) {
       checkLeader();
-      if (!this.#isQuorumWithout(raftId, mayAnswer)) {
+      silentChecks = this.#isQuorumWithout(raftId, mayAnswer) ? 0 : silentChecks + 1;
+      if (silentChecks > SILENT_CHECKS_MAX || !this.#isQuorumWithout(raftId, hasNotFailed)) {
         throw new SwarmError('SWM_FAILED_PRECONDITION', QUORUM_LOSS_MESSAGE);
       }
-      if (this.#isQuorumWithout(raftId, hasAnswered)) return;
+      if (silentChecks === 0 && this.#isQuorumWithout(raftId, hasAnswered)) return;
       this.#callVotersExcept(raftId, calls);
       await sleep(clock, RETRY_MS);
     }

@@ -45,8 +45,21 @@ describe('a removal is confirmed', () => {
     await bench.clock.advance(200);
     assert.equal(confirmed.isSettled, false);
     bench.unreachable.add(STAYING);
-    await bench.clock.advance(50);
+    await bench.clock.advance(550);
     await assert.rejects(confirmed.outcome, REFUSAL);
+  });
+
+  it('by a member that only seemed silent because the leader stalled', async () => {
+    const bench = leaderOfThree();
+    const confirmed = bench.confirm();
+    bench.unreachable.add(STAYING);
+    bench.clock.freeze(5_000);
+    await bench.clock.advance(200);
+    bench.unreachable.delete(STAYING);
+    bench.answer(STAYING);
+    bench.hear(STAYING);
+    await bench.clock.advance(50);
+    await confirmed.outcome;
   });
 
   it('not by one that leads no longer', async () => {
