@@ -193,10 +193,12 @@ export class Consensus implements ConsensusApi, Startable {
     if (raftId !== this.raftId) return this.#changes.remove(raftId);
     await this.#changes.confirmRemoval(raftId);
     await this.#transfer.start();
-    await this.readIndex();
-    const leader = this.leader();
-    if (!leader) throw noLeader(this.members());
-    return leave(this.#components, leader);
+    return leave(this.#components, async () => {
+      await this.readIndex();
+      const leader = this.leader();
+      if (!leader) throw noLeader(this.members());
+      return leader;
+    });
   }
 
   async confirmRemoval(raftId: number): Promise<void> {

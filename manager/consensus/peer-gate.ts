@@ -146,7 +146,7 @@ export class PeerGate {
     if (isUpToDate && !isNamed()) throw noMember();
   }
 
-  /** Stops waiting once the sender is named: if it is the leader, the read needs its stream. */
+  /** Stops waiting once the sender is a known member: if it leads, the read needs its stream. */
   #areMembersCurrentOr(isNamed: () => boolean): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const unsubscribe = this.#components.view.listen(() => isNamed() && resolve(true));

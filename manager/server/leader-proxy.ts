@@ -109,7 +109,7 @@ function forwardUnary(
   call.on('cancelled', cancel);
 }
 
-/** It ends when the leader is replaced: a frozen or partitioned one would leave the caller to time out. */
+/** The stream ends when the leader is replaced: a frozen one would leave the caller to time out. */
 function forwardServerStream(
   { leader, onLeaderReplaced }: LeaderProxyComponents,
   method: Method,

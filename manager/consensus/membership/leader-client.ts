@@ -1,6 +1,6 @@
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
-import type { Clock } from '../../../common/async/clock.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { fromServiceError } from '../../../common/grpc/errors.ts';
 import type { RaftMembershipServiceClient } from '../../../proto/gen/swarm/raft.ts';
 import { HEALTH_TIMEOUT_MS } from '../constants.ts';
@@ -15,6 +15,9 @@ export interface RemoteComponents extends Dialer {
   readonly clock: Clock;
 }
 
+const LEAVE_RETRY_MS = 100;
+const LEAVE_ATTEMPTS_MAX = 20;
+
 /** Sends a member's current address to the leader. */
 export function announceAddress(
   components: RemoteComponents,
@@ -24,9 +27,23 @@ export function announceAddress(
   return ask(components, leader, (client, ...call) => client.join(self, ...call));
 }
 
-/** Asks the leader to remove the calling member. */
-export function leave(components: RemoteComponents, leader: ManagerAddress): Promise<void> {
-  return ask(components, leader, (client, ...call) => client.leave({}, ...call));
+/**
+ * Asks the leader to remove the calling member. Retries a redirect: the leader may have changed again,
+ * and a newly elected one of 0.1.0 redirects to itself until it has applied its first entry.
+ */
+export async function leave(
+  components: RemoteComponents,
+  findLeader: () => Promise<ManagerAddress>,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const leader = await findLeader();
+    try {
+      return await ask(components, leader, (client, ...call) => client.leave({}, ...call));
+    } catch (error) {
+      if (!isSwarmError(error, 'SWM_NOT_LEADER') || attempt === LEAVE_ATTEMPTS_MAX) throw error;
+    }
+    await sleep(components.clock, LEAVE_RETRY_MS);
+  }
 }
 
 /** Rejects with SWM_FAILED_PRECONDITION unless a manager answers at the address. */

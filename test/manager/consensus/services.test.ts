@@ -198,7 +198,7 @@ describe('the services of a manager', () => {
 });
 
 it('a leader serves a membership call that arrives before its first entry is applied', async (t) => {
-  const cluster = await TestCluster.create(3, { tickMs: 50 });
+  const cluster = await TestCluster.create(3);
   t.after(() => cluster.stop());
   const old = await cluster.leader();
   const followers = await cluster.followers();

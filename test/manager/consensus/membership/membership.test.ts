@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { afterEach, describe, it } from 'node:test';
+import { SwarmError } from '../../../../common/errors.ts';
 import { TestCluster, type TestManager, until, write } from '../harness.ts';
 
 const FAST = { tickMs: 50 };
@@ -90,6 +91,18 @@ describe('membership', () => {
     const next = await cluster.leader();
     assert.equal(next.api.members().length, 2);
     await write(next, 'goes on');
+  });
+
+  // 0.1.0 redirects the call to itself until it has applied the first entry of its term.
+  it('lets a leader remove itself through a successor that is not ready at first', async (t) => {
+    cluster = await TestCluster.create(3, FAST);
+    const leader = await cluster.leader();
+    const notReady = () => Promise.reject(new SwarmError('SWM_NOT_LEADER', 'not ready'));
+    for (const { api } of await cluster.followers()) {
+      t.mock.method(api, 'removeMember', notReady, { times: 2 });
+    }
+    await leader.api.removeMember(leader.api.raftId);
+    await until(() => leader.removed === 1, 'it is out');
   });
 
   it('does not miss those that a new leader had no time to hear', async () => {
