@@ -7,19 +7,28 @@ export const HEARTBEAT_SPREAD = 0.1;
 export const GRACE_PERIODS = 3;
 /** The same for nodes that a new leader has not heard of yet: their agents look for it. */
 export const UNKNOWN_GRACE_PERIODS = 6;
-/** A reconnecting node gets one more period per this many nodes, because all may reconnect at once. */
-export const NODES_PER_RECONNECT_PERIOD = 100;
 /** The same once gossip declares the node dead too: one beat missed is proof enough. */
 export const GOSSIP_DEAD_PERIODS = 1.5;
 /** Who judges later than this was busy, and may have missed the heartbeats rather than the node sent none. */
 export const LATENESS_MAX_MS = 1_000;
 /**
- * The end of a grace period has its own timer, so that the event loop reads its sockets before the
- * verdict. A single timer that expires near the end of a long stall would seem to be on time.
+ * The end of a grace period has its own timer, so that the event loop reads its sockets before a
+ * node is marked down. One timer that expires near the end of a long stall would seem on time.
  */
 export const FINAL_WAIT_MS = 1_000;
 /** A node that is down this long will not bring its tasks back. */
 export const ORPHAN_AFTER_MS = 24 * 60 * 60 * 1000;
+
+const NODES_PER_EXTRA_GRACE_PERIOD = 100;
+const EXTRA_GRACE_PERIODS_MAX = 10;
+
+/**
+ * Added to a grace period unless gossip confirms the failure. In a large swarm, silence often means
+ * overloaded managers, and rescheduling the nodes' tasks would add to their load.
+ */
+export function extraGracePeriods(nodes: number): number {
+  return Math.min(EXTRA_GRACE_PERIODS_MAX, Math.floor(nodes / NODES_PER_EXTRA_GRACE_PERIOD));
+}
 
 /** Registrations of one node within the window before it is asked to slow down. */
 export const REGISTRATIONS_MAX = 3;

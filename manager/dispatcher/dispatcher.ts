@@ -115,6 +115,7 @@ export class Dispatcher implements Startable {
       clock: components.clock,
       random: components.random,
       period: () => this.#heartbeatPeriod(),
+      swarmSize: () => components.store.view((tx) => tx.count('node')),
       isMachineUp: (nodeId) => this.#isMachineUp(nodeId),
       onDead: (nodeId) => this.#nodeFailed(nodeId),
     });
@@ -130,9 +131,10 @@ export class Dispatcher implements Startable {
     this.#running = true;
     this.#listenToGossip();
     const nodes = store.view((tx) => [...tx.all('node')]);
-    const isDown = (node: Node) => node.status?.state === NodeState.DOWN;
-    for (const node of nodes.filter(isDown)) this.#orphans.schedule(node);
-    this.#liveness.expect(nodes.filter((node) => !isDown(node)).map(({ id }) => id));
+    for (const node of nodes) {
+      if (node.status?.state === NodeState.DOWN) this.#orphans.schedule(node);
+      else this.#liveness.expect(node.id);
+    }
     await store.batch(nodes, (tx, { id }) => {
       // Those that registered meanwhile are known.
       const state = tx.get('node', id)?.status?.state;
@@ -302,7 +304,7 @@ export class Dispatcher implements Startable {
         throw error;
       })
       .finally(() => {
-        if (this.#sessions.get(nodeId) === session) this.#liveness.registered(nodeId);
+        if (this.#sessions.get(nodeId) === session) this.#liveness.beat(nodeId);
       });
     session.signal.throwIfAborted();
     return session;
@@ -376,7 +378,7 @@ export class Dispatcher implements Startable {
       this.#sessions.get(node.id)?.end(error);
       this.#sessions.delete(node.id);
     } else if (node.status?.state === NodeState.DOWN) this.#orphans.schedule(node);
-    else if (change.type === 'create') this.#liveness.expect([node.id]);
+    else if (change.type === 'create') this.#liveness.expect(node.id);
   }
 
   #refreshLater(isJoin = false): void {

@@ -1,12 +1,12 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Random } from '../../common/random.ts';
 import {
+  extraGracePeriods,
   FINAL_WAIT_MS,
   GOSSIP_DEAD_PERIODS,
   GRACE_PERIODS,
   HEARTBEAT_SPREAD,
   LATENESS_MAX_MS,
-  NODES_PER_RECONNECT_PERIOD,
   UNKNOWN_GRACE_PERIODS,
 } from './constants.ts';
 
@@ -21,6 +21,8 @@ export interface LivenessComponents {
   readonly random: Random;
   /** The heartbeat period of the cluster, milliseconds; asked anew at every beat. */
   readonly period: () => number;
+  /** The number of nodes in the swarm. */
+  readonly swarmSize: () => number;
   /** Whether the machine of a node is up, though its daemon does not answer. */
   readonly isMachineUp: (nodeId: string) => Promise<boolean>;
   /** Called once; the node is not watched any more. */
@@ -34,12 +36,13 @@ interface Watched {
   /** Its daemon is away, for an upgrade say, and its containers go on: it gets all of its grace. */
   restarting: boolean;
   timer: Timer | undefined;
+  /** When the pending timer expires, in monotonic milliseconds. */
+  firesAt?: number | undefined;
 }
 
 /**
- * Decides from heartbeats and gossip which nodes are dead. A node is dead when it has been silent for
- * the grace, and the grace is half as long while gossip says so too, unless its machine still answers: neither
- * alone is quick to judge, and together they err only if the node is unreachable for managers and peers alike.
+ * Decides from heartbeats and gossip which nodes are dead. A node is dead after a grace period of silence.
+ * That period is short if gossip reports the node dead too and its host does not answer.
  */
 export class Liveness {
   readonly #components: LivenessComponents;
@@ -51,15 +54,9 @@ export class Liveness {
     this.#components = components;
   }
 
-  /** Expects nodes that have not registered with this leader. */
-  expect(nodeIds: readonly string[]): void {
-    const gracePeriods = UNKNOWN_GRACE_PERIODS + reconnectPeriods(nodeIds.length);
-    for (const nodeId of nodeIds) this.#watch(nodeId, gracePeriods);
-  }
-
-  /** Awaits the first heartbeat of a session. Its agent may have timed out and gone elsewhere. */
-  registered(nodeId: string): void {
-    this.#watch(nodeId, GRACE_PERIODS + reconnectPeriods(this.#nodes.size));
+  /** Expects a node that has not registered with this leader. */
+  expect(nodeId: string): void {
+    this.#watch(nodeId, UNKNOWN_GRACE_PERIODS);
   }
 
   /** Notes a sign of life. Returns the time until the next is due, milliseconds. */
@@ -67,11 +64,10 @@ export class Liveness {
     return this.#watch(nodeId, GRACE_PERIODS).period;
   }
 
-  /** Restarts the grace period of a registering node, if it has one, `delayMs` from now. */
+  /** Restarts the grace period of a node, if it has one, `delayMs` from now. */
   renew(nodeId: string, delayMs: number): void {
     const watched = this.#nodes.get(nodeId);
-    const atLeast = GRACE_PERIODS + reconnectPeriods(this.#nodes.size);
-    if (watched) this.#watch(nodeId, Math.max(watched.gracePeriods, atLeast), delayMs);
+    if (watched) this.#watch(nodeId, watched.gracePeriods, delayMs);
   }
 
   /** Notes that the gossip of node `by` has the node dead, or not any more. */
@@ -111,15 +107,19 @@ export class Liveness {
   #arm(nodeId: string): void {
     const watched = this.#nodes.get(nodeId);
     if (!watched) return;
-    const { clock } = this.#components;
+    const { clock, swarmSize } = this.#components;
     const isEarly = this.#deadBy.has(nodeId) && !watched.restarting;
     const grace = isEarly
-      ? Math.min(GOSSIP_DEAD_PERIODS, watched.gracePeriods)
-      : watched.gracePeriods;
+      ? GOSSIP_DEAD_PERIODS
+      : watched.gracePeriods + extraGracePeriods(swarmSize());
     const now = clock.monotonic();
+    // An overdue timer is about to notice the stall, which a new one would hide.
+    if (now - (watched.firesAt ?? now) > LATENESS_MAX_MS) return;
     const due = Math.max(now, watched.lastBeat + grace * watched.period);
     const checkAt = (at: number, isFinal: boolean) => {
+      watched.firesAt = at;
       watched.timer = clock.setTimer(at - clock.monotonic(), () => {
+        watched.firesAt = undefined;
         const firedAt = clock.monotonic();
         if (firedAt - at > LATENESS_MAX_MS) {
           // This manager stalled: heartbeats that came meanwhile are still to be read.
@@ -149,8 +149,4 @@ export class Liveness {
     this.#nodes.delete(nodeId);
     this.#components.onDead(nodeId);
   }
-}
-
-function reconnectPeriods(nodes: number): number {
-  return Math.floor(nodes / NODES_PER_RECONNECT_PERIOD);
 }

@@ -14,6 +14,7 @@ function watching(...nodeIds: readonly string[]) {
     clock,
     random: seededRandom(1),
     period: () => PERIOD_MS,
+    swarmSize: () => nodeIds.length,
     isMachineUp: async (nodeId) => machinesUp.has(nodeId),
     onDead: (nodeId) => dead.push(nodeId),
   });
@@ -49,6 +50,25 @@ test('heartbeats that arrived during a stall are read first, wherever the grace 
       assert.deepEqual(dead, []);
     }
   }
+});
+
+test('a gossip report that follows a stall does not cut the wait for heartbeats', async () => {
+  const { clock, dead, liveness, machinesUp } = watching('a');
+  machinesUp.add('a');
+  clock.setTimer(1, () => liveness.gossip('a', true, 'peer'));
+  clock.freeze(20 * PERIOD_MS);
+  await clock.advance(0.5 * PERIOD_MS);
+  assert.deepEqual(dead, []);
+  await clock.advance(PERIOD_MS);
+  assert.deepEqual(dead, ['a']);
+});
+
+test('the grace period stops growing at 1,000 nodes', () => {
+  const { clock, dead } = watching(...Array.from({ length: 2_000 }, (_, index) => `n${index}`));
+  clock.pass(11.5 * PERIOD_MS);
+  assert.equal(dead.length, 0);
+  clock.pass(3 * PERIOD_MS);
+  assert.equal(dead.length, 2_000);
 });
 
 test('gossip shortens the grace of a node that is gone, and not of one whose daemon is restarted', async () => {

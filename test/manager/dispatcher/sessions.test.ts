@@ -213,7 +213,7 @@ async function largeSwarm() {
   return { down, ids, world };
 }
 
-test('a new leader waits longer for the nodes of a large swarm, unless gossip has them dead', async () => {
+test('a new leader waits longer for the nodes of a large swarm, unless gossip reports them dead', async () => {
   const { down, ids, world } = await largeSwarm();
   await world.dispatcher.start();
   world.gossip.changed('n7', false);
@@ -225,15 +225,16 @@ test('a new leader waits longer for the nodes of a large swarm, unless gossip ha
   assert.equal(down().length, ids.length);
 });
 
-// Its agent may have timed out just before the commit, and be waiting for a frozen manager.
-test('a node of a large swarm has a longer grace period until its first heartbeat', async () => {
+// Under overload, an agent may spend 20 s on one attempt to register again.
+test('a silent node of a large swarm has a longer grace period', async () => {
   const { down, world } = await largeSwarm();
   await world.dispatcher.start();
   const { last } = await register(world, 'n1');
-  await register(world, 'n2');
   world.dispatcher.heartbeat(caller, last.sessionId);
-  await world.clock.advance(55_000);
-  assert.deepEqual(down(), ['n1']);
+  await world.clock.advance(58_000);
+  assert.deepEqual(down(), []);
+  await world.clock.advance(14_000);
+  assert.ok(down().includes('n1'));
 });
 
 test('the tasks of a node that is down for a day are given up, counted over leaders', async () => {

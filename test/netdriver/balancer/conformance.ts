@@ -236,7 +236,7 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       assert.deepEqual(Object.values(await answers(6, 'client', OUTSIDE, 8000)), [2, 2, 2]);
     });
 
-    test('a round robin keeps its turn while ports are added next to it', async () => {
+    test('a round robin keeps its counter while ports are added next to it', async () => {
       const all = { one: 1, two: 1, three: 1 };
       const ports = [{ port: 8000 }];
       const reached: string[] = [];
