@@ -78,15 +78,19 @@ export class VolumeMover implements Startable {
   #begin(move: VolumeMove, duty: Duty): void {
     const abort = new AbortController();
     const { signal } = abort;
+    let hasFailed = false;
     const done = this.#perform(move, duty, signal)
       .catch(async (error) => {
         // Lets the commit that ended the move, or the loss of leadership, cancel this job first.
         await sleep(this.#components.clock, RETRY_MS, signal).catch(() => undefined);
-        if (signal.aborted) return;
-        this.#warn(error);
-        this.#loop.fire();
+        hasFailed = !signal.aborted;
+        if (hasFailed) this.#warn(error);
       })
-      .finally(() => this.#jobs.delete(move.id));
+      .finally(() => {
+        // In this order, or the loop would find the job still running and not retry it.
+        this.#jobs.delete(move.id);
+        if (hasFailed) this.#loop.fire();
+      });
     this.#jobs.set(move.id, { duty, abort, done });
   }
 

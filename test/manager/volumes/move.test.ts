@@ -41,6 +41,20 @@ test('the task runs during the copy and is stopped for the final pass, whatever 
   assertOn(bench, 'b');
 });
 
+test('a move resumes after a write failed during an aborted leadership transfer', async (t) => {
+  const bench = await MoveBench.start(t, ['db']);
+  const refuse = () => Promise.reject(new SwarmError('SWM_NOT_LEADER', 'transferring'));
+  const update = t.mock.method(bench.store, 'update');
+  bench.steps.copy = async () => {
+    if (stepsOf(bench).length === 2) update.mock.mockImplementationOnce(refuse);
+  };
+  const move = await bench.move();
+  assert.equal(move().phase, Phase.COPYING);
+  await bench.run(2_000);
+  assert.equal(move().phase, Phase.COMPLETED);
+  assertOn(bench, 'b');
+});
+
 test('volumes that share a slot move together, with every slot that uses them', async (t) => {
   const bench = await MoveBench.start(
     t,
