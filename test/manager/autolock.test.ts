@@ -13,6 +13,7 @@ import {
   components,
   joinNode,
   startNode,
+  stopNode,
   type TestNode,
 } from './cluster.ts';
 
@@ -36,7 +37,7 @@ test('a cluster that begins locked, and a manager that joins it', async (t) => {
   await eventually(() => isLocked(second));
   assert.equal(await second.manager.unlockKey(), await first.manager.unlockKey());
 
-  await second.manager.stop();
+  await stopNode(second);
   await assert.rejects(reload(t, second, undefined), { code: 'SWM_LOCKED' });
   const wrong = Buffer.alloc(32, 1);
   await assert.rejects(reload(t, second, wrong), {
@@ -79,7 +80,7 @@ test('autolock goes on, takes another key, and goes off', async (t) => {
   const holdsNewKey = async (node: TestNode) =>
     assert.deepEqual(Buffer.from(node.manager.heldUnlockKey!), Buffer.from(parseUnlockKey(key)));
   for (const node of [first, second]) await eventually(() => holdsNewKey(node));
-  await second.manager.stop();
+  await stopNode(second);
   await assert.rejects(reload(t, second, parseUnlockKey(firstKey)), {
     code: 'SWM_UNAUTHENTICATED',
   });
@@ -93,7 +94,7 @@ test('autolock goes on, takes another key, and goes off', async (t) => {
     });
   }
   assert.equal(await first.manager.unlockKey(), '');
-  await again.manager.stop();
+  await stopNode(again);
   await reload(t, again, undefined);
   await setAutolock(first, false, { managerUnlockKey: true });
   assert.equal(await first.manager.unlockKey(), '', 'a rotation locks nothing');
@@ -102,7 +103,7 @@ test('autolock goes on, takes another key, and goes off', async (t) => {
 test('a manager that is none any more can be read without the unlock key', async (t) => {
   const first = await bootstrapNode(t, LOCKING);
   await eventually(() => isLocked(first));
-  await first.manager.stop();
+  await stopNode(first);
   await first.manager.discardState();
   const { stateDir } = first;
   assert.equal(await readManagerKeys(components, stateDir), undefined);

@@ -79,9 +79,16 @@ export async function startNode(
   keys?: KeyFile,
 ): Promise<TestNode> {
   const manager = newManager(node, mode, keys);
-  onEnd(t, () => manager.stop());
+  const started = { ...node, manager };
+  onEnd(t, () => stopNode(started));
   await manager.start();
-  return { ...node, manager };
+  return started;
+}
+
+/** Stops as the daemon does: a certificate renewal outlives the manager that requested it. */
+export async function stopNode({ manager, securityConfig }: TestNode): Promise<void> {
+  await manager.stop();
+  await securityConfig.stop();
 }
 
 export function newManager(
