@@ -8,12 +8,12 @@ import { tempDir } from './cleanup.ts';
 const SAMPLE = `
   const { describe, test } = require('node:test');
   test('passes', () => {});
-  test('fails', () => { throw new Error('expected'); });
+  describe('outer', () => test('fails', () => { throw new Error('expected'); }));
   test('a', { skip: 'needs root' }, () => {});
   describe('b', { skip: 'needs root' }, () => test('c', () => {}));
   describe('d', () => test('e', (t) => t.skip('no QEMU')));`;
 
-test('a failing run still ends with its slowest files and its skipped tests', async (t) => {
+test('a failing run still ends with its slowest files, errors and skipped tests', async (t) => {
   const directory = await tempDir(t);
   const [main, sample] = [join(directory, 'main.mjs'), join(directory, 'sample.test.ts')];
   const options = JSON.stringify({ files: [sample], processes: 1, timeoutMs: 120_000 });
@@ -30,12 +30,16 @@ test('a failing run still ends with its slowest files and its skipped tests', as
   const summary = stdout.slice(stdout.indexOf('Slowest files:'));
   assert.deepEqual(
     summary
+      .replace(/at .*\/(sample.*):\d+\)?/g, 'at $1')
       .replace(/\d+:\d\d/g, 'M:SS')
       .replace(/\.\.\S*\//g, '')
       .split('\n'),
     [
       'Slowest files:',
       '    M:SS  sample.test.ts',
+      'Error in "fails":',
+      '  Error: expected',
+      '      at sample.test.ts:4',
       'Failed files:',
       '  sample.test.ts',
       'Passed: 1, failed: 1, in M:SS',

@@ -3,6 +3,7 @@ import { relative, resolve } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
+import { inspect } from 'node:util';
 import { type Result, summaryOf } from './summary.ts';
 import { testPath } from './tools.ts';
 
@@ -29,8 +30,8 @@ export async function runFiles({ files, processes, timeoutMs }: TestRun): Promis
   const results: Result[] = [];
   const report = run({ files: paths, concurrency: processes, timeout: timeoutMs })
     .on('test:pass', (test: Ended) => results.push(resultOf(test, 'passed')))
-    .on('test:fail', (test: Ended) => {
-      results.push(resultOf(test, 'failed'));
+    .on('test:fail', (test) => {
+      results.push({ ...resultOf(test, 'failed'), error: errorOf(test.details.error) });
       process.exitCode = 1;
     })
     .on('test:complete', ({ name, nesting, details }) => {
@@ -50,4 +51,10 @@ function resultOf({ name, skip, details }: Ended, outcome: 'passed' | 'failed'):
   const result = { kind: details.type ?? 'test', name, ms: details.duration_ms } as const;
   if (!skip) return { ...result, outcome };
   return { ...result, outcome: 'skipped', reason: skip === true ? 'no reason given' : skip };
+}
+
+/** node:test wraps what a test threw, and also fails every suite around it. */
+function errorOf(error: Error & { readonly failureType?: string }): string | undefined {
+  if (error.failureType === 'subtestsFailed') return undefined;
+  return inspect(error.cause ?? error, { depth: 1 });
 }

@@ -5,10 +5,16 @@ export interface Result {
   readonly outcome: 'passed' | 'failed' | 'skipped';
   /** Why it was skipped. */
   readonly reason?: string;
+  /** Why it failed; undefined for a suite that only contains a failure. */
+  readonly error?: string | undefined;
   readonly ms: number;
 }
 
 const SLOWEST_FILES = 10;
+const ERRORS_MAX = 3;
+const ERROR_LINES_MAX = 20;
+const ERROR_COLUMNS_MAX = 200;
+const RUNTIME_FRAME = /^\s+at .*(\bnode:|\(<anonymous>\))/;
 
 /** The last lines of a test run. A skipped suite never declares its tests, so it counts as one. */
 export function summaryOf(results: readonly Result[], totalMs: number): string {
@@ -23,6 +29,7 @@ export function summaryOf(results: readonly Result[], totalMs: number): string {
     '',
     'Slowest files:',
     ...slowest.map(({ name, ms }) => `  ${duration(ms).padStart(6)}  ${name}`),
+    ...errorsOf(results),
     ...(failedFiles.length > 0 ? ['Failed files:'] : []),
     ...failedFiles.map(({ name }) => `  ${name}`),
     `Passed: ${passed.length}, failed: ${failed.length}, in ${duration(totalMs)}`,
@@ -31,6 +38,16 @@ export function summaryOf(results: readonly Result[], totalMs: number): string {
       return `  ${countOf(skipped.filter((result) => result.reason === reason))}: ${reason}`;
     }),
   ].join('\n');
+}
+
+/** Repeats the first errors, because CI may keep only the end of a log. */
+function errorsOf(results: readonly Result[]): string[] {
+  const failures = results.filter(({ error }) => error !== undefined).slice(0, ERRORS_MAX);
+  return failures.flatMap(({ name, error = '' }) => {
+    const lines = error.split('\n').filter((line) => line.trim() && !RUNTIME_FRAME.test(line));
+    const shown = lines.slice(0, ERROR_LINES_MAX).map((line) => line.slice(0, ERROR_COLUMNS_MAX));
+    return [`Error in "${name}":`, ...shown.map((line) => `  ${line}`)];
+  });
 }
 
 function countOf(results: readonly Result[]): string {
