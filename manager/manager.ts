@@ -16,7 +16,7 @@ import {
   unlockKeyOf,
   type Validity,
 } from './ca/index.ts';
-import type { Consensus, MemberStatus } from './consensus/index.ts';
+import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
 import {
   type ControlContext,
   forwardingControl,
@@ -267,8 +267,7 @@ export class Manager implements ManagerApi {
     // The last one takes the cluster with it.
     if (consensus.members().length <= 1) return;
     try {
-      if (consensus.isLeader) await consensus.removeMember(consensus.raftId);
-      else await this.#askToLeave();
+      await retryRedirects(this.#components.clock, () => this.#leave(consensus));
     } catch (error) {
       if (!force) throw error;
       const details = { err: errorMessage(error) };
@@ -284,7 +283,8 @@ export class Manager implements ManagerApi {
     return this.#running().describe();
   }
 
-  async #askToLeave(): Promise<void> {
+  async #leave(consensus: Consensus): Promise<void> {
+    if (consensus.isLeader) return consensus.removeMember(consensus.raftId);
     const { signal } = this.#closing;
     const { clock } = this.#components;
     const options = { timeoutMs: LEAVE_TIMEOUT_MS, signal, clock };

@@ -17,7 +17,7 @@ import { Proposals } from './loop/proposals.ts';
 import { Reads } from './loop/reads.ts';
 import { Ticker } from './loop/ticker.ts';
 import { AddressAnnouncer } from './membership/address-announcer.ts';
-import { announceAddress, checkHealth, leave } from './membership/leader-client.ts';
+import { announceAddress, checkHealth, leave, retryRedirects } from './membership/leader-client.ts';
 import { type AddRequest, MemberChanges } from './membership/member-changes.ts';
 import { areMembersCurrent } from './membership/members-current.ts';
 import type { PeerGate } from './peer-gate.ts';
@@ -193,11 +193,11 @@ export class Consensus implements ConsensusApi, Startable {
     if (raftId !== this.raftId) return this.#changes.remove(raftId);
     await this.#changes.confirmRemoval(raftId);
     await this.#transfer.start();
-    return leave(this.#components, async () => {
+    return retryRedirects(this.#components.clock, async () => {
       await this.readIndex();
       const leader = this.leader();
       if (!leader) throw noLeader(this.members());
-      return leader;
+      await leave(this.#components, leader);
     });
   }
 

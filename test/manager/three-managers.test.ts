@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { Client } from '@grpc/grpc-js';
 import { systemClock } from '../../common/async/clock.ts';
+import { SwarmError } from '../../common/errors.ts';
+import { Consensus } from '../../manager/consensus/index.ts';
 import { LeaderCalls } from '../../manager/control/index.ts';
 import { removeManagerState } from '../../manager/index.ts';
 import { callUnary } from '../../manager/rpc/unary.ts';
@@ -309,4 +311,13 @@ describe('several managers', { concurrency: 3 }, () => {
       message: `Permission denied: node ${id} was removed from swarm`,
     });
   });
+});
+
+// Runs alone, because the mock affects every manager in the process.
+test('a follower retries its leave when the leader redirects it', async (t) => {
+  const { leader, followers } = await threeManagers(t);
+  const redirect = () => Promise.reject(new SwarmError('SWM_NOT_LEADER', 'not ready'));
+  t.mock.method(Consensus.prototype, 'removeMember', redirect, { times: 2 });
+  await followers[0].manager.leaveRaft(false);
+  await eventually(() => assert.equal(leader.manager.members().length, 2));
 });

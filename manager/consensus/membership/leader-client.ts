@@ -15,8 +15,8 @@ export interface RemoteComponents extends Dialer {
   readonly clock: Clock;
 }
 
-const LEAVE_RETRY_MS = 100;
-const LEAVE_ATTEMPTS_MAX = 20;
+const REDIRECT_RETRY_MS = 100;
+const REDIRECT_ATTEMPTS_MAX = 20;
 
 /** Sends a member's current address to the leader. */
 export function announceAddress(
@@ -27,22 +27,23 @@ export function announceAddress(
   return ask(components, leader, (client, ...call) => client.join(self, ...call));
 }
 
+/** Asks the leader to remove the calling member. */
+export function leave(components: RemoteComponents, leader: ManagerAddress): Promise<void> {
+  return ask(components, leader, (client, ...call) => client.leave({}, ...call));
+}
+
 /**
- * Asks the leader to remove the calling member. Retries a redirect: the leader may have changed again,
- * and a newly elected one of 0.1.0 redirects to itself until it has applied its first entry.
+ * Repeats a call to the leader while it is redirected: the leader may have changed again, and a newly
+ * elected one of 0.1.0 redirects to itself until it has applied its first entry.
  */
-export async function leave(
-  components: RemoteComponents,
-  findLeader: () => Promise<ManagerAddress>,
-): Promise<void> {
+export async function retryRedirects(clock: Clock, call: () => Promise<void>): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    const leader = await findLeader();
     try {
-      return await ask(components, leader, (client, ...call) => client.leave({}, ...call));
+      return await call();
     } catch (error) {
-      if (!isSwarmError(error, 'SWM_NOT_LEADER') || attempt === LEAVE_ATTEMPTS_MAX) throw error;
+      if (!isSwarmError(error, 'SWM_NOT_LEADER') || attempt === REDIRECT_ATTEMPTS_MAX) throw error;
     }
-    await sleep(components.clock, LEAVE_RETRY_MS);
+    await sleep(clock, REDIRECT_RETRY_MS);
   }
 }
 
