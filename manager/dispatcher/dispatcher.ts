@@ -27,12 +27,13 @@ import { assignmentStream } from './assignment-stream.ts';
 import { BroadcastTimer } from './broadcast-timer.ts';
 import { claimedVolumes } from './claimed-volumes.ts';
 import { SESSION_BATCH_MS, stoppedError, UNKNOWN_MESSAGE } from './constants.ts';
+import { DownWriter } from './down-writer.ts';
 import { Grants } from './grants.ts';
 import { heartbeatPeriodOf } from './heartbeat-period.ts';
 import { type GossipOpinion, Liveness } from './liveness.ts';
 import { neededImages } from './needed-images.ts';
 import { type Condition, noteCondition } from './node-condition.ts';
-import { nodeOf, orphanAttachments, registerNode, setNodeState } from './node-records.ts';
+import { nodeOf, registerNode, setNodeState } from './node-records.ts';
 import { OrphanTimers } from './orphan-timers.ts';
 import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
@@ -98,6 +99,7 @@ export class Dispatcher implements Startable {
   readonly #grants: Grants;
   readonly #broadcasts: BroadcastTimer;
   readonly #pacer: SendPacer;
+  readonly #down: DownWriter;
   #shared: Shared | undefined;
   #unsubscribe: (() => void)[] = [];
   #running = false;
@@ -105,6 +107,7 @@ export class Dispatcher implements Startable {
   constructor(components: DispatcherComponents, init: DispatcherInit) {
     this.#components = components;
     this.#nodeId = init.nodeId;
+    this.#down = new DownWriter({ ...components, hasSession: (id) => this.#sessions.has(id) });
     this.#orphans = new OrphanTimers(components);
     this.#grants = new Grants(components);
     this.#broadcasts = new BroadcastTimer(components.clock, () => this.#broadcast());
@@ -149,6 +152,7 @@ export class Dispatcher implements Startable {
     this.#broadcasts.cancel();
     this.#liveness.stop();
     this.#statuses.stop();
+    this.#down.stop();
     this.#orphans.stop();
     for (const session of this.#sessions.values()) session.end(stoppedError());
     this.#sessions.clear();
@@ -245,12 +249,9 @@ export class Dispatcher implements Startable {
   /** The node goes on purpose: no grace. */
   async leave(caller: Caller, sessionId: string): Promise<void> {
     this.#require(caller, sessionId);
-    await this.#nodeDown(
-      caller.nodeId,
-      'node left',
-      new SwarmError('SWM_UNAVAILABLE', 'node left'),
-    );
-    await orphanAttachments(this.#components.store, caller.nodeId, this.#now());
+    const { nodeId } = caller;
+    await this.#nodeDown(nodeId, 'node left', new SwarmError('SWM_UNAVAILABLE', 'node left'));
+    await this.#down.orphanAttachments(nodeId);
   }
 
   /** What the gossip of node `by` says of a node's life; shortens the grace of the dead. */
@@ -293,7 +294,6 @@ export class Dispatcher implements Startable {
     this.#sessions.set(nodeId, session);
     // The agent cannot send heartbeats before the commit, so its grace period starts there.
     this.#liveness.forget(nodeId);
-    this.#orphans.cancel(nodeId);
     const description = request.description;
     const addr = hostOf(description?.gossipAddr ?? '') || caller.addr;
     const registration = { description, addr, now: this.#now(), leaderId: this.#nodeId };
@@ -330,13 +330,8 @@ export class Dispatcher implements Startable {
 
   #nodeFailed(nodeId: string): void {
     const error = new SwarmError('SWM_UNAVAILABLE', `node ${nodeId} missed its heartbeats`);
-    this.#nodeDown(nodeId, 'heartbeat failure', error).catch((cause) => {
-      // Only a leader can, and a new leader will find out by itself.
-      this.#components.logger.warn(
-        { nodeId, err: errorMessage(cause) },
-        'failed to mark node down',
-      );
-    });
+    // Rejects only when the dispatcher stops, and the next leader watches the node anew.
+    this.#nodeDown(nodeId, 'heartbeat failure', error).catch(() => undefined);
   }
 
   async #nodeDown(nodeId: string, message: string, error: SwarmError): Promise<void> {
@@ -344,10 +339,7 @@ export class Dispatcher implements Startable {
     this.#sessions.get(nodeId)?.end(error);
     this.#sessions.delete(nodeId);
     this.#components.logger.info({ nodeId, reason: message }, 'node is down');
-    await this.#components.store.update((tx) => {
-      if (this.#sessions.has(nodeId)) return;
-      setNodeState(tx, nodeId, NodeState.DOWN, message, this.#now());
-    });
+    await this.#down.markDown(nodeId, message);
   }
 
   #onCommit(commit: Commit): void {
@@ -379,6 +371,8 @@ export class Dispatcher implements Startable {
       this.#sessions.delete(node.id);
     } else if (node.status?.state === NodeState.DOWN) this.#orphans.schedule(node);
     else if (change.type === 'create') this.#liveness.expect(node.id);
+    // Follows the commits: a node may register while the write that marks it down is in flight.
+    else this.#orphans.cancel(node.id);
   }
 
   #refreshLater(isJoin = false): void {

@@ -106,6 +106,8 @@ async function orphan(
     const task = tx.get('task', id);
     const state = task?.status?.state ?? TaskState.NEW;
     if (!task || state < TaskState.ASSIGNED || state > TaskState.RUNNING) return;
+    // The node may have registered since the tasks were listed.
+    if (tx.get('node', task.nodeId)?.status?.state === NodeState.READY) return;
     const status = {
       ...task.status,
       state: TaskState.ORPHANED,

@@ -1,10 +1,11 @@
-import type { Clock, Timer } from '../../common/async/clock.ts';
+import { type Clock, sleep } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { Store } from '../store/types.ts';
 import { ORPHAN_AFTER_MS } from './constants.ts';
 import { orphanTasks } from './node-records.ts';
+import { retryWrite } from './retry-write.ts';
 
 export interface OrphanTimersComponents {
   readonly store: Store;
@@ -12,10 +13,10 @@ export interface OrphanTimersComponents {
   readonly logger: Logger;
 }
 
-/** Gives up the tasks of nodes that are down for too long, counted from when they went down. */
+/** Orphans the tasks of nodes that are down for too long, counted from when they went down. */
 export class OrphanTimers {
   readonly #components: OrphanTimersComponents;
-  readonly #timers = new Map<string, Timer>();
+  readonly #timers = new Map<string, AbortController>();
 
   constructor(components: OrphanTimersComponents) {
     this.#components = components;
@@ -24,27 +25,29 @@ export class OrphanTimers {
   /** The node is down. */
   schedule(node: Node): void {
     if (this.#timers.has(node.id)) return;
-    const { clock, store, logger } = this.#components;
-    const since = node.status?.since?.getTime() ?? clock.now();
-    const wait = Math.max(0, since + ORPHAN_AFTER_MS - clock.now());
-    const timer = clock.setTimer(wait, () => {
-      orphanTasks(store, node.id, new Date(clock.now())).catch((error) => {
-        logger.warn(
-          { nodeId: node.id, err: errorMessage(error) },
-          'failed to mark tasks as orphaned',
-        );
-      });
-    });
+    const timer = new AbortController();
     this.#timers.set(node.id, timer);
+    // Rejects only when it is cancelled.
+    this.#orphanWhenDue(node, timer.signal).catch(() => undefined);
   }
 
   /** The node is back, or gone for good. */
   cancel(nodeId: string): void {
-    this.#timers.get(nodeId)?.cancel();
+    this.#timers.get(nodeId)?.abort();
     this.#timers.delete(nodeId);
   }
 
   stop(): void {
     for (const nodeId of [...this.#timers.keys()]) this.cancel(nodeId);
+  }
+
+  async #orphanWhenDue({ id: nodeId, status }: Node, signal: AbortSignal): Promise<void> {
+    const { clock, store, logger } = this.#components;
+    const since = status?.since?.getTime() ?? clock.now();
+    await sleep(clock, Math.max(0, since + ORPHAN_AFTER_MS - clock.now()), signal);
+    const write = () => orphanTasks(store, nodeId, new Date(clock.now()));
+    const onFailure = (error: unknown) =>
+      logger.warn({ nodeId, err: errorMessage(error) }, 'failed to orphan tasks, retrying');
+    await retryWrite(clock, { write, onFailure }, signal);
   }
 }

@@ -3,6 +3,7 @@ import type { MemberStatus } from '../../../manager/consensus/types.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
 import type { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { Cluster, Node, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { LocalProposer } from '../../support/local-proposer.ts';
 import { localStore } from '../../support/local-store.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
@@ -11,6 +12,7 @@ import { cluster } from './objects.ts';
 export interface Harness {
   readonly clock: VirtualClock;
   readonly store: MemoryStore;
+  readonly proposer: LocalProposer;
   readonly dispatcher: Dispatcher;
   /** What gossip says; undefined is no gossip. */
   readonly gossip: {
@@ -26,7 +28,7 @@ export interface Harness {
 /** A dispatcher over a store of one, on virtual time. Not started. */
 export async function harness(nodes: Node[]): Promise<Harness> {
   const clock = new VirtualClock();
-  const { store } = localStore(clock);
+  const { store, proposer } = localStore(clock);
   const members: Harness['members'] = { list: [], changed: () => undefined };
   const membership = {
     members: () => members.list,
@@ -55,6 +57,7 @@ export async function harness(nodes: Node[]): Promise<Harness> {
   const world: Harness = {
     clock,
     store,
+    proposer,
     dispatcher,
     members,
     gossip,

@@ -36,6 +36,7 @@ async function register(
   return reader;
 }
 
+const HOUR_MS = 3_600_000;
 const caller = { nodeId: 'n1', addr: '' };
 
 test('a registration makes the node ready and stores what it says of itself', async () => {
@@ -238,10 +239,7 @@ test('a silent node of a large swarm has a longer grace period', async () => {
 });
 
 test('the tasks of a node that is down for a day are given up, counted over leaders', async () => {
-  const since = new Date(1_000_000 - 23 * 3_600_000);
-  const world = await harness([node('n1', { status: { state: NodeState.DOWN, since } })]);
-  await world.put({ tasks: [task('t1', 'n1', { status: { state: TaskState.RUNNING } })] });
-  await world.dispatcher.start();
+  const world = await almostOrphaned();
   await world.clock.advance(59 * 60_000);
   assert.equal(world.task('t1').status?.state, TaskState.RUNNING);
   await world.clock.advance(2 * 60_000);
@@ -258,6 +256,94 @@ test('a node that leaves is down at once, and its containers have no addresses',
   assert.equal(world.node('n1').status?.state, NodeState.DOWN);
   assert.equal(world.task('a1').status?.state, TaskState.ORPHANED);
   assert.equal(world.task('t1').status?.state, TaskState.ASSIGNED);
+});
+
+test('a silent node is marked down although the first write is refused', async () => {
+  const world = await harness([node('n1')]);
+  await world.dispatcher.start();
+  await register(world);
+  world.proposer.failAfter(0);
+  await world.clock.advance(18_000);
+  assert.equal(world.node('n1').status?.state, NodeState.DOWN);
+});
+
+test('a node that registers before the retry is not marked down', async () => {
+  const world = await harness([node('n1')]);
+  await world.dispatcher.start();
+  const session = await register(world);
+  world.proposer.failAfter(0);
+  while (!session.error) await world.clock.advance(100);
+  await register(world);
+  await world.clock.advance(5_000);
+  assert.equal(world.node('n1').status?.state, NodeState.READY);
+});
+
+for (const refused of [0, 1]) {
+  test(`a leave takes effect although write ${refused + 1} of 2 is refused`, async () => {
+    const world = await harness([node('n1')]);
+    await world.dispatcher.start();
+    const session = await register(world);
+    const runtime = { $case: 'attachment' as const, attachment: { containerId: 'c1' } };
+    await world.put({ tasks: [task('a1', 'n1', { spec: { runtime } })] });
+    world.proposer.failAfter(refused);
+    const leaving = world.dispatcher.leave(caller, session.last.sessionId);
+    await Promise.all([leaving, world.clock.advance(2_000)]);
+    assert.equal(world.node('n1').status?.state, NodeState.DOWN);
+    assert.equal(world.task('a1').status?.state, TaskState.ORPHANED);
+  });
+}
+
+/** Node n1 has task t1, and has been down for 23 hours. */
+async function almostOrphaned(): Promise<Harness> {
+  const since = new Date(1_000_000 - 23 * HOUR_MS);
+  const status = { state: NodeState.DOWN, message: 'heartbeat failure', since };
+  const world = await harness([node('n1', { status })]);
+  await world.put({ tasks: [task('t1', 'n1', { status: { state: TaskState.RUNNING } })] });
+  await world.dispatcher.start();
+  return world;
+}
+
+test('tasks are orphaned although the first write is refused', async () => {
+  const world = await almostOrphaned();
+  world.proposer.failAfter(0);
+  await world.clock.advance(HOUR_MS + 2_000);
+  assert.equal(world.task('t1').status?.state, TaskState.ORPHANED);
+});
+
+test('a refused registration does not prevent orphaning', async () => {
+  const world = await almostOrphaned();
+  assert.match(String((await register(world, 'n1', describe('n2'))).error), /valid proof/);
+  await world.clock.advance(HOUR_MS);
+  assert.equal(world.task('t1').status?.state, TaskState.ORPHANED);
+});
+
+test('a node whose registration is in flight after a day keeps its tasks', async () => {
+  const world = await almostOrphaned();
+  world.proposer.hold();
+  await register(world);
+  await world.clock.advance(HOUR_MS);
+  world.proposer.release();
+  await settle();
+  assert.equal(world.node('n1').status?.state, NodeState.READY);
+  assert.equal(world.task('t1').status?.state, TaskState.RUNNING);
+});
+
+test('a node that registers while it is being marked down keeps its tasks', async () => {
+  const world = await harness([node('n1')]);
+  await world.put({ tasks: [task('t1', 'n1', { status: { state: TaskState.RUNNING } })] });
+  await world.dispatcher.start();
+  await register(world);
+  world.proposer.hold();
+  while (world.proposer.inFlight === 0) await world.clock.advance(100);
+  const session = await register(world);
+  world.proposer.release();
+  await settle();
+  for (let ms = 0; ms < 25 * HOUR_MS; ms += 12_000) {
+    await world.clock.advance(12_000);
+    world.dispatcher.heartbeat(caller, session.last.sessionId);
+  }
+  assert.equal(world.node('n1').status?.state, NodeState.READY);
+  assert.equal(world.task('t1').status?.state, TaskState.RUNNING);
 });
 
 test('a node that is removed is disconnected', async () => {

@@ -1,0 +1,28 @@
+import { type Clock, sleep } from '../../common/async/clock.ts';
+
+const RETRY_MS = 1_000;
+
+export interface RetriedWrite {
+  readonly write: () => Promise<void>;
+  /** Called for the first failure only. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/**
+ * Repeats a store write until it commits. Rejects only when `signal` is aborted: a leader refuses
+ * writes under overload and during a leadership transfer, and may well stay the leader.
+ */
+export async function retryWrite(
+  clock: Clock,
+  { write, onFailure }: RetriedWrite,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await write();
+    } catch (error) {
+      if (attempt === 1) onFailure(error);
+    }
+    await sleep(clock, RETRY_MS, signal);
+  }
+}
