@@ -5,6 +5,7 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
 import { misplacedTasks } from './misplaced.ts';
 import { isRelevantNodeChange } from './relevance.ts';
@@ -15,68 +16,76 @@ export interface ConstraintEnforcerComponents extends Pacing {
   readonly logger: Logger;
 }
 
+const RETRY_MS = 1_000;
+
 /**
  * Takes tasks off nodes that do not suit them any more, because the labels, the role or the size of
  * the node changed after they were placed. Their orchestrator replaces them elsewhere.
  */
 export class ConstraintEnforcer implements Startable {
   readonly #components: ConstraintEnforcerComponents;
-  #unsubscribe: () => void = () => undefined;
-  #running: Promise<void> = Promise.resolve();
-  #stopped = false;
+  readonly #loop: StoreLoop;
+  /** IDs of the nodes to check. */
+  readonly #dirty = new Set<string>();
 
   constructor(components: ConstraintEnforcerComponents) {
     this.#components = components;
+    this.#loop = new StoreLoop(components, {
+      act: () => this.#enforce(),
+      concerns: (commit) => this.#markDirty(commit),
+      retryMs: RETRY_MS,
+      onFailure: (error) =>
+        components.logger.warn({ err: errorMessage(error) }, 'failed to enforce constraints'),
+    });
   }
 
-  async start(): Promise<void> {
-    const { store } = this.#components;
-    this.#unsubscribe = store.subscribe((commit) => this.#onCommit(commit));
-    this.#enforce(store.view((tx) => Array.from(tx.all('node'), ({ id }) => id)));
+  start(): Promise<void> {
+    this.#components.store.view((tx) => {
+      for (const { id } of tx.all('node')) this.#dirty.add(id);
+    });
+    return this.#loop.start();
   }
 
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#unsubscribe();
-    await this.#running;
+  stop(): Promise<void> {
+    return this.#loop.stop();
   }
 
-  #onCommit({ changes }: Commit): void {
-    const nodeIds = changes.flatMap((change) =>
-      change.kind === 'node' && change.type === 'update' && isRelevantNodeChange(change)
-        ? [change.object.id]
-        : [],
-    );
-    if (nodeIds.length > 0) this.#enforce(nodeIds);
-  }
-
-  #enforce(nodeIds: readonly string[]): void {
-    this.#running = this.#running.then(() => this.#reject(nodeIds));
-  }
-
-  async #reject(nodeIds: readonly string[]): Promise<void> {
-    if (this.#stopped) return;
-    const { store, clock, logger } = this.#components;
-    const misplaced = await this.#find(nodeIds);
-    try {
-      await store.batch(misplaced, (tx, { id }) => {
-        const task = tx.get('task', id);
-        if (!task?.status || task.status.state >= TaskState.COMPLETE) return;
-        const now = new Date(clock.now());
-        const status = {
-          ...task.status,
-          state: TaskState.REJECTED,
-          timestamp: now,
-          appliedAt: now,
-          message: 'task rejected by constraint enforcer',
-          err: 'assigned node no longer meets constraints',
-        };
-        tx.update('task', { ...task, status });
-      });
-    } catch (error) {
-      if (!this.#stopped)
-        logger.warn({ err: errorMessage(error) }, 'failed to enforce constraints');
+  #markDirty({ changes }: Commit): boolean {
+    for (const change of changes) {
+      if (change.kind === 'node' && change.type === 'update' && isRelevantNodeChange(change)) {
+        this.#dirty.add(change.object.id);
+      }
     }
+    return this.#dirty.size > 0;
+  }
+
+  async #enforce(): Promise<void> {
+    const nodeIds = [...this.#dirty];
+    this.#dirty.clear();
+    try {
+      await this.#reject(await this.#find(nodeIds));
+    } catch (error) {
+      for (const id of nodeIds) this.#dirty.add(id);
+      throw error;
+    }
+  }
+
+  async #reject(misplaced: readonly Task[]): Promise<void> {
+    const { store, clock } = this.#components;
+    await store.batch(misplaced, (tx, { id }) => {
+      const task = tx.get('task', id);
+      if (!task?.status || task.status.state >= TaskState.COMPLETE) return;
+      const now = new Date(clock.now());
+      const status = {
+        ...task.status,
+        state: TaskState.REJECTED,
+        timestamp: now,
+        appliedAt: now,
+        message: 'task rejected by constraint enforcer',
+        err: 'assigned node no longer meets constraints',
+      };
+      tx.update('task', { ...task, status });
+    });
   }
 
   async #find(nodeIds: readonly string[]): Promise<Task[]> {

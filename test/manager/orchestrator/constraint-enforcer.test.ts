@@ -39,6 +39,31 @@ test('a node that no longer meets the constraints loses the task, another takes 
   await sim.stop();
 });
 
+test('a rejection whose write is refused is retried', async () => {
+  const sim = await ClusterSim.start([]);
+  await sim.addNode('n1', { disk: 'ssd' });
+  const { store, clock } = sim;
+  const placement = { constraints: ['node.labels.disk == ssd'] };
+  await sim.create('s', replicated(1, {}, { placement }));
+  await sim.until(() => sim.running('s').length === 1);
+  await store.update((tx) => {
+    const node = tx.get('node', 'n1') as Node;
+    tx.update('node', { ...node, spec: Node.fromPartial({ spec: {} }).spec });
+  });
+  await sim.run(1_000);
+  assert.equal(sim.running('s').length, 1);
+  sim.proposer.failAfter(0);
+  const enforcer = new ConstraintEnforcer({ store, clock, logger: silentLogger });
+  await enforcer.start();
+  await sim.run(2_000);
+  assert.ok(
+    sim.tasks('s').some(({ status }) => status?.state === TaskState.REJECTED),
+    'rejected',
+  );
+  await enforcer.stop();
+  await sim.stop();
+});
+
 test('when a node shrinks, the youngest tasks go until the rest fits', () => {
   const node = Node.fromPartial({
     id: 'n1',
