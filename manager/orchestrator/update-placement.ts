@@ -1,6 +1,5 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { updateTime } from '../store/logical-time.ts';
 import {
   isGlobal,
   isInvalid,
@@ -27,8 +26,6 @@ const START_FIRST_TIMEOUT_MS = 10_000;
 
 /** A new leader derives this again from the task history. */
 export class PlacementMemory {
-  /** The logical time of the update that the rest is about. */
-  update = 0;
   /** By slot: whether it had a node before the update. */
   readonly hadPlace = new Map<string, boolean>();
   /** By task id: when its progress deadline began. Infinity while the task is exempt. */
@@ -49,8 +46,6 @@ export function* exemptTasks(
   { slots, next }: { readonly slots: readonly Progress[]; readonly next: Progress | undefined },
   memory: PlacementMemory,
 ): Steps<ReadonlySet<string>> {
-  if (memory.update !== updateTime(plan.service)) memory.clear();
-  memory.update = updateTime(plan.service);
   const unplaced: Task[] = [];
   let shortfall = 0;
   let isAnyPlaced = false;

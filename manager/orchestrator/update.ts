@@ -8,6 +8,7 @@ import {
   type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
 import { mustStopFirst } from '../store/local-volumes.ts';
+import { updateTime } from '../store/logical-time.ts';
 import {
   budgetLeft,
   configOf,
@@ -39,11 +40,19 @@ export class UpdateMemory {
   readonly runningSince = new Map<string, number>();
   readonly failed = new Set<string>();
   readonly placement = new PlacementMemory();
+  /** The logical time of the update. */
+  #update = 0;
 
   clear(): void {
     this.runningSince.clear();
     this.failed.clear();
     this.placement.clear();
+  }
+
+  /** Forgets an earlier update. Not done on completion, whose write may fail and be retried. */
+  follow(update: number): void {
+    if (update !== this.#update) this.clear();
+    this.#update = update;
   }
 }
 
@@ -64,6 +73,7 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     }
     setStatus(plan, UpdateState.UPDATING, 'update in progress');
   }
+  memory.follow(updateTime(plan.service));
   const startsFirst =
     configOf(plan.service).order === Order.START_FIRST && !mustStopFirst(plan.service);
   if (startsFirst) yield* fallBackToStopFirst(plan, starts);
@@ -82,7 +92,7 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     replace(plan, starts, slot, startsFirst);
     yield;
   }
-  if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, memory);
+  if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan);
 }
 
 /** A new task that only fits where the old one runs would wait for ever, so the old one stops first. */
@@ -278,8 +288,7 @@ function isQuiet(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): 
   return until <= plan.view.now;
 }
 
-function complete(plan: Plan, memory: UpdateMemory): void {
-  memory.clear();
+function complete(plan: Plan): void {
   const rollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
   const updateStatus: UpdateStatus = {
     ...(plan.service.updateStatus as UpdateStatus),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nextLogicalTime } from '../../../manager/store/logical-time.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   NodeState,
@@ -137,6 +138,22 @@ test('a task that ends while it is monitored is a failure too', async () => {
   await sim.stop();
 });
 
+test('a crash after the monitor period is no failure when the last write is retried', async () => {
+  const update = { parallelism: 1, delay: { seconds: 60 }, monitor: { seconds: 20 } };
+  const sim = await running(2, update);
+  sim.behaviours['new'] = { end: { state: TaskState.FAILED, afterMs: 40_000 } };
+  await sim.updateService('s', withImage('new'));
+  await sim.until(() => images(sim)['new'] === 1);
+  await sim.run(30_000);
+  sim.behaviours['new'] = {};
+  await sim.until(() => images(sim)['new'] === 2);
+  await sim.run(10_000);
+  sim.proposer.failAfter(0);
+  await sim.until(() => stateOf(sim) !== UpdateState.UPDATING);
+  assert.equal(sim.service('s').updateStatus?.message, 'update completed');
+  await sim.stop();
+});
+
 test('a paused start-first update leaves the old task in peace', async () => {
   const sim = await running(2, { parallelism: 1, order: 1 });
   await sim.updateService('s', withImage('bad'));
@@ -153,6 +170,26 @@ test('with continue, failures stop nothing', async () => {
   await sim.updateService('s', withImage('bad'));
   await watch(sim, UpdateState.COMPLETED);
   assert.deepEqual(images(sim), {});
+  await sim.stop();
+});
+
+test('failures that an update tolerated do not count against its rollback', async () => {
+  const update = { parallelism: 1, delay: { seconds: 10 }, maxFailureRatio: 1 };
+  const sim = await running(3, update, { parallelism: 1 });
+  await sim.updateService('s', withImage('bad'));
+  await sim.run(2_000);
+  await sim.store.update((tx) => {
+    const service = tx.get('service', 's')!;
+    const logicalTime = nextLogicalTime(service, sim.tasks('s'), sim.clock.now());
+    tx.update('service', {
+      ...service,
+      spec: service.previousSpec,
+      specVersion: service.previousSpecVersion,
+      updateStatus: { state: UpdateState.ROLLBACK_STARTED, message: '', logicalTime },
+    });
+  });
+  await sim.until(() => stateOf(sim) !== UpdateState.ROLLBACK_STARTED);
+  assert.equal(sim.service('s').updateStatus?.message, 'rollback completed');
   await sim.stop();
 });
 
