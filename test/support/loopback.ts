@@ -10,8 +10,19 @@ import { onEnd } from './cleanup.ts';
  */
 export const LOOPBACK = `127.${64 + ((process.pid >> 16) & 63)}.${(process.pid >> 8) & 255}.${process.pid & 255}`;
 
-/** A port of `LOOPBACK` that nobody uses. */
+const issuedPorts = new Set<number>();
+
+/** An unused port of `LOOPBACK`, never the same twice: its user may bind it later, or again. */
 export async function freePort(): Promise<number> {
+  for (;;) {
+    const port = await unboundPort();
+    if (issuedPorts.has(port)) continue;
+    issuedPorts.add(port);
+    return port;
+  }
+}
+
+async function unboundPort(): Promise<number> {
   const probe = createServer().listen(0, LOOPBACK);
   await once(probe, 'listening');
   const { port } = probe.address() as AddressInfo;
@@ -32,7 +43,7 @@ export async function deafServer(t: TestContext, onConnection = () => {}): Promi
     sockets.add(socket);
     socket.on('error', () => {});
     onConnection();
-  }).listen(0, LOOPBACK);
+  }).listen(await freePort(), LOOPBACK);
   await once(server, 'listening');
   onEnd(t, () => {
     for (const socket of sockets) socket.destroy();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rename, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Clock, systemClock } from '../../common/async/clock.ts';
@@ -148,8 +148,9 @@ test('files that cannot be read are tried again, until they can', async (t) => {
   const node = startable(t, stateDir, joinSwarm, { ...systemClock, setTimer });
   await node.start();
   await eventually(() => assert.match(node.state().error, /ENOTDIR/));
-  await rm(certificates);
-  await rename(`${certificates}.away`, certificates);
+  // Atomic: a retry that found no certificates at all would fail for good.
+  await symlink(`${certificates}.away`, `${certificates}.link`);
+  await rename(`${certificates}.link`, certificates);
   await eventually(() => assert.equal(node.state().localNodeState, 'active'));
 });
 

@@ -115,8 +115,8 @@ async function converged(cluster: CaCluster, nodes: readonly SecurityConfig[]): 
 
 test('all nodes get to a new root, over TLS that holds all the time', async (t) => {
   const cluster = await startCaCluster(t);
-  const nodes = [cluster.security, await join(t, cluster, cluster.tokens.worker)];
-  for (const node of nodes) await follow(t, cluster, node);
+  const worker = await join(t, cluster, cluster.tokens.worker);
+  await follow(t, cluster, cluster.security);
   const first = await lead(t, cluster);
   const old = rootOf(cluster);
   await rotate(cluster, { forceRotate: 1 });
@@ -124,8 +124,9 @@ test('all nodes get to a new root, over TLS that holds all the time', async (t) 
   await first.stop();
   await lead(t, cluster);
   const joined = await join(t, cluster, cluster.tokens.worker);
-  await follow(t, cluster, joined);
-  const root = await converged(cluster, [...nodes, joined]);
+  // Only now, because the rotation replaces the join tokens when the last node has renewed.
+  for (const node of [worker, joined]) await follow(t, cluster, node);
+  const root = await converged(cluster, [cluster.security, worker, joined]);
   assert.notDeepEqual(root.caCert, old.caCert);
   const digest = parseJoinToken(root.joinTokens?.worker ?? '').rootDigest.toString('hex');
   assert.equal(`sha256:${digest}`, root.caCertHash);

@@ -17,7 +17,7 @@ import {
 import { RaftMembershipServiceService, RaftService } from '../../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { DEADLINE_MS } from '../../support/eventually.ts';
-import { LOOPBACK } from '../../support/loopback.ts';
+import { freePort, LOOPBACK } from '../../support/loopback.ts';
 
 /** A state machine that keeps the text of every entry, in order. */
 class ToyStateMachine implements StateMachine {
@@ -98,6 +98,7 @@ export class TestManager {
         return { nodeId, role };
       },
     };
+    if (this.#host === LOOPBACK) this.#port ||= await freePort();
     const server = new Server();
     server.addService(RaftService, createRaftService(components));
     server.addService(RaftMembershipServiceService, createRaftMembershipService(components));

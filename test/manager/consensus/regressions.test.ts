@@ -139,10 +139,14 @@ describe('regressions of servers', () => {
     const [follower] = (await cluster.followers()) as [TestManager];
     for (let i = 0; i < 30; i++) await write(leader, `${i}`);
     await until(() => leader.api.stats().snapshotIndex > 0, 'a snapshot is taken');
-    await follower.kill();
+    // In one turn: the leader steps down soon after it loses its quorum.
+    const killed = follower.kill();
     const { index: lastIndex, committed } = leader.api.propose(Buffer.from('alone'));
     committed.catch(() => undefined);
+    await killed;
     await until(() => leader.api.stats().lastIndex === lastIndex, 'it is in the log');
+    // Queued behind the append, so the entry is on disk afterwards.
+    await leader.api.rotateKeys();
     assert.ok(leader.api.stats().commitIndex < lastIndex);
     await leader.kill();
 

@@ -77,11 +77,13 @@ describe('snapshots', () => {
     const [away] = await cluster.followers();
     await away!.kill();
     for (let i = 0; i < 10; i++) await writeMany(leader, i * 30, 30);
-    await logIsShort(leader);
+    // The leader keeps the entries that a follower needs until it counts as unreachable.
+    let extra = 0;
+    while (leader.api.stats().firstIndex <= 100) await write(leader, `extra ${extra++}`);
     await away!.start(INIT);
     for (let i = 10; i < 20; i++) await writeMany(leader, i * 30, 30);
     await until(() => same(leader, away!), 'it has everything');
     assert.ok(away!.machine.restores >= 1);
-    assert.equal(leader.machine.texts.length, 600);
+    assert.equal(leader.machine.texts.length, 600 + extra);
   });
 });

@@ -5,6 +5,8 @@ import { SwarmError } from '../../../../common/errors.ts';
 import { TestCluster, type TestManager, until, write } from '../harness.ts';
 
 const FAST = { tickMs: 50 };
+/** A slow disk must not time out the election that a transfer starts: any member could win the next. */
+const SLOW_ELECTIONS = { ...FAST, electionTicks: 100 };
 
 describe('membership', () => {
   let cluster: TestCluster;
@@ -106,7 +108,7 @@ describe('membership', () => {
   });
 
   it('does not miss those that a new leader had no time to hear', async () => {
-    cluster = await TestCluster.create(5, FAST);
+    cluster = await TestCluster.create(5, SLOW_ELECTIONS);
     const old = await cluster.leader();
     const followers = await cluster.followers();
     const missed = ({ api }: TestManager) => api.members().filter(({ reachable }) => !reachable);
@@ -190,7 +192,7 @@ describe('membership', () => {
   });
 
   it('hands over leadership', async () => {
-    cluster = await TestCluster.create(3, FAST);
+    cluster = await TestCluster.create(3, SLOW_ELECTIONS);
     const leader = await cluster.leader();
     await leader.api.transferLeadership();
     assert.equal(leader.api.isLeader, false);
