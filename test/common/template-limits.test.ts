@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { checkTemplate, expandTemplate, sampleScope } from '../../common/docker/task-template.ts';
 import { Template, TemplateError } from '../../common/go-template/index.ts';
 import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
 import { templateViolations } from '../../manager/control/validate-templates.ts';
 import { refuseNew } from '../../manager/control/violations.ts';
 import { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
+import fc from '../support/fast-check.ts';
 
 const service = { name: 'web', labels: { a: '1', b: '2' }, indices: [] };
 const expand = (text: string) => expandTemplate(text, sampleScope(service));

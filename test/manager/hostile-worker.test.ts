@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
 import { createCertificateRequest } from '../../manager/ca/index.ts';
 import type { Commit, StoreChange } from '../../manager/index.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
@@ -12,6 +11,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { eventually } from '../support/eventually.ts';
+import fc from '../support/fast-check.ts';
 import { bootstrapNode } from './cluster.ts';
 import { serviceSpec } from './control/fixture.ts';
 import { TestAgent } from './hostile/agent.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { createSocket, type Socket } from 'node:dgram';
 import { after, before, describe, mock, test } from 'node:test';
-import fc from 'fast-check';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { macOf } from '../../netdriver/base/ipv4.ts';
 import { containerNetns, overlayNetns } from '../../netdriver/base/names.ts';
 import { eventually } from '../support/eventually.ts';
+import fc from '../support/fast-check.ts';
 import { sendFrames } from './overlay/capture.ts';
 import { arpFrame, inVxlan, vxlanPacket } from './overlay/vxlan-packet.ts';
 import { attachment, endpointConfig, overlayNetwork, sandboxConfig } from './support/builders.ts';

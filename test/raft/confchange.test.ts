@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Changer } from '../../manager/raft/confchange/changer.ts';
 import { isSameConfState, restore } from '../../manager/raft/confchange/restore.ts';
 import {
@@ -18,6 +17,7 @@ import {
 } from '../../manager/raft/index.ts';
 import { confState, describeConfig } from '../../manager/raft/tracker/config.ts';
 import { describeProgressMap, ProgressTracker } from '../../manager/raft/tracker/tracker.ts';
+import fc from '../support/fast-check.ts';
 
 const types = fc.constantFrom(...Object.values(ConfChangeType));
 const single: fc.Arbitrary<ConfChangeSingle> = fc.record({

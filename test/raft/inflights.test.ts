@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Inflights } from '../../manager/raft/tracker/inflights.ts';
+import fc from '../support/fast-check.ts';
 
 test('the window is full by number or by bytes, the latter passed by one message at most', () => {
   const byCount = new Inflights(2, 0);

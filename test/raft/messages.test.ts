@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
   assertInvariants,
   EMPTY_CONF_STATE,
@@ -14,6 +13,7 @@ import {
   MessageType,
   message,
 } from '../../manager/raft/index.ts';
+import fc from '../support/fast-check.ts';
 import { Cluster } from './support/cluster.ts';
 
 const small = fc.integer({ min: 0, max: 9 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import * as joint from '../../manager/raft/quorum/joint.ts';
 import * as majority from '../../manager/raft/quorum/majority.ts';
+import fc from '../support/fast-check.ts';
 
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 15 }), { maxLength: 10 });
 const indexes = fc.dictionary(

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { SILENT } from '../../manager/raft/config.ts';
 import {
   type Entry,
@@ -12,6 +11,7 @@ import {
   RaftFault,
 } from '../../manager/raft/index.ts';
 import { RaftLog } from '../../manager/raft/log/raft-log.ts';
+import fc from '../support/fast-check.ts';
 
 function entries(from: number, ...terms: readonly number[]): Entry[] {
   return terms.map((term, i) => ({ term, index: from + i, type: EntryType.Normal }));

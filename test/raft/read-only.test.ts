@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { MessageType, message } from '../../manager/raft/index.ts';
 import { decodePosition, encodePosition, ReadOnly } from '../../manager/raft/read-only.ts';
+import fc from '../support/fast-check.ts';
 
 const request = message({ type: MessageType.ReadIndex });
 const three = { incoming: [1, 2, 3], outgoing: [] };

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Service } from '../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,
   type ServiceSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
+import fc from '../support/fast-check.ts';
 import { ControlPlane } from './control-plane.ts';
 
 function service(id: string, replicas: number, fields: object = {}): Service {

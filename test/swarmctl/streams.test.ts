@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { DetachWatcher, parseDetachKeys } from '../../swarmctl/container/detach-keys.ts';
 import { FrameParser } from '../../swarmctl/container/frames.ts';
 import { ProgressPrinter } from '../../swarmctl/output/json-progress.ts';
@@ -9,6 +8,7 @@ import {
   DetachParser,
   parseDetachKeys as serverKeys,
 } from '../../worker/engine/exec/detach-keys.ts';
+import fc from '../support/fast-check.ts';
 import { frame } from './fake-engine.ts';
 
 const stream = fc.constantFrom('stdout' as const, 'stderr' as const, 'error' as const);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
+import fc from '../../support/fast-check.ts';
 
 test('all of a stream within the limit, and nothing behind it', async () => {
   const sizes = fc.array(fc.nat({ max: 20 }));

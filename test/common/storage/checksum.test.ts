@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
   decodeChecked,
   decodeCheckedText,
@@ -9,6 +8,7 @@ import {
   encodeCheckedText,
   encodeRecord,
 } from '../../../common/storage/checksum.ts';
+import fc from '../../support/fast-check.ts';
 
 const RECORD = { addr: '10.0.0.1:2377', port: 4789, managers: ['a', 'b'], nested: { on: true } };
 

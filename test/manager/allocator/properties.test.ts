@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Allocator } from '../../../manager/allocator/allocator.ts';
 import { describeUsage } from '../../../manager/allocator/usage.ts';
 import { kinds, wrap } from '../../../manager/store/kinds.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import { StoreObject } from '../../../proto/gen/swarm/store.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import fc from '../../support/fast-check.ts';
 import { localStore } from '../../support/local-store.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 import { addressesOf, World } from './world.ts';

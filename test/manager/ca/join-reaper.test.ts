@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import {
@@ -12,6 +11,7 @@ import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability, NodeSpec_Membership } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { onEnd } from '../../support/cleanup.ts';
+import fc from '../../support/fast-check.ts';
 import { localStore } from '../../support/local-store.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
   constantTimeEqual,
   generateJoinToken,
   parseJoinToken,
 } from '../../../manager/ca/join-token.ts';
+import fc from '../../support/fast-check.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 
 test('what is generated parses back to the same digest', () => {

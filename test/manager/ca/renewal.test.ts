@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { renewalTime, retryDelay } from '../../../manager/ca/renewal.ts';
+import fc from '../../support/fast-check.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 
 test('certificates are renewed at 50-80 % of their validity', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import fc from 'fast-check';
 import { issuerOfRoot } from '../../../manager/ca/issuer.ts';
 import { createRootCa, type RootCa } from '../../../manager/ca/root-ca.ts';
 import {
@@ -11,6 +10,7 @@ import {
 } from '../../../manager/ca/root-rotation.ts';
 import { Node, RootCA } from '../../../proto/gen/swarm/objects.ts';
 import { IssuanceState, NodeState } from '../../../proto/gen/swarm/types.ts';
+import fc from '../../support/fast-check.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 
 let roots: readonly RootCa[] = [];

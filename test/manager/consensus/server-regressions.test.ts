@@ -7,7 +7,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
-import fc from 'fast-check';
 import { MessageType, message, RawNode } from 'raft-ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
@@ -17,6 +16,7 @@ import { Leadership } from '../../../manager/consensus/leadership/leadership.ts'
 import { coreConfig } from '../../../manager/consensus/loop/core-config.ts';
 import { Proposals } from '../../../manager/consensus/loop/proposals.ts';
 import { toWire } from '../../../manager/consensus/transport/wire.ts';
+import fc from '../../support/fast-check.ts';
 import { LOOPBACK } from '../../support/loopback.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { TestCluster, TestManager, until, write } from './harness.ts';
@@ -154,9 +154,10 @@ describe('members', () => {
   it('50: a leader that hears from nobody gives up, and so do its proposals', async () => {
     cluster = await TestCluster.create(3, FAST);
     const leader = await cluster.leader();
-    await Promise.all((await cluster.followers()).map((manager) => manager.kill()));
+    // In one turn: the leader may step down before slow disks have closed.
+    const killed = (await cluster.followers()).map((manager) => manager.kill());
     const lost = leader.api.propose(Buffer.from('x')).committed;
-    await assert.rejects(lost, { code: 'SWM_LEADER_LOST' });
+    await Promise.all([assert.rejects(lost, { code: 'SWM_LEADER_LOST' }), ...killed]);
     assert.equal(leader.api.isLeader, false);
     assert.throws(() => leader.api.propose(Buffer.from('y')), { code: 'SWM_NOT_LEADER' });
   });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
 import { ConfChangeType, EntryType, type Message, MessageType, message } from 'raft-ts';
 import { systemClock } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
@@ -16,6 +15,7 @@ import { newRaftId } from '../../../manager/consensus/membership/raft-id.ts';
 import { frame, unframe } from '../../../manager/consensus/snapshot/framing.ts';
 import { fromWire, toWire } from '../../../manager/consensus/transport/wire.ts';
 import { RaftMessage } from '../../../proto/gen/swarm/raft.ts';
+import fc from '../../support/fast-check.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
 describe('messages on the wire', () => {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { SwarmError } from '../../../common/errors.ts';
 import { updateNode } from '../../../manager/control/nodes.ts';
 import { losesQuorum } from '../../../manager/control/quorum.ts';
 import { type Node, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec, NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import fc from '../../support/fast-check.ts';
 import { addNode, type Bench, CLUSTER_ID, controlBench, member } from './fixture.ts';
 
 const { MANAGER, WORKER } = NodeRole;

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { METHOD_RULES } from '../../../manager/ca/index.ts';
 import { IssueNodeCertificateRequest } from '../../../proto/gen/swarm/ca.ts';
 import { ForwardedCalls } from '../../../proto/gen/swarm/control.ts';
@@ -12,6 +11,7 @@ import {
 } from '../../../proto/gen/swarm/dispatcher.ts';
 import { PublishLogsMessage, SubscribeLogsRequest } from '../../../proto/gen/swarm/logs.ts';
 import { RaftJoinRequest, RaftMessageBatch } from '../../../proto/gen/swarm/raft.ts';
+import fc from '../../support/fast-check.ts';
 import { anyMessage, damaged } from './wire.ts';
 
 /** What a worker can know, and what it can guess at best. */

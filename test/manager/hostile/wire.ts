@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import fc from '../../support/fast-check.ts';
 
 const fieldNumber = fc.integer({ min: 1, max: 16 });
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
   NodeSpec_Availability as Availability,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import fc from '../../support/fast-check.ts';
 import { ClusterSim } from './cluster-sim.ts';
 import { global, replicated } from './specs.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { groupBy } from '../../../common/group-by.ts';
 import { planRebalance } from '../../../manager/orchestrator/rebalance.ts';
 import type { Store } from '../../../manager/store/types.ts';
 import { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import fc from '../../support/fast-check.ts';
 import { localStore } from '../../support/local-store.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { replicated } from './specs.ts';

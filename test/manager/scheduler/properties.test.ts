@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { NodeInfo } from '../../../manager/scheduler/node-info.ts';
 import { schedule } from '../../../manager/scheduler/schedule.ts';
 import { NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
+import fc from '../../support/fast-check.ts';
 import { counts, infos, labelled, noContext, node, running, waitingMany } from './objects.ts';
 
 const cluster = fc.array(

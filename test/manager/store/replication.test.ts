@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { systemClock } from '../../../common/async/clock.ts';
 import { emptyObject, kinds, wrap } from '../../../manager/store/kinds.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { Kind, ObjectTypes, ReadTx, Selector, WriteTx } from '../../../manager/store/types.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { StoreObject } from '../../../proto/gen/swarm/store.ts';
+import fc from '../../support/fast-check.ts';
 import { LocalProposer } from '../../support/local-proposer.ts';
 import { localStore } from '../../support/local-store.ts';
 import { named, task } from './objects.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Interner, SharedParts } from '../../../manager/store/shared-parts.ts';
 import { decodeTask, encodeTask } from '../../../manager/store/task-codec.ts';
 import { Network, NetworkAttachment, Task } from '../../../proto/gen/swarm/objects.ts';
+import fc from '../../support/fast-check.ts';
 
 const text = fc.string({ maxLength: 8 });
 const version = fc.record({ index: fc.nat() });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { clientSlots } from '../../../netdriver/balancer/client-slots.ts';
 import { ipvsChanges, ipvsServices } from '../../../netdriver/balancer/ipvs.ts';
 import { BalancerRules } from '../../../netdriver/balancer/rules.ts';
@@ -8,6 +7,7 @@ import type { BalancerPlan } from '../../../netdriver/balancer/types.ts';
 import { unpaced } from '../../../netdriver/base/steps.ts';
 import { renderChanges } from '../../../netdriver/kernel/nftables/ruleset.ts';
 import type { IpvsOp, IpvsService } from '../../../netdriver/kernel/types.ts';
+import fc from '../../support/fast-check.ts';
 import { balancerRuleset } from '../support/full-plan.ts';
 import { NftSimulator } from '../support/nft-simulator.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { backendChanges, flowsToForget } from '../../../netdriver/balancer/load-balancer.ts';
 import { ipv6PlanOf, planBalancer } from '../../../netdriver/balancer/plan.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
+import fc from '../../support/fast-check.ts';
 import { endpointRow } from '../support/rows.ts';
 
 const init = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { claimsByRange } from '../../../netdriver/balancer/port-claims.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
+import fc from '../../support/fast-check.ts';
 import { endpointRow } from '../support/rows.ts';
 
 const range = (first: number, length: number, more = {}) =>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { Coalescer } from '../../../netdriver/base/coalescer.ts';
+import fc from '../../support/fast-check.ts';
 
 describe('a coalescer', () => {
   test('never runs twice at once, and each call sees a run that began after it', async () => {

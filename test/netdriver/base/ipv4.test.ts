@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import {
   bounds,
   contains,
@@ -12,6 +11,7 @@ import {
   parseIp,
   subnetOf,
 } from '../../../netdriver/base/ipv4.ts';
+import fc from '../../support/fast-check.ts';
 
 const ips = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const cidrs = fc

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { contains, overlaps } from '../../../netdriver/base/ipv4.ts';
 import { localSubnets, nextFreeAddress, nextFreeSubnet } from '../../../netdriver/bridge/pools.ts';
+import fc from '../../support/fast-check.ts';
 
 describe('local address pools', () => {
   test('are fifteen /16 and sixteen /20, none touching another', () => {

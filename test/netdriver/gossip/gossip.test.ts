@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { GossipChange } from '../../../netdriver/gossip/types.ts';
+import fc from '../../support/fast-check.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { identityOf, SimCluster } from './sim-cluster.ts';
 

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { Keyring } from '../../../netdriver/gossip/keyring.ts';
 import type { RequestProtocol } from '../../../netdriver/gossip/transport.ts';
 import {
@@ -11,6 +10,7 @@ import {
   SyncRequest,
   SyncResponse,
 } from '../../../proto/gen/swarm/gossip.ts';
+import fc from '../../support/fast-check.ts';
 import { identityOf, type SimCluster } from './sim-cluster.ts';
 import type { SimTransport } from './sim-network.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import fc from '../../support/fast-check.ts';
 import { type HostileMessage, HostileNode, hostileMessages } from './hostile-node.ts';
 import { SimCluster } from './sim-cluster.ts';
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
-import fc from 'fast-check';
 import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
 import { peerIdOf } from '../../../common/crypto/gossip-identity.ts';
 import { libp2pKey } from '../../../netdriver/gossip/libp2p-key.ts';
+import fc from '../../support/fast-check.ts';
 
 test('key and peer id of a seed are those of libp2p', async () => {
   const seed = fc.uint8Array({ minLength: 32, maxLength: 32 });

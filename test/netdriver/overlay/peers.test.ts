@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { unpaced } from '../../../netdriver/base/steps.ts';
 import type { LinkOp } from '../../../netdriver/kernel/types.ts';
 import {
@@ -10,6 +9,7 @@ import {
   peerOps,
 } from '../../../netdriver/overlay/peers.ts';
 import type { PeerEntry } from '../../../netdriver/records/endpoint.ts';
+import fc from '../../support/fast-check.ts';
 import { planPeers } from '../support/full-plan.ts';
 
 const subnets = [

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { holdingTheirAddress, withoutConflicts } from '../../../netdriver/records/conflicts.ts';
 import type { EndpointEntry } from '../../../netdriver/records/endpoint.ts';
+import fc from '../../support/fast-check.ts';
 import { endpointRow } from '../support/rows.ts';
 
 const web = { serviceId: 's1', serviceName: 'web', virtualIp: '10.0.1.2', taskId: 't' };

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import type { Logger } from '../../../common/logger.ts';
 import { planBalancer } from '../../../netdriver/balancer/plan.ts';
 import type { GossipTable, GossipTableEntry } from '../../../netdriver/gossip/types.ts';
@@ -8,6 +7,7 @@ import { Records } from '../../../netdriver/records/records.ts';
 import { buildNameTable } from '../../../netdriver/resolver/name-table.ts';
 import { namedEndpoints } from '../../../netdriver/resolver/named-endpoints.ts';
 import { EndpointRecord } from '../../../proto/gen/swarm/gossip.ts';
+import fc from '../../support/fast-check.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { planPeers } from '../support/full-plan.ts';
 import { testGrant, testGrantKeys, testNodeId, testPeers } from '../support/granted-driver.ts';

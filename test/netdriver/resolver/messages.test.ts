@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import packet from 'dns-packet';
-import fc from 'fast-check';
 import { firstMessage, withLength } from '../../../netdriver/resolver/forwarder.ts';
 import {
   encodeAnswer,
@@ -11,6 +10,7 @@ import {
   parseQuery,
   RCODE,
 } from '../../../netdriver/resolver/messages.ts';
+import fc from '../../support/fast-check.ts';
 
 function queryFor(name: string, udpPayloadSize?: number) {
   const additionals = udpPayloadSize

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { overlayMtu } from '../../../common/net/overlay-mtu.ts';
 import { ipv6For, meshNetwork } from '../../../netdriver/base/dual-stack.ts';
 import { isOurNetns } from '../../../netdriver/base/names.ts';
@@ -12,6 +11,7 @@ import { clientRouteOps, clientRoutesIn } from '../../../netdriver/sandbox/clien
 import { sandboxRuleset } from '../../../netdriver/sandbox/sandbox-rules.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
 import { Network } from '../../../proto/gen/swarm/objects.ts';
+import fc from '../../support/fast-check.ts';
 import { attachment, endpointConfig, ingressNetwork, overlayNetwork } from '../support/builders.ts';
 
 describe('routes back to clients', () => {

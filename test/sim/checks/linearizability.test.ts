@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import fc from '../../support/fast-check.ts';
 import { checkRegister, type Recorded, type RegisterOperation } from './linearizability.ts';
 
 const read = (value: string): RegisterOperation => ({ kind: 'read', value });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import fc from '../../support/fast-check.ts';
 
 /** JSON that a client may send, with every field now there and now not. */
 export function partly(fields: Record<string, fc.Arbitrary<unknown>>) {

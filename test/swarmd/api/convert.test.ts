@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { Network, Node, Service } from '../../../proto/gen/swarm/objects.ts';
@@ -17,6 +16,7 @@ import { nodeSpecFromApi, nodeToApi } from '../../../swarmd/api/convert/node.ts'
 import { configSpecFromApi, configToApi } from '../../../swarmd/api/convert/secret.ts';
 import { serviceToApi } from '../../../swarmd/api/convert/service.ts';
 import { serviceSpecFromApi, serviceSpecToApi } from '../../../swarmd/api/convert/service-spec.ts';
+import fc from '../../support/fast-check.ts';
 import { clusterSpecJson, partly, serviceSpecJson } from './arbitrary-spec.ts';
 
 /** What a client reads, and sends back unchanged. */

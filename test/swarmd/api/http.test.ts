@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { pino } from 'pino';
 import { systemClock } from '../../../common/async/clock.ts';
 import { parseDurationNs } from '../../../common/docker/duration.ts';
@@ -14,6 +13,7 @@ import { httpErrorOf } from '../../../swarmd/api/http/errors.ts';
 import { parseTime, rfc3339 } from '../../../swarmd/api/http/time.ts';
 import { contentOf } from '../../../swarmd/node-rpc/call-route.ts';
 import type { NodeResponse } from '../../../swarmd/node-rpc/cluster-call.ts';
+import fc from '../../support/fast-check.ts';
 import { apiBench, injectAsRoot } from './bench.ts';
 
 test('every answer carries the headers of the engine', async () => {

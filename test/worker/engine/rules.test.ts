@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
 import { mergeConfig } from '../../../worker/engine/container/config-merge.ts';
 import {
   evaluateProbe,
@@ -20,6 +19,7 @@ import { logDetails } from '../../../worker/engine/logs/settings.ts';
 import { checkName, checkVolumeName, generateName } from '../../../worker/engine/names.ts';
 import { portBindings, requestedNetworks } from '../../../worker/engine/network/plan.ts';
 import type { EndpointSettings, HostConfig } from '../../../worker/engine/types.ts';
+import fc from '../../support/fast-check.ts';
 import { containerRecord } from './container-record.ts';
 
 const CONFIG = { Image: 'x', Cmd: ['sh'] };

@@ -4,7 +4,6 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import fc from 'fast-check';
 import { systemClock } from '../../../common/async/clock.ts';
 import type { LogLine, LogOptions } from '../../../worker/engine/types.ts';
 import { LogFile } from '../../../worker/runtime/io/log-file.ts';
@@ -18,6 +17,7 @@ import {
 } from '../../../worker/runtime/io/log-format.ts';
 import { readLog } from '../../../worker/runtime/io/log-reader.ts';
 import { eventually } from '../../support/eventually.ts';
+import fc from '../../support/fast-check.ts';
 
 const TIME = formatNanos(Date.parse('2025-11-21T23:44:00.123Z'), 7);
 

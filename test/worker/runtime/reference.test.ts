@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
 import { canonicalName, familiarReference } from '../../../common/docker/image-reference.ts';
 import { parseReference } from '../../../worker/runtime/image/reference.ts';
+import fc from '../../support/fast-check.ts';
 
 const HEX = 'ab'.repeat(32);
 

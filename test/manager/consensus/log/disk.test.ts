@@ -3,10 +3,10 @@ import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import fc from 'fast-check';
 import { Level } from 'level';
 import { EMPTY_CONF_STATE, type Entry, EntryType } from 'raft-ts';
 import { isSwarmError } from '../../../../common/errors.ts';
+import fc from '../../../support/fast-check.ts';
 import { diskAt, IDENTITY, plain, read, run } from '../log-fixture.ts';
 
 let root: string;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { type RuleText, rule } from '../../../../netdriver/kernel/nftables/rule-text.ts';
 import { type Ruleset, renderChanges } from '../../../../netdriver/kernel/nftables/ruleset.ts';
+import fc from '../../../support/fast-check.ts';
 import { NftSimulator } from '../../support/nft-simulator.ts';
 
 const services = fc.uniqueArray(fc.integer({ min: 2, max: 12 }), { maxLength: 6 });

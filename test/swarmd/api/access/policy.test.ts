@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { SHARED_LABEL } from '../../../../common/access.ts';
 import { judge } from '../../../../swarmd/api/access/policy/judge.ts';
+import fc from '../../../support/fast-check.ts';
 import { inStack, serviceSpec, user, world } from './world.ts';
 
 const volume = (Source: string, VolumeOptions?: object) => ({

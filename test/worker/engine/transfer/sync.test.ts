@@ -3,7 +3,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
 import koffi from 'koffi';
 import { errorCode } from '../../../../common/system-errors.ts';
 import { decodeFrames, encodeFrame } from '../../../../worker/engine/transfer/frames.ts';
@@ -19,6 +18,7 @@ import {
 import { walk } from '../../../../worker/engine/transfer/walk.ts';
 import { punchHole, setMtime, setXattr } from '../../../../worker/runtime/file-syscalls.ts';
 import { mkfifo } from '../../../../worker/runtime/libc.ts';
+import fc from '../../../support/fast-check.ts';
 import {
   ACL,
   AS_ROOT,

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
 import { pack } from 'tar-stream';
 import type { NewHeader } from '../../../../worker/engine/archive/file-header.ts';
 import { aclFromText } from '../../../../worker/engine/transfer/acl-text.ts';
 import { packVolume } from '../../../../worker/engine/transfer/tar-pack.ts';
 import { unpackVolume } from '../../../../worker/engine/transfer/tar-unpack.ts';
+import fc from '../../../support/fast-check.ts';
 import { ACL, AS_ROOT, allocated, MIB, plantTree, scratch, snapshot, writeAt } from './trees.ts';
 
 const XATTRS = ['--numeric-owner', '--xattrs', '--xattrs-include=*'];
