@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { satisfies } from '../scheduler/satisfies.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
-import { satisfies } from './constraints.ts';
 
 /** True when the task is not what the service asks for now, so that an update must replace it. */
 export function isDirty(service: Service, task: Task, node: Node | undefined): boolean {

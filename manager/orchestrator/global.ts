@@ -1,7 +1,7 @@
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { satisfies } from './constraints.ts';
+import { satisfies } from '../scheduler/satisfies.ts';
 import { isInvalid } from './facts.ts';
 import type { Placement, Plan, Steps } from './plan.ts';
 import { isExhausted } from './restart.ts';

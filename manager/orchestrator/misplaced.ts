@@ -2,8 +2,8 @@ import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { findShortage, noneReserved, type Reserved } from '../scheduler/resources.ts';
+import { satisfies } from '../scheduler/satisfies.ts';
 import { pinsVolumes } from '../store/local-volumes.ts';
-import { satisfies } from './constraints.ts';
 import { byAge, stateOf } from './facts.ts';
 
 /**

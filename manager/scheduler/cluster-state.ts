@@ -99,7 +99,8 @@ export class ClusterState {
 
   /** The decision came to nothing; `current` is the task as it is, to be tried again if it waits. */
   refused(taskId: string, current: Task | undefined, tryAtOnce: boolean): void {
-    this.#inFlight.get(taskId)?.remove(taskId);
+    // Other tasks may have been waiting for the reservation. Not after a failure, which would repeat.
+    if (this.#inFlight.get(taskId)?.remove(taskId) && tryAtOnce) this.#retryAll = true;
     this.#inFlight.delete(taskId);
     if (current) this.#noteTask(current, tryAtOnce ? undefined : current);
   }

@@ -15,6 +15,7 @@ import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
 import { ClusterState, type Group } from './cluster-state.ts';
 import { filterContext } from './context.ts';
 import { acceptsTask } from './filters/ready.ts';
+import { satisfies } from './satisfies.ts';
 import { type Assignment, assignedTo, confirm, type Explanation, schedule } from './schedule.ts';
 import { volumeAffinity, volumePlacement } from './volume-affinity.ts';
 
@@ -177,6 +178,8 @@ export class Scheduler implements Startable {
     const node = tx.get('node', info.node.id);
     const affinity = () => volumeAffinity(tx, current);
     if (!node || !acceptsTask(node, current, affinity)) return { current, tryAtOnce: true };
+    const constraints = current.spec?.placement?.constraints ?? [];
+    if (!satisfies(node, constraints)) return { current, tryAtOnce: true };
     if (holdAgainst(tx, current, node.id)) return { current, tryAtOnce: true };
     adoptFromPredecessor(tx, current);
     if (this.#hasNewClaims(tx, current, node.id)) return { current, tryAtOnce: true };

@@ -1,9 +1,9 @@
 import type { Node, Task, VolumeOwner } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, NodeStatus } from '../../proto/gen/swarm/types.ts';
-import { satisfies } from '../orchestrator/constraints.ts';
 import { isRunnable } from '../orchestrator/facts.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { NodeInfo } from '../scheduler/node-info.ts';
+import { satisfies } from '../scheduler/satisfies.ts';
 import { confirm } from '../scheduler/schedule.ts';
 import { ownerName, pinningClaims } from '../store/claims.ts';
 import { nodeName } from '../store/node-name.ts';

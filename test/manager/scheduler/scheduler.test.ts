@@ -7,7 +7,7 @@ import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { localStore } from '../../support/local-store.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { World } from '../allocator/world.ts';
-import { node, waiting, waitingMany } from './objects.ts';
+import { labelled, node, waiting, waitingMany } from './objects.ts';
 
 const started: Scheduler[] = [];
 afterEach(async () => {
@@ -212,4 +212,36 @@ test('a node gets no more tasks than its limit, and the first of the others say 
     'no suitable node (limit of tasks per node reached on 1 node)',
   );
   assert.equal(left.filter(({ rejections }) => rejections.length > 0).length, 100);
+});
+
+test('a task is not assigned to a node whose label is being removed', async () => {
+  const w = await world();
+  await w.store.update((tx) => tx.create('node', labelled('a', { disk: 'ssd' })));
+  const placement = { constraints: ['node.labels.disk == ssd'] };
+  await w.create([waiting('t', { spec: { placement } })]);
+  w.proposer.hold();
+  const unlabelled = w.store.update((tx) =>
+    tx.update('node', { ...node('a'), meta: tx.get('node', 'a')?.meta }),
+  );
+  await w.start();
+  await w.settle();
+  w.proposer.release();
+  await Promise.all([unlabelled, w.settle()]);
+  assert.equal(w.get('t').nodeId, '');
+  assert.match(w.get('t').status?.err ?? '', /constraints not satisfied/);
+});
+
+test('the resources of a refused assignment go to a waiting task', async () => {
+  const w = await world();
+  const description = { resources: { nanoCpus: 1e9, memoryBytes: 1000 } };
+  await w.store.update((tx) => tx.create('node', node('a', { description })));
+  const spec = { resources: { reservations: { memoryBytes: 1000 } } };
+  await w.create([waiting('first', { spec }), waiting('second', { spec, serviceId: 'other' })]);
+  w.proposer.hold();
+  const removed = w.change('first', { desiredState: TaskState.REMOVE });
+  await w.start();
+  await w.settle();
+  w.proposer.release();
+  await Promise.all([removed, w.settle()]);
+  assert.equal(w.get('second').nodeId, 'a');
 });

@@ -1,5 +1,5 @@
 import type { Node } from '../../proto/gen/swarm/objects.ts';
-import { type Constraint, matches, parseConstraints } from '../scheduler/constraint.ts';
+import { type Constraint, matches, parseConstraints } from './constraint.ts';
 
 /** The same constraints are asked about for each node or task. */
 const parsedLists = new WeakMap<readonly string[], readonly Constraint[] | undefined>();
