@@ -122,11 +122,17 @@ export class MemoryStore implements Store, StateMachine {
   async batch<I>(items: Iterable<I>, write: (tx: WriteTx, item: I) => void): Promise<void> {
     const inFlight: Promise<void>[] = [];
     const queue = items[Symbol.iterator]();
-    for (let item = queue.next(); !item.done; ) {
-      item = this.#proposeSome(queue, item, write, inFlight);
-      if (inFlight.length >= BATCH_IN_FLIGHT) await inFlight.shift();
-      if (this.#pendingBytes > PENDING_BYTES) await this.#newest;
-      if (!item.done) await this.#pacing.yieldTurn('store: batch');
+    try {
+      for (let item = queue.next(); !item.done; ) {
+        item = this.#proposeSome(queue, item, write, inFlight);
+        if (inFlight.length >= BATCH_IN_FLIGHT) await inFlight.shift();
+        if (this.#pendingBytes > PENDING_BYTES) await this.#newest;
+        if (!item.done) await this.#pacing.yieldTurn('store: batch');
+      }
+    } catch (error) {
+      // A caller retries from the committed state, which must include what was already proposed.
+      await this.#newest.catch(() => undefined);
+      throw error;
     }
     await Promise.all(inFlight);
   }

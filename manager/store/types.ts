@@ -159,7 +159,7 @@ export interface Store {
    * whether many writes would succeed. It may be kept across commits, which show through it.
    */
   draft(): WriteTx;
-  /** Splits `items` over as many transactions as their changes need. */
+  /** Splits `items` over as many transactions as needed. Settles after all that it has proposed. */
   batch<I>(items: Iterable<I>, write: (tx: WriteTx, item: I) => void): Promise<void>;
   /**
    * Calls `listener` synchronously after each commit, in order, without gaps. A listener must not

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Commit } from '../../../manager/store/types.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { localStore } from '../../support/local-store.ts';
-import { VirtualClock } from '../../support/virtual-clock.ts';
+import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 import { named, task } from './objects.ts';
 
 const ids = (objects: Iterable<{ id: string }>) => Array.from(objects, ({ id }) => id).sort();
@@ -292,6 +292,19 @@ test('a batch ends at the first item that throws, and keeps those before it', as
     store.view((tx) => ids(tx.all('task'))),
     ['t1', 't2'],
   );
+});
+
+test('a batch rejects only after its earlier transactions have settled', async () => {
+  const { store, proposer } = localStore(new VirtualClock());
+  const many = Array.from({ length: 300 }, (_, i) => `t${i}`);
+  proposer.hold();
+  proposer.failAfter(1);
+  const countAtFailure = store
+    .batch(many, (tx, id) => tx.create('task', task(id)))
+    .catch(() => store.view((tx) => tx.count('task')));
+  await settle();
+  proposer.release();
+  assert.equal(await countAtFailure, 200);
 });
 
 test('waitApplied resolves at its index, and gives up with its signal', async () => {
