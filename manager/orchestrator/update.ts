@@ -49,7 +49,7 @@ export class UpdateMemory {
     this.placement.clear();
   }
 
-  /** Forgets an earlier update. Not done on completion, whose write may fail and be retried. */
+  /** Forgets an earlier update. Not done when one ends, because that write may fail and be retried. */
   follow(update: number): void {
     if (update !== this.#update) this.clear();
     this.#update = update;
@@ -195,7 +195,6 @@ function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMem
   if (memory.failed.size / total <= maxFailureRatio) return false;
 
   const cause = causeOf(slots, [...memory.failed].at(-1));
-  memory.clear();
   const { updateStatus } = plan.service;
   const obstacle = failureAction === FailureAction.ROLLBACK ? rollbackObstacle(plan) : undefined;
   if (updateStatus?.state === UpdateState.ROLLBACK_STARTED) {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { PROGRESS_DEADLINE_MS } from '../../../manager/orchestrator/budget.ts';
 import { nextLogicalTime } from '../../../manager/store/logical-time.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -151,6 +152,18 @@ test('a crash after the monitor period is no failure when the last write is retr
   sim.proposer.failAfter(0);
   await sim.until(() => stateOf(sim) !== UpdateState.UPDATING);
   assert.equal(sim.service('s').updateStatus?.message, 'update completed');
+  await sim.stop();
+});
+
+test('a missed progress deadline pauses the update although the write is retried', async () => {
+  const sim = await running(2, { parallelism: 1 });
+  const afterMs = PROGRESS_DEADLINE_MS + 500;
+  sim.behaviours['slow'] = { start: { state: TaskState.RUNNING, afterMs } };
+  await sim.updateService('s', withImage('slow'));
+  await sim.run(PROGRESS_DEADLINE_MS - 1_000);
+  sim.proposer.failAfter(0);
+  await sim.run(10_000);
+  assert.equal(stateOf(sim), UpdateState.PAUSED);
   await sim.stop();
 });
 
