@@ -296,7 +296,7 @@ test('service rm and network rm clean up, on the workers too', { skip }, async (
   await onEach(async ({ name }) => {
     await lab.swarmctl(lab.manager, 'service', 'rm', `my-${name}`);
     const networks = [`nginx-${name}`, `nginx-${name}-2`];
-    await converges(() => lab.swarmctl(lab.manager, 'network', 'rm', ...networks));
+    await converges(() => lab.swarmctl(lab.manager, 'network', 'rm', '--force', ...networks));
   });
   for (const host of lab.hosts) {
     await converges(async () => {

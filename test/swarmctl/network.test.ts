@@ -214,3 +214,25 @@ testCases('networks', [
     stderr: 'Error response from daemon: network nope not found\n',
   },
 ]);
+
+const missing = { status: 404, json: { message: 'network gone not found' } };
+
+testCases('network rm', [
+  {
+    args: ['network', 'rm', 'gone'],
+    routes: { 'DELETE /networks/gone': missing },
+    stderr: 'Error response from daemon: network gone not found\n',
+    code: 1,
+  },
+  {
+    args: ['network', 'rm', '--force', 'gone', 'app'],
+    routes: { 'DELETE /networks/gone': missing, 'DELETE /networks/app': { status: 204 } },
+    stdout: 'app\n',
+  },
+  {
+    args: ['network', 'rm', '--force', 'used'],
+    routes: { 'DELETE /networks/used': { status: 400, json: { message: 'in use' } } },
+    stderr: 'Error response from daemon: in use\n',
+    code: 1,
+  },
+]);

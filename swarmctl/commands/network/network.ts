@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { NetworkObject } from '../../../common/docker/api-types.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
 import { CliError } from '../../cli-error.ts';
-import { filtersQuery } from '../../client.ts';
+import { ApiError, filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { parsePriority } from '../../options/container-networks.ts';
 import { collect, toMap } from '../../options/parse.ts';
@@ -67,11 +67,8 @@ export function register(program: Command, context: Context): void {
     .description('Remove networks')
     .argument('<network...>')
     .option('-f, --force', 'do not fail if the network does not exist')
-    .action((names: string[]) =>
-      forEachName(context, names, async (name) => {
-        await context.api.delete(`/networks/${encodeURIComponent(name)}`);
-        print(context, name);
-      }),
+    .action((names: string[], flags: RemoveFlags) =>
+      forEachName(context, names, (name) => removeNetwork(context, name, flags)),
     );
   addConnect(network, context);
   addPrune(network, context, {
@@ -268,4 +265,17 @@ function labels(network: NetworkObject): string {
   return Object.entries(network.Labels ?? {})
     .map(([key, value]) => `${key}=${value}`)
     .join(',');
+}
+
+interface RemoveFlags {
+  readonly force?: boolean;
+}
+
+async function removeNetwork(context: Context, name: string, flags: RemoveFlags): Promise<void> {
+  try {
+    await context.api.delete(`/networks/${encodeURIComponent(name)}`);
+    print(context, name);
+  } catch (error) {
+    if (!(flags.force && error instanceof ApiError && error.status === 404)) throw error;
+  }
 }
