@@ -275,6 +275,8 @@ stop_host() {
   alive "$(host_pid "$name")" && kill -9 "$(host_pid "$name")" 2>/dev/null || true
   thaw_cgroups "/$LAB-lab/$name"
   wait_for "$name to end" is_off "$name"
+  # The kernel reuses PIDs: a second stop must not kill an unrelated process.
+  rm -f "$DIR/hosts/$name"/{pid,init}
 }
 
 # With cgroup v1, the processes of a paused container die only when they are thawed.
