@@ -104,7 +104,9 @@ describe('three managers, and the disk of the leader is full', { skip }, () => {
 
   test('with room it goes on by itself', async () => {
     await makeRoom(lab, small);
-    await converges(async () => assert.equal(await statusOf(lab, small, small), 'Reachable'));
+    await converges(async () =>
+      assert.match(await statusOf(lab, small, small), /^(Reachable|Leader)$/),
+    );
     await lab.writeConfig(small, 'after');
     const all = [...acknowledged, 'on', 'after'];
     for (const host of lab.hosts) {

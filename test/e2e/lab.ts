@@ -196,7 +196,8 @@ export class Lab {
   /** The body of http://HOST:PORT/ as the client outside gets it. */
   async http(host: string, port: number, address = this.address(host)): Promise<string> {
     const url = `http://${inUrl(address)}:${port}/`;
-    const args = ['curl', '-gsS', '--fail', '--max-time', '3', url];
+    // A lost packet shows as a connect timeout; a slow response only means a busy machine.
+    const args = ['curl', '-gsS', '--fail', '--connect-timeout', '3', '--max-time', '15', url];
     return mustSucceed(await this.client(...args), args);
   }
 

@@ -16,7 +16,7 @@ import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
 import { ask, greet, IMPATIENCE_MS, lookUp, SILENCE_MS } from './support/sockets.ts';
 
 /** Clients of TCP ask again after a second without an answer, and then after two more. */
-const PATIENCE_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 
 /** A host whose task is published by the mesh, and a container beside it on a bridge. */
 describe('a firewall that comes after us', { skip: noRoot }, () => {
@@ -73,7 +73,10 @@ describe('a firewall that comes after us', { skip: noRoot }, () => {
   test('its flush of everything is repaired, and its own rules stay', async () => {
     run('', 'nft flush ruleset');
     // Connections that begin while nothing leads them anywhere. The host refuses those to its port.
-    await Promise.all([eventually(() => published(PATIENCE_MS)), outside(PATIENCE_MS)]);
+    await Promise.all([
+      eventually(() => published(RESPONSE_TIMEOUT_MS)),
+      outside(RESPONSE_TIMEOUT_MS),
+    ]);
     run('', 'nft add table inet theirs');
     await eventually(() => outside());
     assert.match(run('', 'nft list tables'), /inet theirs/);
@@ -125,8 +128,8 @@ describe('a firewall that comes after us', { skip: noRoot }, () => {
     });
     await assert.rejects(published(SILENCE_MS), /did not answer/);
     inside(host.kernel, '', 'sh', '-c', warning.replace(/^.*To allow it, run: /, ''));
-    await published();
-    await outside();
+    await published(RESPONSE_TIMEOUT_MS);
+    await outside(RESPONSE_TIMEOUT_MS);
     await eventually(() => assert.deepEqual(host.driver.warnings(), []));
     run('', 'nft delete table inet filter');
   });
