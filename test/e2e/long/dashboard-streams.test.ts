@@ -50,6 +50,7 @@ async function openOverSsh(t: TestContext) {
     ...process.env,
     PATH: `${bin}:${process.env['PATH']}`,
     HOME: home,
+    XDG_CACHE_HOME: await tempDir(t),
     BROWSER: 'browser',
   };
   const child = spawn(cli, ['-H', 'ssh://manager', 'dashboard'], {
