@@ -1,15 +1,21 @@
+import { sleep } from '../../common/async/clock.ts';
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { newerGrant } from '../base/newer-grant.ts';
 import { convergenceTime } from '../gossip/convergence-time.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
+import type { EndpointEntry } from '../records/endpoint.ts';
+import type { Records } from '../records/records.ts';
 import { type DrainComponents, drained } from './drain.ts';
 import { endpointRecordOf, overlayEndpoint } from './endpoint-records.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 
+const BACKEND_POLL_MS = 50;
+
 interface Components extends DrainComponents {
   readonly gossip: GossipApi;
   readonly overlays: Overlays;
+  readonly records: Records;
 }
 
 /**
@@ -66,25 +72,51 @@ export class Announcer {
     this.announceAll(sandbox);
   }
 
-  /** Resolves when the balancers send no new connections. */
+  /** Resolves when the load balancers send no new connections. */
   async disableService(sandbox: Sandbox): Promise<void> {
+    const { clock, overlays } = this.#components;
+    // The managers stop a task once its replacement runs, and that order can overtake the replacement's entry.
+    for (let waited = 0; this.#isLastBackend(sandbox); waited += BACKEND_POLL_MS) {
+      if (waited >= this.#convergenceMs(sandbox)) break;
+      await sleep(clock, BACKEND_POLL_MS);
+    }
     if (!sandbox.serviceEnabled) return;
     sandbox.serviceEnabled = false;
-    const { gossip, overlays } = this.#components;
-    let nodes = 0;
-    const ownBalancers: Promise<void>[] = [];
-    for (const endpoint of sandbox.endpoints.values()) {
-      if (!endpoint.config.service) continue;
-      this.announce(sandbox, endpoint);
-      const { id } = endpoint.config.network;
-      ownBalancers.push(overlays.refresh(id));
-      nodes = Math.max(nodes, gossip.networkPeers(id).length);
-    }
-    if (nodes === 0) return;
+    const backends = this.#backendsOf(sandbox);
+    if (backends.length === 0) return;
+    for (const endpoint of backends) this.announce(sandbox, endpoint);
     await drained(this.#components, {
       netns: sandbox.netns,
-      convergenceMs: convergenceTime(nodes),
-      followed: Promise.all(ownBalancers),
+      convergenceMs: this.#convergenceMs(sandbox),
+      followed: Promise.all(backends.map(({ config }) => overlays.refresh(config.network.id))),
     });
+  }
+
+  /** The sandbox's service endpoints, without those that are being removed. */
+  #backendsOf(sandbox: Sandbox): SandboxEndpoint[] {
+    const { overlays } = this.#components;
+    return [...sandbox.endpoints.values()].filter(
+      ({ config: { endpointId, network, service } }) =>
+        service && overlays.get(network.id)?.endpoints.has(endpointId),
+    );
+  }
+
+  /** Whether, on one of its networks, this node knows no other task that takes the service's connections. */
+  #isLastBackend(sandbox: Sandbox): boolean {
+    if (!sandbox.serviceEnabled) return false;
+    const isOther = ({ record }: EndpointEntry) =>
+      record.containerId !== sandbox.id && !record.serviceDisabled;
+    return this.#backendsOf(sandbox).some(({ config: { network, service } }) => {
+      const records = this.#components.records.of(network.id);
+      return service && !records.endpoints(service.id).some(isOther);
+    });
+  }
+
+  #convergenceMs(sandbox: Sandbox): number {
+    const { gossip } = this.#components;
+    const sizes = this.#backendsOf(sandbox).map(
+      ({ config }) => gossip.networkPeers(config.network.id).length,
+    );
+    return convergenceTime(Math.max(0, ...sizes));
   }
 }

@@ -212,24 +212,70 @@ describe('the driver of a node', () => {
     assert.ok(!node.kernel.netnsNames().includes(balancer));
   });
 
-  test('disabling waits until the others had time to follow', async () => {
+  /** A node with a task of `web`, and another node whose task is wired but not ready. */
+  async function taskAndSuccessor() {
     const bus = new GossipBus();
-    const node = await newNode(1, bus);
+    const [node, other] = [await newNode(1, bus), await newNode(2, bus)];
     const id = await runTask(node);
-    const other = await newNode(2, bus);
-    await other.driver.createSandbox(sandboxConfig('tool'));
-    await other.driver.connect(
-      sandboxConfig('tool').containerId,
-      endpointConfig('t', back, '10.0.1.7/24'),
-    );
+    const config = sandboxConfig('web.2.next');
+    const next = config.containerId;
+    await other.driver.createSandbox(config);
+    await other.driver.connect(next, endpointConfig('c', ingressNetwork, '10.0.0.6/24', web));
+    await other.driver.connect(next, endpointConfig('d', back, '10.0.1.4/24', web));
+    await settle();
+    const isEnabled = () => node.driver.sandbox(id)?.serviceEnabled;
+    return { bus, node, id, isEnabled, enableSuccessor: () => other.driver.enableService(next) };
+  }
+
+  test('disabling waits until the others had time to follow', async () => {
+    const { node, id, isEnabled, enableSuccessor } = await taskAndSuccessor();
+    await enableSuccessor();
+    await settle();
     let done = false;
     const disabling = node.driver.disableService(id).then(() => {
       done = true;
     });
+    assert.equal(isEnabled(), false);
     await node.clock.advance(convergenceTime(2) - 1);
     assert.equal(done, false);
     await node.clock.advance(1);
     await disabling;
+  });
+
+  test('the last known backend keeps its traffic until gossip brings another', async () => {
+    const { bus, node, id, isEnabled, enableSuccessor } = await taskAndSuccessor();
+    bus.deafen();
+    await enableSuccessor();
+    const disabling = node.driver.disableService(id);
+    await node.clock.advance(200);
+    assert.equal(isEnabled(), true);
+    bus.hear();
+    await settle();
+    await node.clock.advance(50);
+    assert.equal(isEnabled(), false);
+    await node.clock.advance(convergenceTime(2));
+    await disabling;
+  });
+
+  test('the last backend drains when gossip has had time to bring another', async () => {
+    const { node, id, isEnabled } = await taskAndSuccessor();
+    const disabling = node.driver.disableService(id);
+    await node.clock.advance(convergenceTime(2) - 1);
+    assert.equal(isEnabled(), true);
+    await node.clock.advance(1);
+    assert.equal(isEnabled(), false);
+    await node.clock.advance(convergenceTime(2));
+    await disabling;
+  });
+
+  test('a last backend that exits while it waits is not announced again', async () => {
+    const { bus, node, id } = await taskAndSuccessor();
+    const disabling = node.driver.disableService(id);
+    await node.driver.removeSandbox(id);
+    await node.clock.advance(convergenceTime(2));
+    await disabling;
+    const announced = [back, ingressNetwork].flatMap((one) => bus.rows(one.id, 'endpoints'));
+    assert.ok(announced.every(({ value }) => EndpointRecord.decode(value).containerId !== id));
   });
 
   test('the time to follow grows slowly and has an end', async () => {
