@@ -21,7 +21,10 @@ const mountsFor = (program: string) =>
     ...LIBRARIES.map((dir) => `${dir}:${dir}:ro`),
   ]);
 
-/** `web` is a second Traefik: unlike busybox's httpd, it keeps connections alive and stops gracefully. */
+/**
+ * `web` is a second Traefik: unlike busybox's httpd, it keeps connections alive and stops gracefully. After SIGTERM
+ * it holds the first request of a connection until its grace timeout, which must be shorter than curl's timeout.
+ */
 const compose = () => `
 services:
   traefik:
@@ -47,7 +50,7 @@ services:
     deploy: { placement: { constraints: [node.role==worker] } }
   web:
     image: ${image('alpine')}
-    command: [/traefik, --api.insecure, --metrics.prometheus]
+    command: [/traefik, --api.insecure, --metrics.prometheus, "--entrypoints.traefik.address=:8080", --entrypoints.traefik.transport.lifecycle.gracetimeout=2s]
     volumes: ${mountsFor('traefik')}
     healthcheck: { test: [CMD, wget, -qO-, "http://127.0.0.1:8080/api/version"], interval: 1s, start_period: 60s }
     deploy:
@@ -98,7 +101,8 @@ const traefikContainer = () =>
 /** The status codes of `count` requests through Traefik, four at a time. */
 async function statuses(host: string, count: number): Promise<string[]> {
   const url = `http://${lab.address(WORKER)}:8000/api/version?[1-${count}]`;
-  const flags = '-s -Z --parallel-max 4 --max-time 10 -o /dev/null -w %{http_code}\\n'.split(' ');
+  const flags = '-s -Z --parallel-max 4 --max-time 10 -o /dev/null -w'.split(' ');
+  flags.push('%{http_code}%{errormsg}\\n');
   return lines((await lab.client('curl', ...flags, '-H', `Host: ${host}`, url)).stdout);
 }
 
