@@ -131,7 +131,8 @@ describe('the only manager, and its disk is full', { skip }, () => {
     const end = await writeUntilRefused(lab, lab.manager, 'before');
     acknowledged = end.acknowledged;
     assert.match(end.stderr, FULL);
-    assert.match(end.stderr, /The change may or may not have been made/);
+    // The hint depends on whether this write or one of the daemon's own found the disk full.
+    assert.match(end.stderr, /The change may or may not have been made|Check the disk that holds/);
     const refused = await lab.trySwarmctl(lab.manager, 'config', 'create', 'x', '/etc/hostname');
     assert.match(refused.stderr, FULL);
     assertHolds(await configs(lab, lab.manager), acknowledged);

@@ -138,6 +138,8 @@ test('nothing leaves in clear when the kernel lost its states, until all know ne
   assert.ok(a);
   const { driver, kernel } = a;
   const nonce = driver.espNonce;
+  // Drift repair may rekey before `setPeers` does.
+  const told = new Promise<void>((resolve) => driver.onEspNonce(resolve));
   await kernel.applyIpsec(
     kernel.espStates().map(({ destination, spi }) => ({ op: 'del-state', destination, spi })),
   );
@@ -145,7 +147,6 @@ test('nothing leaves in clear when the kernel lost its states, until all know ne
   await assert.rejects(ask(kernel, netnsOf(0), '10.0.2.4', 80, 1000));
   const port = Buffer.from([4790 >> 8, 4790 & 0xff]);
   assert.ok(!capture.end().some((packet) => packet.includes(port)));
-  const told = new Promise<void>((resolve) => driver.onEspNonce(resolve));
   await driver.setPeers([], testGrantKeys, keys);
   await told;
   assert.notDeepEqual(driver.espNonce, nonce);
