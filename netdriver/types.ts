@@ -303,7 +303,7 @@ export interface NetDriverApi {
   enableService(containerId: string, how?: { starting: boolean }): Promise<void>;
   /**
    * Stops new connections to the container. Resolves when the other nodes have had time to converge, so that
-   * the stop signal may be sent.
+   * the stop signal may be sent. A service's last known backend first waits up to 2 s for another.
    */
   disableService(containerId: string): Promise<void>;
 
