@@ -107,8 +107,8 @@ export interface Link {
   readonly mac: string;
   readonly mtu: number;
   readonly up: boolean;
-  /** For a veth: its peer in the container is up too. */
-  readonly hasCarrier: boolean;
+  /** The operstate is UP, which follows the carrier asynchronously. A veth's peer must be up too. */
+  readonly operUp: boolean;
   /** Index of the bridge it is a port of, 0 for none. */
   readonly master: number;
   /** The link is an isolated bridge port. */
@@ -244,7 +244,7 @@ export interface NamespaceState {
   /** The IPv6 state, without link-local entries. */
   readonly ipv6: Pick<NamespaceState, 'addresses' | 'routes' | 'rules'>;
   readonly ndpProxies: readonly { readonly dev: string; readonly ip: string }[];
-  /** The devices with a carrier but no IPv6 link-local address. */
+  /** The devices that lack an IPv6 link-local address, although the kernel assigns one with `operUp`. */
   readonly withoutLinkLocal: readonly string[];
 }
 

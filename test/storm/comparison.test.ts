@@ -52,7 +52,7 @@ const link = (index: number, name: string, kind = 'veth', master = 0): Link => {
     mac: '',
     mtu: 1450,
     up: true,
-    hasCarrier: true,
+    operUp: true,
     master,
     vni,
     isolated: false,
@@ -162,7 +162,7 @@ test('devices that are down and routes that are gone are told', () => {
       changed(name, (netns) => ({
         ...netns,
         links: netns.links.map((each) =>
-          each.name === dev ? { ...each, up: false, hasCarrier: false } : each,
+          each.name === dev ? { ...each, up: false, operUp: false } : each,
         ),
       })),
     );

@@ -95,8 +95,8 @@ function devicesOf(overlay: Namespace): string[] {
   const bridge = overlay.links.find(({ name }) => name === 'br0');
   // One without a carrier is the half of a device whose container is gone. It goes with the container's
   // namespace, which lives on while connections in it are closing.
-  const ports = overlay.links.filter(({ hasCarrier, kind, master }) => {
-    return kind === 'veth' && hasCarrier && master === bridge?.index;
+  const ports = overlay.links.filter(({ operUp, kind, master }) => {
+    return kind === 'veth' && operUp && master === bridge?.index;
   });
   const vxlans = overlay.links.filter(({ vni }) => vni !== undefined);
   return [

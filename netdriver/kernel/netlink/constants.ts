@@ -27,7 +27,7 @@ export const ARPHRD_ETHER = 1;
 export const IFF_UP = 1;
 export const IFF_RUNNING = 1 << 6;
 export const IFF_NOARP = 1 << 7;
-export const IFF_LOWER_UP = 1 << 16;
+export const IF_OPER_UP = 6;
 
 export const IFLA = {
   ADDRESS: 1,
@@ -36,6 +36,7 @@ export const IFLA = {
   LINK: 5,
   MASTER: 10,
   PROTINFO: 12,
+  OPERSTATE: 16,
   LINKINFO: 18,
   NET_NS_FD: 28,
 } as const;

@@ -50,7 +50,7 @@ export function* readState(socket: NetlinkSocket): Steps<NamespaceState> {
     addresses.filter(({ address }) => isOfLink(address)).map(({ dev }) => dev),
   );
   const withoutLinkLocal = links
-    .filter(({ hasCarrier, name }) => hasCarrier && !linked.has(name))
+    .filter(({ operUp, name }) => operUp && !linked.has(name))
     .map(({ name }) => name);
   const ndpProxies = yield* socket.dumpSteps(
     dumps.ndpProxies,

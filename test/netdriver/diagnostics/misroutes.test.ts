@@ -81,7 +81,7 @@ test('settings of one device count where packets of others pass', () => {
 
 test('a device that carries too little, a fixed neighbour and a family that is off are told', () => {
   const eth0: Link = {
-    ...{ index: 2, name: 'eth0', kind: '', mac: '', mtu: 1200, up: true, hasCarrier: true },
+    ...{ index: 2, name: 'eth0', kind: '', mac: '', mtu: 1200, up: true, operUp: true },
     ...{ master: 0, isolated: false, badSettings: ['arp off'], vni: undefined },
   };
   const host = { netns: '', address: '10.0.1.3' };

@@ -13,7 +13,7 @@ const bridge = (device: string, internal = false) => ({
   masquerade: true,
 });
 const link = (name: string, index: number) => ({
-  ...{ name, index, kind: '', mac: '', mtu: 1500, up: true, hasCarrier: true },
+  ...{ name, index, kind: '', mac: '', mtu: 1500, up: true, operUp: true },
   ...{ master: 0, isolated: false, badSettings: [] },
   vni: undefined,
 });

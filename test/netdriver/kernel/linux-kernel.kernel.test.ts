@@ -8,7 +8,8 @@ import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
 import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { ProgramRunner } from '../../../netdriver/kernel/process/programs.ts';
 import { isKernelError } from '../../../netdriver/kernel/types.ts';
-import { noRoot } from '../support/hosts.ts';
+import { eventually } from '../../support/eventually.ts';
+import { inside, noRoot } from '../support/hosts.ts';
 
 describe('the kernel adapter', { skip: noRoot }, () => {
   const directory = mkdtempSync(`${tmpdir()}/kernel-`);
@@ -96,6 +97,24 @@ describe('the kernel adapter', { skip: noRoot }, () => {
     assert.deepEqual(kernel.state('b').rules, [{ mark: 7, table: 0x0a000002, priority: 1000 }]);
     const state = kernel.state('b');
     assert.deepEqual(kernel.routes('b'), [...state.routes, ...state.ipv6.routes]);
+  });
+
+  test('a link-local address is missing only after the kernel has assigned it', async (t) => {
+    await kernel.createNetns('l');
+    t.after(() => kernel.removeNetns('l'));
+    const ip = (command: string) => inside(kernel, 'l', 'ip', ...command.split(' '));
+    // Both states last here. A new link has a carrier in one of them until linkwatch runs.
+    ip('link add name unknown0 up type bridge');
+    ip('link add name dormant0 type veth peer name up0');
+    ip('link set dev dormant0 mode dormant');
+    for (const dev of ['dormant0', 'up0']) ip(`link set dev ${dev} up`);
+    await eventually(() => {
+      assert.match(ip('link show dev unknown0'), /LOWER_UP.* state UNKNOWN/);
+      assert.match(ip('link show dev dormant0'), /LOWER_UP.* state DORMANT/);
+      assert.match(ip('address show dev up0'), /state UP.*inet6 fe80:/s);
+    });
+    ip('-6 address flush scope link');
+    assert.deepEqual(kernel.state('l').withoutLinkLocal, ['up0']);
   });
 
   test('the route that came with an address can be deleted', async () => {

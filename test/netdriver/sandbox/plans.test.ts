@@ -150,7 +150,7 @@ describe('leftovers', () => {
       mac: '',
       mtu: 1500,
       up: true,
-      hasCarrier: true,
+      operUp: true,
       isolated: false,
       badSettings: [],
       vni: undefined,

@@ -55,7 +55,7 @@ export class FakeDevices {
       mac: link.mac,
       mtu: link.mtu,
       up: link.up,
-      hasCarrier: link.up,
+      operUp: link.up,
       isolated: link.isolated,
       badSettings: link.badSettings,
       peer: link.peer && this.#indexOf(link.peer),
