@@ -1,4 +1,3 @@
-import { sleep } from '../../common/async/clock.ts';
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { newerGrant } from '../base/newer-grant.ts';
 import { convergenceTime } from '../gossip/convergence-time.ts';
@@ -6,11 +5,9 @@ import type { GossipApi } from '../gossip/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
-import { type DrainComponents, drained } from './drain.ts';
+import { type DrainComponents, drained, replaced } from './drain.ts';
 import { endpointRecordOf, overlayEndpoint } from './endpoint-records.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
-
-const BACKEND_POLL_MS = 50;
 
 interface Components extends DrainComponents {
   readonly gossip: GossipApi;
@@ -75,11 +72,8 @@ export class Announcer {
   /** Resolves when the load balancers send no new connections. */
   async disableService(sandbox: Sandbox): Promise<void> {
     const { clock, overlays } = this.#components;
-    // The managers stop a task once its replacement runs, and that order can overtake the replacement's entry.
-    for (let waited = 0; this.#isLastBackend(sandbox); waited += BACKEND_POLL_MS) {
-      if (waited >= this.#convergenceMs(sandbox)) break;
-      await sleep(clock, BACKEND_POLL_MS);
-    }
+    const isLastBackend = () => this.#isLastBackend(sandbox);
+    if (isLastBackend()) await replaced(clock, isLastBackend, this.#convergenceMs(sandbox));
     if (!sandbox.serviceEnabled) return;
     sandbox.serviceEnabled = false;
     const backends = this.#backendsOf(sandbox);

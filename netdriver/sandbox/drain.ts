@@ -6,10 +6,25 @@ import type { Kernel, Netns } from '../kernel/types.ts';
 const QUIET_MS = 200;
 /** Connections may also be the container's own, or come from where no balancer decides. */
 const DRAIN_TIMEOUT_MS = 3_000;
+const BACKEND_POLL_MS = 50;
 
 export interface DrainComponents {
   readonly kernel: Pick<Kernel, 'acceptedConnections'>;
   readonly clock: Clock;
+}
+
+/**
+ * Resolves when gossip has brought another backend, or has had `convergenceMs` to do so. The managers stop a
+ * task once its replacement runs, and that order can overtake the replacement's gossip entry.
+ */
+export async function replaced(
+  clock: Clock,
+  isLastBackend: () => boolean,
+  convergenceMs: number,
+): Promise<void> {
+  for (let waited = 0; waited < convergenceMs && isLastBackend(); waited += BACKEND_POLL_MS) {
+    await sleep(clock, BACKEND_POLL_MS);
+  }
 }
 
 /**

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { isSwarmError } from '../../common/errors.ts';
-import { convergenceTime } from '../../netdriver/gossip/convergence-time.ts';
 import { LOCAL_TABLE } from '../../netdriver/kernel/types.ts';
 import { NetDriver } from '../../netdriver/net-driver.ts';
-import { Resolver } from '../../netdriver/resolver/resolver.ts';
-import { EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
+import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { settle } from '../support/virtual-clock.ts';
 import {
   attachment,
@@ -15,16 +13,9 @@ import {
   sandboxConfig,
 } from './support/builders.ts';
 import { FakeNode, snapshot } from './support/fake-node.ts';
+import { back, runTask, useFakeNodes, web } from './support/fake-tasks.ts';
 import { GossipBus } from './support/gossip-bus.ts';
 import { testGrant, testNodeId } from './support/granted-driver.ts';
-
-// Name servers need real sockets; what they answer is tested by itself.
-Resolver.prototype.start = async () => ({ udpPort: 1, tcpPort: 2 });
-Resolver.prototype.stop = () => {};
-
-const back = overlayNetwork('back');
-const ingressPorts = [GossipPort.fromPartial({ publishedPort: 80, targetPort: 8080 })];
-const web = { id: 'web', name: 'web', virtualIp: '10.0.1.2' };
 
 /** Long enough for each node to have come to terms with what the others said. */
 async function pass(...nodes: readonly FakeNode[]): Promise<void> {
@@ -32,33 +23,7 @@ async function pass(...nodes: readonly FakeNode[]): Promise<void> {
 }
 
 describe('the driver of a node', () => {
-  const nodes: FakeNode[] = [];
-  const newNode = async (index?: number, bus?: GossipBus) => {
-    const node = new FakeNode(index, bus);
-    nodes.push(node);
-    await node.start();
-    return node;
-  };
-  after(() => {
-    for (const node of nodes) node.remove();
-  });
-
-  async function runTask(node: FakeNode): Promise<string> {
-    const config = sandboxConfig('web.1.task', {
-      ports: [{ protocol: 'tcp', containerPort: 90, hostPort: 9090, hostIp: '' }],
-    });
-    await node.driver.createSandbox(config);
-    const onIngress = { ...web, virtualIp: '', ingressPorts };
-    await node.driver.connect(
-      config.containerId,
-      endpointConfig('a', ingressNetwork, '10.0.0.5/24', onIngress),
-    );
-    await node.driver.connect(config.containerId, endpointConfig('b', back, '10.0.1.3/24', web));
-    await node.driver.enableService(config.containerId);
-    await settle();
-    return config.containerId;
-  }
-
+  const newNode = useFakeNodes();
   const attachments = [attachment(ingressNetwork, '10.0.0.2/24'), attachment(back, '10.0.1.9/24')];
 
   test('an unready task is announced as draining, for older nodes, and not on ingress', async (t) => {
@@ -83,10 +48,10 @@ describe('the driver of a node', () => {
     assert.deepEqual(announced(ingressNetwork), [[false, false]]);
   });
 
-  test('there is none that should balance with IPVS where the kernel has none', () => {
+  test('there is none that should balance with IPVS where the kernel has none', (t) => {
     const refused = /^SwarmError: the IPVS load balancer is configured, but the kernel lacks IPVS/;
     const node = new FakeNode();
-    nodes.push(node);
+    t.after(() => node.remove());
     assert.throws(() => node.renew({ balancer: 'ipvs' }), refused);
   });
 
@@ -210,79 +175,6 @@ describe('the driver of a node', () => {
     ]);
     await node.driver.setNodeAttachments(attachments.slice(0, 1));
     assert.ok(!node.kernel.netnsNames().includes(balancer));
-  });
-
-  /** A node with a task of `web`, and another node whose task is wired but not ready. */
-  async function taskAndSuccessor() {
-    const bus = new GossipBus();
-    const [node, other] = [await newNode(1, bus), await newNode(2, bus)];
-    const id = await runTask(node);
-    const config = sandboxConfig('web.2.next');
-    const next = config.containerId;
-    await other.driver.createSandbox(config);
-    await other.driver.connect(next, endpointConfig('c', ingressNetwork, '10.0.0.6/24', web));
-    await other.driver.connect(next, endpointConfig('d', back, '10.0.1.4/24', web));
-    await settle();
-    const isEnabled = () => node.driver.sandbox(id)?.serviceEnabled;
-    return { bus, node, id, isEnabled, enableSuccessor: () => other.driver.enableService(next) };
-  }
-
-  test('disabling waits until the others had time to follow', async () => {
-    const { node, id, isEnabled, enableSuccessor } = await taskAndSuccessor();
-    await enableSuccessor();
-    await settle();
-    let done = false;
-    const disabling = node.driver.disableService(id).then(() => {
-      done = true;
-    });
-    assert.equal(isEnabled(), false);
-    await node.clock.advance(convergenceTime(2) - 1);
-    assert.equal(done, false);
-    await node.clock.advance(1);
-    await disabling;
-  });
-
-  test('the last known backend keeps its traffic until gossip brings another', async () => {
-    const { bus, node, id, isEnabled, enableSuccessor } = await taskAndSuccessor();
-    bus.deafen();
-    await enableSuccessor();
-    const disabling = node.driver.disableService(id);
-    await node.clock.advance(200);
-    assert.equal(isEnabled(), true);
-    bus.hear();
-    await settle();
-    await node.clock.advance(50);
-    assert.equal(isEnabled(), false);
-    await node.clock.advance(convergenceTime(2));
-    await disabling;
-  });
-
-  test('the last backend drains when gossip has had time to bring another', async () => {
-    const { node, id, isEnabled } = await taskAndSuccessor();
-    const disabling = node.driver.disableService(id);
-    await node.clock.advance(convergenceTime(2) - 1);
-    assert.equal(isEnabled(), true);
-    await node.clock.advance(1);
-    assert.equal(isEnabled(), false);
-    await node.clock.advance(convergenceTime(2));
-    await disabling;
-  });
-
-  test('a last backend that exits while it waits is not announced again', async () => {
-    const { bus, node, id } = await taskAndSuccessor();
-    const disabling = node.driver.disableService(id);
-    await node.driver.removeSandbox(id);
-    await node.clock.advance(convergenceTime(2));
-    await disabling;
-    const announced = [back, ingressNetwork].flatMap((one) => bus.rows(one.id, 'endpoints'));
-    assert.ok(announced.every(({ value }) => EndpointRecord.decode(value).containerId !== id));
-  });
-
-  test('the time to follow grows slowly and has an end', async () => {
-    assert.equal(convergenceTime(1), 0);
-    assert.equal(convergenceTime(2), 500);
-    assert.equal(convergenceTime(30), 1300);
-    assert.equal(convergenceTime(100_000), 2000);
   });
 
   test('no container gets an address that is reserved', async () => {
@@ -444,9 +336,9 @@ describe('the driver of a node', () => {
     assert.deepEqual(node.kernel.links('1-oldoldoldo'), []);
   });
 
-  test('what cannot be wired is refused in words', async () => {
+  test('what cannot be wired is refused in words', async (t) => {
     const node = new FakeNode();
-    nodes.push(node);
+    t.after(() => node.remove());
     await node.driver.start([]);
     const config = sandboxConfig('tool');
     await node.driver.createSandbox(config);
