@@ -14,7 +14,7 @@ import { diskAt, entry, IDENTITY, plain, read, run } from './log-fixture.ts';
 
 describe('the keys of the log', () => {
   it('are needed to read', async (t) => {
-    const dir = await tempDir(t);
+    const dir = join(await tempDir(t), 'log');
     const disk = diskAt(dir);
     await disk.open();
     const hardState = { term: 1, vote: 0, commit: 0 };
@@ -24,7 +24,7 @@ describe('the keys of the log', () => {
   });
 
   it('can be replaced, and what they sealed does not stay', async (t) => {
-    const dir = await tempDir(t);
+    const dir = join(await tempDir(t), 'log');
     let disk = diskAt(dir, keyRing(1));
     await disk.open();
     const hardState = { term: 1, vote: 0, commit: 3 };
@@ -57,7 +57,7 @@ describe('the keys of the log', () => {
 
   // Found by seed 32874 of the simulator: a manager with a slow disk never started again.
   it('are needed by no chunk that was on its way when they were replaced', async (t) => {
-    const dir = await tempDir(t);
+    const dir = join(await tempDir(t), 'log');
     const [old, next] = keyRing(1, 2).all as [Uint8Array, Uint8Array];
     const keys = { current: old, all: [old] };
     const order: string[] = [];
@@ -100,7 +100,7 @@ describe('the keys of the log', () => {
   });
 
   it('hide the content', async (t) => {
-    const dir = await tempDir(t);
+    const dir = join(await tempDir(t), 'log');
     const disk = diskAt(dir);
     await disk.open();
     const hardState = { term: 1, vote: 0, commit: 0 };

@@ -83,7 +83,7 @@ describe('sending snapshots', () => {
   let sender: SnapshotOnDisk;
   let sinks: SnapshotSink[];
   before(async () => {
-    sender = await snapshotOnDisk(root);
+    sender = await snapshotOnDisk(join(root, 'log'));
     sinks = [new SnapshotSink(), new SnapshotSink()];
     for (const sink of sinks) await sink.listen();
   });

@@ -19,6 +19,7 @@ export function useFakeNodes(): (index?: number, bus?: GossipBus) => Promise<Fak
     mock.method(Resolver.prototype, 'stop', () => {});
   });
   after(() => {
+    mock.restoreAll();
     for (const node of nodes) node.remove();
   });
   return async (index, bus) => {
