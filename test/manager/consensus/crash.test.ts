@@ -29,7 +29,7 @@ async function runAndKill(
 }
 
 it('a manager that is killed while it writes has every acknowledged entry, and no hole', async (t) => {
-  const dir = await tempDir(t);
+  const dir = join(await tempDir(t), 'log');
   let acknowledged = 0;
   for (let round = 0; round < ROUNDS; round++) {
     const { found, written } = await runAndKill(dir, 37 + 61 * round);
