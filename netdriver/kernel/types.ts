@@ -294,7 +294,7 @@ export interface Kernel {
    * starts and stops as in `firewallChanges`.
    */
   deviceChanges(namespaces: readonly Netns[]): readonly Netns[];
-  /** The same for external changes of `peerEntries`. */
+  /** The same for external changes of `peerEntries`. A namespace is also reported when watching starts. */
   peerChanges(namespaces: readonly Netns[]): readonly Netns[];
 
   /**

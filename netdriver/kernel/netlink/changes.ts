@@ -27,6 +27,8 @@ export interface ChangeSource {
   readonly groups: number;
   /** Whether the message tells of a change that somebody decided, and not this program. */
   readonly matters: (message: NetlinkReply, netns: Netns) => boolean;
+  /** A namespace counts as changed when its subscription starts, because earlier notifications are lost. */
+  readonly startsChanged?: boolean;
 }
 
 /** Transactions of nftables, but for those that `isOwn` knows by their number. */
@@ -58,6 +60,7 @@ export function peerChanges(own: OwnEntries): ChangeSource {
     protocol: NETLINK.ROUTE,
     groups: RTMGRP.NEIGH,
     matters: (message, netns) => !own.explainsPeer(netns, message),
+    startsChanged: true,
   };
 }
 
@@ -97,11 +100,13 @@ export class ChangeFeed {
   read(names: readonly Netns[]): Netns[] {
     const wanted = new Set(names);
     for (const name of this.#sockets.keys()) if (!wanted.has(name)) this.forget(name);
+    const unwatched = [...wanted].filter((name) => !this.#sockets.has(name));
     const changed = this.#readable().filter((name) => this.#hasNews(name));
     // What else waits there goes with the socket. One that lost its name could not be opened again.
     for (const name of changed) if (this.#namespaces.exists(name)) this.forget(name);
     for (const name of wanted) if (!this.#sockets.has(name)) this.#open(name);
-    return changed;
+    if (!this.#source.startsChanged) return changed;
+    return [...changed, ...unwatched.filter((name) => this.#sockets.has(name))];
   }
 
   /** The socket keeps a namespace alive that lost its name; false when there is none. */

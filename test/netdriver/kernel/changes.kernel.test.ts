@@ -67,3 +67,15 @@ describe('changes of the host’s iptables', { skip: noRoot }, () => {
     assert.deepEqual(kernel.firewallChanges([HOST]), []);
   });
 });
+
+test('peer entries count as changed when their watch starts', { skip: noRoot }, async (t) => {
+  const directory = mkdtempSync(`${tmpdir()}/changes-`);
+  const kernel = new LinuxKernel({ directory });
+  await kernel.createNetns('n');
+  t.after(() => {
+    kernel.removeNetns('n');
+    rmSync(directory, { recursive: true });
+  });
+  assert.deepEqual(kernel.peerChanges(['n', 'absent']), ['n']);
+  assert.deepEqual(kernel.peerChanges(['n', 'absent']), []);
+});
