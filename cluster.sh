@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a swarm on one machine. Each host has its own network, mount, UTS and PID namespaces, swarmd and
+# Runs a swarm on one machine. Each host has its own network, mount, UTS and PID namespaces, /srv, swarmd and
 # containerd. The bridge between the hosts is in a namespace too, so the machine's network is untouched.
 #
 #   ./cluster.sh up [OPTIONS]                   start hosts, create a swarm, deploy the demo service
@@ -192,7 +192,7 @@ each() {
 start_host() {
   local name=$1 home=$DIR/hosts/$1 ns; ns=$(netns_of "$name")
   number_host "$name"
-  mkdir -p "$home/run/swarm" "$home/state"
+  mkdir -p "$home/run/swarm" "$home/state" "$home/srv"
   [ -d "$home/bin" ] || install_programs "$name" "$(cat "$DIR/checkout" 2>/dev/null || true)"
   [ ! -f "$DIR/disk" ] || mountpoint -q "$home/state" ||
     mount -t tmpfs -o "size=$(cat "$DIR/disk")" tmpfs "$home/state"
@@ -228,6 +228,7 @@ boot_host() {
       mount --bind '$home/run' /run
       mkdir -p /var/lib/swarm && mount --bind '$home/state' /var/lib/swarm
       mount --bind '$DIR/resolv.conf' /etc/resolv.conf
+      $(declare -f mount_srv); mount_srv '$home' '$REPO' '$DIR'
       mount -t tmpfs tmpfs /dev/shm
       hostname '$name'
       trap : TERM INT HUP
@@ -237,6 +238,15 @@ boot_host() {
   wait_for "$name to boot" test -f "$home/run/booted"
   pgrep -P "$(cat "$home/pid")" | head -1 >"$home/init"
   start_daemon "$name"
+}
+
+# mount_srv HOME PATH...: mounts the host's own /srv. A PATH below the machine's /srv stays visible.
+mount_srv() {
+  local home=$1 path; shift
+  for path in "$@"; do
+    [[ $path != /srv/* ]] || { mkdir -p "$home$path" && mount --bind "$path" "$home$path"; }
+  done
+  mkdir -p /srv && mount --rbind "$home/srv" /srv
 }
 
 host_pid() { cat "$DIR/hosts/$1/init" 2>/dev/null || true; }

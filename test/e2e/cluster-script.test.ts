@@ -135,6 +135,14 @@ test('a host can be added, and env points a client at it', { skip }, async () =>
   assert.match(env, /^export DOCKER_HOST=unix:\/\/\S+swarmd\.sock$/m);
 });
 
+test('each host has its own /srv, which survives a power cut', { skip }, async () => {
+  await script('exec', 'worker-3', 'touch', '/srv/kept');
+  await script('poweroff', 'worker-3');
+  await script('restart', 'worker-3');
+  assert.equal((await script('exec', 'worker-3', 'test', '-e', '/srv/kept')).code, 0);
+  assert.equal((await script('exec', 'manager', 'test', '!', '-e', '/srv/kept')).code, 0);
+});
+
 test('down leaves nothing, whatever was killed before', { skip }, async () => {
   const pid = (host: string, file: string) =>
     Number(readFileSync(`/var/tmp/${LAB_NAME}-lab/hosts/${host}/${file}`, 'utf8'));
