@@ -48,6 +48,7 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/swarm.Dispatcher/NeededImages': { who: 'node', about: 'itself', bytes: 256 * KIB },
   '/swarm.Dispatcher/ClaimedVolumes': { who: 'node', about: 'itself', bytes: KIB },
   '/swarm.Dispatcher/RemovedVolumes': { who: 'node', about: 'itself', bytes: 256 * KIB },
+  '/swarm.Dispatcher/ReportVolumes': { who: 'node', about: 'itself', bytes: 4 * MIB },
   '/swarm.Dispatcher/Leave': { who: 'node', about: 'itself', bytes: SMALL },
   '/swarm.ResourceAllocator/AttachNetwork': {
     who: 'node',

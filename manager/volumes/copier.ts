@@ -9,6 +9,11 @@ export interface Transfer {
    * `id`, and aborts one that is still running.
    */
   readonly epoch: number;
+  /**
+   * The final pass stamps the source as outgoing, and the target installs the next generation as
+   * incoming. Otherwise the source stays active, and the target's copy gets an ID of its own.
+   */
+  readonly isStamped?: boolean;
 }
 
 export interface CopyProgress {

@@ -1,0 +1,12 @@
+import type { LimitTable } from './limit.ts';
+
+/** Limits on what nodes report about their volumes. */
+export const VOLUME_RECORD_LIMITS = {
+  perNode: {
+    subject: 'named volumes and bind sources of a node that the managers record',
+    max: 50_000,
+  },
+  perReport: { subject: 'volumes in one report of a node', max: 500 },
+  users: { subject: "slots that a volume's stamp lists; unpinned ones are dropped first", max: 32 },
+  slotVolumes: { subject: "volumes of a service's image that a stack keeps", max: 32 },
+} as const satisfies LimitTable;
