@@ -2,4 +2,4 @@
 export const VERSION = '0.2.0';
 
 /** The feature level of this release. manager/control/features.ts lists what each level adds. */
-export const FEATURE_LEVEL = 2;
+export const FEATURE_LEVEL = 3;

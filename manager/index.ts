@@ -55,6 +55,7 @@ export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { claimId, ownerName } from './store/claims.ts';
 export { clusterLevel, requiredLevel } from './store/cluster-level.ts';
+export { copyState, currentCopyOf, rivalsOf, stampOf } from './store/copy-state.ts';
 export { outOfSequence } from './store/errors.ts';
 export { namedFile, storedVersions } from './store/file-versions.ts';
 export { isFrozen } from './store/footprint.ts';

@@ -7,6 +7,11 @@ export const VOLUME_RECORD_LIMITS = {
     max: 50_000,
   },
   perReport: { subject: 'volumes in one report of a node', max: 500 },
+  stampBytes: {
+    subject: 'a reported volume name or path with its stamp',
+    max: 16_384,
+    unit: 'bytes',
+  },
   users: { subject: "slots that a volume's stamp lists; unpinned ones are dropped first", max: 32 },
   slotVolumes: { subject: "volumes of a service's image that a stack keeps", max: 32 },
 } as const satisfies LimitTable;

@@ -3,7 +3,9 @@ import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { requireManagerLevel } from '../../common/feature-level.ts';
 import type { Random } from '../../common/random.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import {
@@ -18,9 +20,10 @@ import {
 import { restoreLog, unframe, Vault } from '../consensus/index.ts';
 import { keyPath, logDir } from '../startup/raft-state.ts';
 import { kinds } from '../store/kinds.ts';
-import { readSnapshot } from '../store/snapshot.ts';
+import { readSnapshot, writeSnapshot } from '../store/snapshot.ts';
 import type { Tables } from '../store/table.ts';
 import { type BackupManifest, isChunk, KEYS, ROOT_CA, TLS_KEY } from './archive.ts';
+import { markVolumesUnreported } from './recovered-state.ts';
 import { unpackBackup } from './unpack-backup.ts';
 
 export interface RestoreComponents {
@@ -62,9 +65,12 @@ export async function restoreBackup(
   const keys = await KeyFile.read(components, { path, unlockKey });
   if (!keys) throw new SwarmError('SWM_INTERNAL', `${path} is missing`);
   const vault = new Vault({ random: components.random, keys });
-  const pieces = () => unframe(chunks(vault, scratchDir, manifest));
-  const { tables } = await readSnapshot(pieces(), components);
-  const cluster = checkObjects(tables, manifest);
+  const pieces = unframe(chunks(vault, scratchDir, manifest));
+  const state = await readSnapshot(pieces, components);
+  const cluster = checkObjects(state.tables, manifest);
+  // Before the snapshot is written again, which would drop the fields of a later release.
+  requireManagerLevel(`this node (${VERSION})`, FEATURE_LEVEL, cluster.requiredFeatureLevel);
+  markVolumesUnreported(state.tables);
   await restoreCertificate(components, init, { manifest, keys, cluster });
   const { nodeId, index, term, membership } = manifest;
   await restoreLog(
@@ -76,7 +82,7 @@ export async function restoreBackup(
       index,
       term,
       membership,
-      pieces: pieces(),
+      pieces: writeSnapshot(state, components),
     },
   );
   return { manifest, dataPathPort: cluster.vxlanUdpPort };

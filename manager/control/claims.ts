@@ -1,13 +1,21 @@
 import { SwarmError } from '../../common/errors.ts';
-import type { Empty, ReleaseVolumeRequest } from '../../proto/gen/swarm/control.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
+import type {
+  AdoptVolumeRequest,
+  AdoptVolumeResponse,
+  Empty,
+  ReleaseVolumeRequest,
+} from '../../proto/gen/swarm/control.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { isLive } from '../store/claim-lifecycle.ts';
-import { claimId, disown, tasksUsing } from '../store/claims.ts';
+import { isLive, releaseOldCopies } from '../store/claim-lifecycle.ts';
+import { claimId, disown, tasksUsing, updateClaim } from '../store/claims.ts';
 import { claimName } from '../store/resolve-claim.ts';
 import { taskName } from '../store/task-name.ts';
 import type { ReadTx } from '../store/types.ts';
+import { adoptCopy } from '../volumes/adopt.ts';
 import { requireIdle } from '../volumes/move-plan.ts';
 import { type ControlContext, requireObject, writeOnce } from './control-context.ts';
+import { requireLevel } from './feature-gate.ts';
 
 /** Gives up the data of a volume on a node: its slots may start elsewhere, with an empty volume. */
 export async function releaseVolume(
@@ -19,9 +27,33 @@ export async function releaseVolume(
     requireIdle(tx, claim);
     refuseInUse(tx, claim);
     disown(tx, claim, claim.owners);
+    if (claim.stamp) {
+      releaseOldCopies(tx, claim);
+      updateClaim(tx, claim.id, { isReleased: true, isRestored: false, isReplaced: false });
+    }
+    if (claim.isMissing) tx.remove('claim', claim.id);
     return claim.id;
   });
   return {};
+}
+
+export const ADOPTION = {
+  name: 'adopting a volume',
+  level: STAMPS_FEATURE_LEVEL,
+  scope: 'managers',
+} as const;
+
+/** Chooses the copy of a volume that services use. Idempotent. */
+export function adoptVolume(
+  { store }: ControlContext,
+  { volume, nodeId }: AdoptVolumeRequest,
+): Promise<AdoptVolumeResponse> {
+  return store.update((tx) => {
+    requireLevel(tx, ADOPTION);
+    const chosen = () => requireObject(tx, 'claim', claimId(nodeId, volume));
+    const superseded = adoptCopy(tx, chosen()).map((claim) => claimName(tx, claim));
+    return { owners: chosen().owners, superseded };
+  });
 }
 
 /** A live task would go on writing data that no claim covers. */

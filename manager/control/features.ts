@@ -24,7 +24,7 @@ export interface Feature {
   readonly isUsedBy: (object: ObjectTypes[Kind]) => boolean;
 }
 
-/** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0. */
+/** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0, level 3 is 0.3.0. */
 export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
   feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
@@ -52,6 +52,14 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'managers', 'webhook', 'a webhook', () => true),
   feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
   feature(2, 'managers', 'service', 'a volume policy', usesVolumePolicies),
+  feature(
+    3,
+    'managers',
+    'service',
+    'a default volume policy',
+    ({ volumeDefaults }) => volumeDefaults !== undefined,
+  ),
+  feature(3, 'managers', 'move', 'a move of stamped volumes', ({ isStamped }) => isStamped),
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
 ];
 

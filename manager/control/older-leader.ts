@@ -4,6 +4,7 @@ import type { ConfigSpec } from '../../proto/gen/swarm/specs.ts';
 import { emptyObject } from '../store/kinds.ts';
 import type { FileKind, Kind, ObjectTypes, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
+import { ADOPTION } from './claims.ts';
 import { checkFeatures, checkPromotion, requireLevel } from './feature-gate.ts';
 import { operationsVia } from './operations.ts';
 import { refuseRotatedName } from './secrets.ts';
@@ -51,7 +52,7 @@ export function guardOlderLeader(
   return {
     ...leader,
     ...operationsVia(async (name, request) => {
-      store.view((tx) => requireLevel(tx, OPERATIONS));
+      store.view((tx) => requireLevel(tx, name === 'adoptVolume' ? ADOPTION : OPERATIONS));
       return leader[name](request);
     }),
     createService: create('service', leader.createService),

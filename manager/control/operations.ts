@@ -1,5 +1,5 @@
 import type { OperationApi, OperationName } from '../types.ts';
-import { releaseVolume } from './claims.ts';
+import { adoptVolume, releaseVolume } from './claims.ts';
 import type { ControlContext } from './control-context.ts';
 import { runJob } from './jobs.ts';
 import { claimRestoredVolume } from './restored-volumes.ts';
@@ -33,6 +33,7 @@ const HANDLERS: Handlers = {
   rollbackStack,
   removeStack,
   releaseVolume,
+  adoptVolume,
   claimRestoredVolume,
   moveVolume,
   cancelVolumeMove,

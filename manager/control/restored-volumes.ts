@@ -4,12 +4,13 @@ import type {
   RestoredVolumeResponse,
 } from '../../proto/gen/swarm/control.ts';
 import { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../store/claim-lifecycle.ts';
-import { claimId, claimVolume } from '../store/claims.ts';
+import { claimId } from '../store/claims.ts';
 import { raiseRequiredLevel, supportsLevel } from '../store/cluster-level.ts';
+import { copyState, isOnLostNode } from '../store/copy-state.ts';
 import { claimName } from '../store/resolve-claim.ts';
-import type { ReadTx, WriteTx } from '../store/types.ts';
+import type { WriteTx } from '../store/types.ts';
+import { makeCurrent } from '../volumes/adopt.ts';
 import { requireIdle } from '../volumes/move-plan.ts';
 import { type ControlContext, requireObject } from './control-context.ts';
 
@@ -38,24 +39,23 @@ function claimRestored(
   raiseRequiredLevel(tx, CLAIMS_FEATURE_LEVEL);
   const id = claimId(nodeId, volume);
   const stored = tx.get('claim', id);
-  if (stored && stored.owners.length > 0) return { owners: stored.owners, elsewhere: [] };
   const claim = {
     ...(stored ?? VolumeClaim.fromPartial({ id, volume, nodeId })),
     isRestored: true,
+    isReplaced: false,
+    isReleased: false,
   };
   if (stored) tx.update('claim', claim);
   else tx.create('claim', claim);
+  if (claim.owners.length > 0) return { owners: claim.owners, elsewhere: [] };
   const owned = tx.find('claim', { volume }).filter(({ owners }) => owners.length > 0);
-  const [lost, ...alsoLost] = owned.filter((other) => isLost(tx, other));
+  const [lost, ...alsoLost] = owned.filter(
+    (other) => isOnLostNode(tx, other) || copyState(other) === 'missing',
+  );
   if (!lost || alsoLost.length > 0) {
     return { owners: [], elsewhere: owned.map((other) => claimName(tx, other)) };
   }
   requireIdle(tx, lost);
-  claimVolume(tx, { volume, nodeId }, lost.owners);
+  makeCurrent(tx, claim, lost);
   return { owners: lost.owners, elsewhere: [] };
-}
-
-function isLost(tx: ReadTx, { nodeId }: VolumeClaim): boolean {
-  const node = tx.get('node', nodeId);
-  return !node || node.status?.state === NodeState.DOWN;
 }

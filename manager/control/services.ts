@@ -5,6 +5,7 @@ import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { type Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
+import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { findNetwork } from '../allocator/networks.ts';
 import { allocateService } from '../allocator/service.ts';
 import { nextLogicalTime } from '../store/logical-time.ts';
@@ -28,7 +29,7 @@ import { attachmentsOf, attachmentViolations } from './validate-attachments.ts';
 import { invalid } from './validate-names.ts';
 import { isJob, networksOf, validateService } from './validate-service.ts';
 import { refuseNew, type Violations } from './violations.ts';
-import { withVolumeDefaults } from './volume-policy.ts';
+import { withVolumeDefaults } from './volume-defaults.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -41,7 +42,12 @@ export async function createService(context: ControlContext, sent: ServiceSpec):
 }
 
 /** The write of `createService`, for a spec that passed `validateService`. */
-export function insertService(context: WriteContext, tx: WriteTx, spec: ServiceSpec): Service {
+export function insertService(
+  context: WriteContext,
+  tx: WriteTx,
+  spec: ServiceSpec,
+  group?: VolumeGroup,
+): Service {
   const service = Service.fromPartial({
     id: newId(context.random),
     specVersion: { index: 0 },
@@ -54,7 +60,7 @@ export function insertService(context: WriteContext, tx: WriteTx, spec: ServiceS
   // The name first: its conflict is what a user who repeats a command should hear of.
   tx.create('service', wanted);
   refuseNew(violationsInStore(tx, service.id, resolved));
-  const allocated = allocateService(tx, withVolumeDefaults(tx, wanted));
+  const allocated = allocateService(tx, withVolumeDefaults(tx, { service: wanted, group }));
   tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
   return allocated;
 }
@@ -84,15 +90,22 @@ export function withSpec(
   tx: WriteTx,
   service: Service,
   spec: ServiceSpec,
+  group?: VolumeGroup,
 ): Service {
   const wanted = respecified(context, service, checkedUpdate(tx, service, spec));
-  return completed(context, tx, service, wanted);
+  return completed(context, tx, service, wanted, group);
 }
 
 /** Adds what follows from a new spec: cron status, volume defaults, VIPs and ports. */
-function completed(context: WriteContext, tx: WriteTx, stored: Service, wanted: Service): Service {
+function completed(
+  context: WriteContext,
+  tx: WriteTx,
+  stored: Service,
+  wanted: Service,
+  group?: VolumeGroup,
+): Service {
   const scheduled = withCronStatus(tx, stored, wanted, context.clock.now());
-  return fitted(allocateService(tx, withVolumeDefaults(tx, scheduled, stored)));
+  return fitted(allocateService(tx, withVolumeDefaults(tx, { service: scheduled, stored, group })));
 }
 
 /** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */

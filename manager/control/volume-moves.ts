@@ -9,6 +9,7 @@ import type {
   VolumeMoveResponse,
 } from '../../proto/gen/swarm/control.ts';
 import { VolumeMove_Phase as Phase, VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import { hasStamps } from '../store/copy-state.ts';
 import { byLastWrite, isActive } from '../store/moves.ts';
 import { nodeName } from '../store/node-name.ts';
 import type { WriteTx } from '../store/types.ts';
@@ -40,7 +41,14 @@ export function beginMove(tx: WriteTx, random: Random, request: MoveVolumeReques
   const all = [...tx.all('move')];
   const records = all.filter((move) => !isActive(move) && !move.needsCleanup).sort(byLastWrite);
   checkLimit(VOLUME_MOVE_LIMITS.unfinished, 'moves', all.length - records.length + 1);
-  const move = VolumeMove.fromPartial({ id: newId(random), volumes, fromNodeId, toNodeId });
+  const isStamped = hasStamps(tx, fromNodeId) && hasStamps(tx, toNodeId);
+  const move = VolumeMove.fromPartial({
+    id: newId(random),
+    volumes,
+    fromNodeId,
+    toNodeId,
+    isStamped,
+  });
   admitFeatures(tx, 'move', { before: undefined, after: move });
 
   const excess = records.length - VOLUME_MOVE_LIMITS.records.max;

@@ -1,15 +1,18 @@
 import { abbreviate } from '../../common/abbreviate.ts';
+import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
-import { CLAIMS_FEATURE_LEVEL } from '../store/claim-lifecycle.ts';
-import { supportsLevel } from '../store/cluster-level.ts';
+import { describeData } from '../scheduler/volume-obstacles.ts';
 import {
+  dataMounts,
   firstTask,
   labelledPolicy,
   mustStopFirst,
+  servicePolicy,
   serviceVolumes,
   stableName,
   volumeMounts,
@@ -24,24 +27,29 @@ export function* volumePolicyViolations(spec: ServiceSpec): Violations {
 }
 
 export function* volumePolicyWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
-  const misplaced = [spec.annotations?.labels, containerLabels(spec)];
-  if (misplaced.some((labels) => labels?.[VOLUME_POLICY_LABEL] !== undefined)) {
+  const labels = spec.annotations?.labels;
+  const hasBinds = dataMounts(spec.task).some(({ source }) => isBindName(source));
+  const applies = servicePolicy({ spec }) && (hasBinds || labels?.[STACK_LABEL]);
+  const misplaced = [applies ? undefined : labels, containerLabels(spec)];
+  if (misplaced.some((each) => each?.[VOLUME_POLICY_LABEL] !== undefined)) {
     yield `The label ${VOLUME_POLICY_LABEL} is ignored here: set it on the mount, with volume-label=`;
   }
-  if (spec.update?.order !== Order.START_FIRST && spec.rollback?.order !== Order.START_FIRST)
-    return;
-  const [service] = tx.find('service', { name: spec.annotations?.name ?? '' });
-  if (service && mustStopFirst({ ...service, spec })) {
-    yield `The order start-first is ignored: two tasks would write to the same pinned volume. To allow that, mount it with volume-label=${VOLUME_POLICY_LABEL}=prefer`;
+  const [stored] = tx.find('service', { name: spec.annotations?.name ?? '' });
+  if (!stored) return;
+  const service = { ...stored, spec };
+  const startsFirst = [spec.update, spec.rollback].some((one) => one?.order === Order.START_FIRST);
+  if (startsFirst && mustStopFirst(service)) {
+    const isNamed = serviceVolumes(service).some(
+      ({ name, policy, target }) => policy === 'pin' && !target && !isBindName(name),
+    );
+    yield isNamed
+      ? `The order start-first is ignored: two tasks would write to the same pinned volume. To allow that, mount it with volume-label=${VOLUME_POLICY_LABEL}=prefer`
+      : `The order start-first is ignored while the service keeps data on a node's disk, in a bind or an anonymous volume. If it needs none of that data, label the service ${VOLUME_POLICY_LABEL}=any`;
   }
-}
-
-/** Turns the default `pin` on with a service's first local volume. Older services keep `prefer`. */
-export function withVolumeDefaults(tx: ReadTx, service: Service, stored?: Service): Service {
-  const hasVolumes = (one: Service | undefined) => one && serviceVolumes(one).length > 0;
-  const isFirst = hasVolumes(service) && !hasVolumes(stored);
-  const pinsByDefault = isFirst && supportsLevel(tx, CLAIMS_FEATURE_LEVEL);
-  return pinsByDefault ? { ...service, pinsByDefault } : service;
+  for (const { name, policy, isPerNode } of serviceVolumes(service)) {
+    if (policy !== 'pin' || !isPerNode) continue;
+    yield `Only slot 1 is sure to have the data of ${describeData(name)}: slots on other nodes get copies of their own, which start empty`;
+  }
 }
 
 export function usesVolumePolicies({ pinsByDefault, spec }: Service): boolean {

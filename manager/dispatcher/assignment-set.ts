@@ -4,7 +4,7 @@ import {
   type Assignment,
   type AssignmentChange,
 } from '../../proto/gen/swarm/dispatcher.ts';
-import { Config, Secret, type Task } from '../../proto/gen/swarm/objects.ts';
+import { Config, Secret, type Task, type VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { ResourceType } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -92,6 +92,13 @@ export class AssignmentSet {
     const dependencies = [...this.#holders].map(([key, by]) => `${key} held by ${[...by].sort()}`);
     return [...tasks.sort(), ...dependencies.sort()].join('\n');
   }
+}
+
+/** They are idempotent, so the stream need not remember which it has sent. */
+export function stampChanges(claims: readonly VolumeClaim[]): AssignmentChange[] {
+  return claims.flatMap(({ volume: name, stamp: expected, desiredStamp: desired }) =>
+    desired ? [change(Action.UPDATE, { $case: 'stamp', stamp: { name, expected, desired } })] : [],
+  );
 }
 
 /** Tasks are the node's business from ASSIGNED until the manager deletes them. */

@@ -5,7 +5,7 @@ import {
   type AssignmentsRequest,
 } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Store } from '../store/types.ts';
-import { AssignmentSet } from './assignment-set.ts';
+import { AssignmentSet, stampChanges } from './assignment-set.ts';
 import { ASSIGNMENT_BATCH_MAX, ASSIGNMENT_BATCH_MS } from './constants.ts';
 import type { Grants } from './grants.ts';
 import type { SendPacer } from './send-pacer.ts';
@@ -31,7 +31,7 @@ export async function* assignmentStream(
   await pacer.admit();
   let changes = store.view((tx) => {
     const taskIds = tx.find('task', { nodeId }).map(({ id }) => id);
-    return set.reconcile(tx, taskIds);
+    return [...stampChanges(tx.find('claim', { nodeId })), ...set.reconcile(tx, taskIds)];
   });
   let type = AssignmentsMessage_Type.COMPLETE;
   for (;;) {
@@ -49,6 +49,10 @@ export async function* assignmentStream(
     ended.throwIfAborted();
     const taskIds = [...dirty];
     dirty.clear();
-    changes = store.view((tx) => set.reconcile(tx, taskIds));
+    changes = store.view((tx) => [
+      ...stampChanges([...session.dirtyClaims].flatMap((id) => tx.get('claim', id) ?? [])),
+      ...set.reconcile(tx, taskIds),
+    ]);
+    session.dirtyClaims.clear();
   }
 }

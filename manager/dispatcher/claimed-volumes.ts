@@ -1,12 +1,36 @@
+import { isBindName } from '../../common/volume-stamp.ts';
+import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
+import { currentCopyOf, isOnLostNode } from '../store/copy-state.ts';
+import { volumeNames } from '../store/holds.ts';
+import { firstTask, stableName, volumeMounts } from '../store/local-volumes.ts';
 import { isActive } from '../store/moves.ts';
 import type { ReadTx } from '../store/types.ts';
 
-/** A node's volumes that an existing service owns, or that are being moved. */
+/** A node's volumes that a service has used or is going to, or that are being moved. */
 export function claimedVolumes(tx: ReadTx, nodeId: string): string[] {
-  const exists = (name: string) => tx.find('service', { name }).length > 0;
-  const owned = tx
-    .find('claim', { nodeId })
-    .filter(({ owners }) => owners.some(({ service }) => exists(service)));
+  const wanted = wantedNames(tx, nodeId);
+  const isSpared = (claim: VolumeClaim) => {
+    const { owners, formerOwners, volume, stamp, desiredStamp } = claim;
+    if (owners.length > 0 || desiredStamp) return true;
+    if (stamp?.state !== State.MOVED) return formerOwners.length > 0 || wanted.has(volume);
+    // An old copy is the best that is left if the current one is lost.
+    const current = currentCopyOf(tx, claim);
+    return !claim.isReleased && (!current || isOnLostNode(tx, current));
+  };
+  const spared = tx.find('claim', { nodeId }).filter(isSpared);
   const moves = tx.find('move', { nodeId }).filter(isActive);
-  return [...owned.map(({ volume }) => volume), ...moves.flatMap(({ volumes }) => volumes)];
+  return [
+    ...spared.map(({ volume }) => volume).filter((name) => !isBindName(name)),
+    ...moves.flatMap(({ volumes }) => volumes),
+  ];
+}
+
+/** The tasks add the names that depend on a slot or the node. */
+function wantedNames(tx: ReadTx, nodeId: string): Set<string | undefined> {
+  const ofServices = Array.from(tx.all('service'), firstTask).flatMap((task) =>
+    volumeMounts(task.spec).map((mount) => stableName(mount, task)),
+  );
+  const tasks = [...tx.find('task', { nodeId: '' }), ...tx.find('task', { nodeId })];
+  return new Set([...ofServices, ...tasks.flatMap((task) => volumeNames(tx, task, nodeId))]);
 }

@@ -13,6 +13,7 @@ import type {
   AssignmentsRequest,
   HeartbeatResponse,
   RemovedVolumesRequest,
+  ReportVolumesRequest,
   SessionMessage,
   SessionRequest,
   TaskStatusUpdate,
@@ -52,6 +53,7 @@ import {
   sharedContent,
 } from './session-message.ts';
 import { type Report, StatusQueue } from './status-queue.ts';
+import { recordReport } from './volume-reports.ts';
 
 /** Who calls, from its certificate, and from where. */
 export interface Caller {
@@ -246,6 +248,10 @@ export class Dispatcher implements Startable {
     await this.#components.store.batch(names, (tx, volume) => forgetVolume(tx, { volume, nodeId }));
   }
 
+  async reportVolumes(caller: Caller, request: ReportVolumesRequest): Promise<void> {
+    await recordReport(this.#components, this.#require(caller, request.sessionId), request);
+  }
+
   /** The node goes on purpose: no grace. */
   async leave(caller: Caller, sessionId: string): Promise<void> {
     this.#require(caller, sessionId);
@@ -294,9 +300,15 @@ export class Dispatcher implements Startable {
     this.#sessions.set(nodeId, session);
     // The agent cannot send heartbeats before the commit, so its grace period starts there.
     this.#liveness.forget(nodeId);
-    const description = request.description;
+    const { description, volumesDigest } = request;
     const addr = hostOf(description?.gossipAddr ?? '') || caller.addr;
-    const registration = { description, addr, now: this.#now(), leaderId: this.#nodeId };
+    const registration = {
+      description,
+      volumesDigest,
+      addr,
+      now: this.#now(),
+      leaderId: this.#nodeId,
+    };
     await store
       .update((tx) => registerNode(tx, nodeId, registration))
       .catch((error: unknown) => {
@@ -349,6 +361,7 @@ export class Dispatcher implements Startable {
 
   #onChange(change: StoreChange): void {
     if (change.kind === 'task') this.#onTask(change);
+    if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);
     if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));
     if (change.kind !== 'node') return;
     this.#sessions.get(change.object.id)?.contentChanged.fire();

@@ -9,6 +9,7 @@ import {
 } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { checkGossipIdentity } from './gossip-identity.ts';
+import { needsFullReport } from './volume-reports.ts';
 
 /** The writes of the dispatcher to nodes, and to the tasks of nodes that do not come back. */
 
@@ -20,6 +21,7 @@ export function nodeOf(tx: ReadTx, nodeId: string): Node {
 
 export interface Registration {
   readonly description: NodeDescription | undefined;
+  readonly volumesDigest?: string | undefined;
   readonly addr: string;
   readonly now: Date;
   /** The node of this manager. */
@@ -33,8 +35,16 @@ export function registerNode(tx: WriteTx, nodeId: string, registration: Registra
   if (reported) checkGossipIdentity(tx, node, reported, leaderId);
   const isNew = reported !== undefined && !isDeepStrictEqual(reported, node.description);
   const status = nextStatus(node, NodeState.READY, '', registration.now, registration.addr);
-  if (!isNew && isDeepStrictEqual(status, node.status)) return;
-  tx.update('node', { ...node, description: isNew ? reported : node.description, status });
+  const volumesUnreported = needsFullReport(tx, nodeId, registration.volumesDigest) || undefined;
+  const isSame =
+    volumesUnreported === node.volumesUnreported && isDeepStrictEqual(status, node.status);
+  if (!isNew && isSame) return;
+  tx.update('node', {
+    ...node,
+    description: isNew ? reported : node.description,
+    status,
+    volumesUnreported,
+  });
   // Not for every registration with a new leader: it scans all nodes.
   if (isNew) takeDataPath(tx, nodeId, reported);
 }

@@ -48,6 +48,10 @@ export function dispatcherService(components: {
       await dispatcher().removedVolumes(callerOf(call), call.request);
       return {};
     }),
+    reportVolumes: unaryHandler(async (call) => {
+      await dispatcher().reportVolumes(callerOf(call), call.request);
+      return {};
+    }),
     leave: unaryHandler(async (call) => {
       await dispatcher().leave(callerOf(call), call.request.sessionId);
       return {};

@@ -1,5 +1,6 @@
 import { Trigger } from '../../common/async/trigger.ts';
 import type { SwarmError } from '../../common/errors.ts';
+import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 
 /** One registration of a node: what has changed for it since it was last told. */
 export class Session {
@@ -10,6 +11,10 @@ export class Session {
   readonly assignmentsSent = new Trigger();
   /** Tasks of the node that changed since the assignments were last computed. */
   readonly dirtyTasks = new Set<string>();
+  /** The same for its volume records with a desired stamp. */
+  readonly dirtyClaims = new Set<string>();
+  /** During a full report: the recorded volumes that no page has listed yet. */
+  unlistedVolumes: Set<string> | undefined;
   /** When a heartbeat last led to a write, in milliseconds of the monotonic clock. */
   notedAt = Number.NEGATIVE_INFINITY;
   /** The same for its disk usage. */
@@ -32,12 +37,19 @@ export class Session {
     this.#assignments?.abort(new Error('the node opened a new assignments stream'));
     this.#assignments = new AbortController();
     this.dirtyTasks.clear();
+    this.dirtyClaims.clear();
     return AbortSignal.any([this.#end.signal, this.#assignments.signal]);
   }
 
   noteTask(taskId: string): void {
     if (!this.#assignments) return;
     this.dirtyTasks.add(taskId);
+    this.assignmentsChanged.fire();
+  }
+
+  noteClaim({ id, desiredStamp }: VolumeClaim): void {
+    if (!this.#assignments || !desiredStamp) return;
+    this.dirtyClaims.add(id);
     this.assignmentsChanged.fire();
   }
 

@@ -1,12 +1,14 @@
-import type { Node, Service, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
+import type { Node, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { hasEnded, isDown, isGlobal, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
-import { taskVolumes } from '../store/claims.ts';
+import { locateVolumes } from '../scheduler/locate-volume.ts';
+import { type SlotUse, usesOf } from '../store/claims.ts';
+import { firstTask, serviceVolumes } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 
-/** A volume that keeps the drain from finishing, with a service that owns it. */
-export interface RemainingVolume {
+/** A volume that keeps the drain from finishing, with a slot that needs it. */
+export interface RemainingVolume extends SlotUse {
   readonly claim: VolumeClaim;
-  readonly service: Service;
   /** Undefined while no task of its slots is meant to run. */
   readonly task: Task | undefined;
 }
@@ -29,27 +31,37 @@ export function remainingOn(tx: ReadTx, node: Node, moveVolumes: boolean): Remai
     const service = tx.get('service', task.serviceId);
     (service && isGlobal(service) ? globalTasks : tasks).push(task);
   }
-  const volumes = tx.find('claim', { nodeId: node.id }).flatMap((claim) => {
-    const users = usersOf(tx, claim);
-    const user = moveVolumes
-      ? (users.find(({ task }) => task) ?? users[0])
-      : users.find(({ task }) => task && isPinnedBy(tx, task, claim));
-    return user ?? [];
+  const claims = tx.find('claim', { nodeId: node.id }).filter(({ isMissing }) => !isMissing);
+  const unbound = unboundUses(tx, claims);
+  const volumes = claims.flatMap((claim) => {
+    const moves = moveVolumes && !isBindName(claim.volume);
+    const users = [...usesOf(tx, claim), ...(unbound.get(claim.id) ?? [])]
+      .filter(({ volume }) => moves || volume.policy === 'pin')
+      .map((use) => ({ ...use, claim, task: taskOf(tx, use) }));
+    return users.find(({ task }) => task) ?? users[0] ?? [];
   });
   volumes.sort((a, b) => (a.claim.volume < b.claim.volume ? -1 : 1));
   return { tasks, globalTasks, volumes };
 }
 
 /** By slot and not by node: a pinned task that waits for its restart has no node. */
-function usersOf(tx: ReadTx, claim: VolumeClaim): RemainingVolume[] {
-  return claim.owners.flatMap(({ service: name, slot }) =>
-    tx.find('service', { name }).map((service) => {
-      const tasks = tx.find('task', { slot: { serviceId: service.id, slot } });
-      return { claim, service, task: tasks.find((task) => isRunnable(task) && !hasEnded(task)) };
-    }),
-  );
+function taskOf(tx: ReadTx, { service, owner }: SlotUse): Task | undefined {
+  const tasks = tx.find('task', { slot: { serviceId: service.id, slot: owner.slot } });
+  return tasks.find((task) => isRunnable(task) && !hasEnded(task));
 }
 
-function isPinnedBy(tx: ReadTx, task: Task, { id }: VolumeClaim): boolean {
-  return taskVolumes(tx, task).some(({ claim, policy }) => claim?.id === id && policy === 'pin');
+/** By claim id: services that need the copy and have not run with it, as a cron job before its first run. */
+function unboundUses(tx: ReadTx, claims: readonly VolumeClaim[]): Map<string, SlotUse[]> {
+  const uses = new Map<string, SlotUse[]>();
+  const names = new Set(claims.map(({ volume }) => volume));
+  for (const service of names.size > 0 ? tx.all('service') : []) {
+    if (!serviceVolumes(service).some(({ name }) => names.has(name))) continue;
+    for (const { volume, location } of locateVolumes(tx, firstTask(service))) {
+      const [copy, other] = location.copies;
+      if (volume.claim || location.kind !== 'at' || !copy || other || copy.stamp?.isRemote)
+        continue;
+      uses.set(copy.id, [{ owner: volume.owner, service, volume }]);
+    }
+  }
+  return uses;
 }

@@ -1,16 +1,27 @@
 import type { DrainStep } from '../../common/docker/api-maintenance.ts';
 import { isSwarmError } from '../../common/errors.ts';
-import { type Node, Task, type VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
+import {
+  type Node,
+  Task,
+  type VolumeClaim,
+  type VolumeMove,
+  type VolumeOwner,
+} from '../../proto/gen/swarm/objects.ts';
+import { Placement } from '../../proto/gen/swarm/specs.ts';
+import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
 import { asReplacement } from '../orchestrator/mobility.ts';
-import { filterContext } from '../scheduler/context.ts';
+import { contextAfterMove } from '../scheduler/context.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
+import { describeData } from '../scheduler/volume-obstacles.ts';
 import { ownerName } from '../store/claims.ts';
-import { firstTask, ownerOf } from '../store/local-volumes.ts';
+import { stampOf } from '../store/copy-state.ts';
+import { firstTask } from '../store/local-volumes.ts';
 import { byLastWrite, isActive, phaseName } from '../store/moves.ts';
 import { nodeName } from '../store/node-name.ts';
 import type { ReadTx } from '../store/types.ts';
-import { planMove } from '../volumes/move-plan.ts';
+import { BIND_HINT, moveGroup, planMove } from '../volumes/move-plan.ts';
 import type { RemainingVolume } from './remaining.ts';
 
 export type VolumeTarget = { readonly nodeId: string } | { readonly problem: string };
@@ -28,7 +39,8 @@ export function volumeStep(
   volume: RemainingVolume,
   options: StepOptions,
 ): DrainStep {
-  const { claim, service, task } = volume;
+  const { claim, owner } = volume;
+  const isBind = isBindName(claim.volume);
   const again = `swarmctl node drain --move-volumes ${nodeName(tx, node.id)}`;
   const step = { Name: `volume ${claim.volume}`, Action: 'move-volume' } as const;
   const move = moveOf(tx, node, volume);
@@ -36,13 +48,13 @@ export function volumeStep(
     const Message = `${phaseName(move)}, to ${nodeName(tx, move.toNodeId)}`;
     return { ...step, State: 'moving', Message };
   }
-  if (!options.moveVolumes) {
+  if (!options.moveVolumes || isBind) {
     return {
-      Name: ownerName(ownerOf(service, task ?? firstTask(service))),
+      Name: ownerName(owner),
       Action: 'stay',
       State: 'blocked',
-      Message: `pinned to this node by volume ${claim.volume}`,
-      Hint: `To move the data too, run "${again}".`,
+      Message: `pinned to this node by ${describeData(claim.volume)}`,
+      Hint: isBind ? BIND_HINT : `To move the data too, run "${again}".`,
     };
   }
   if (move && !options.isPreview) {
@@ -81,12 +93,25 @@ export function volumeTarget(
   if (free.length === 0 && taken.size > 1) {
     return { problem: 'every other node has a volume of this name in use' };
   }
-  const context = filterContext((read) => read(tx));
-  const { assigned, explanation } = schedule(free, [probeOf(volume)], context, 0);
-  const toNodeId = assigned[0]?.info.node.id;
-  if (!toNodeId) return { problem: `no other node can take it: ${explanation?.summary}` };
+  const cluttered = new Set(copies.filter(isInTheWay).map(({ nodeId }) => nodeId));
+  const clean = free.filter(({ node }) => !cluttered.has(node.id));
+  const target = pickTarget(tx, volume, clean);
+  return 'nodeId' in target || clean.length === free.length ? target : pickTarget(tx, volume, free);
+}
+
+/** Only a copy that was moved away is sure to be replaceable. */
+function isInTheWay(claim: VolumeClaim): boolean {
+  return claim.stamp !== undefined && stampOf(claim)?.state !== State.MOVED;
+}
+
+function pickTarget(tx: ReadTx, volume: RemainingVolume, nodes: readonly NodeInfo[]): VolumeTarget {
+  const { volume: name, nodeId: fromNodeId } = volume.claim;
   try {
-    planMove(tx, { volume: claim.volume, fromNodeId: claim.nodeId, toNodeId });
+    const probe = probeOf(tx, volume, moveGroup(tx, fromNodeId, [name]).slots);
+    const { assigned, explanation } = schedule(nodes, [probe], contextAfterMove(tx), 0);
+    const toNodeId = assigned[0]?.info.node.id;
+    if (!toNodeId) return { problem: `no other node can take it: ${explanation?.summary}` };
+    planMove(tx, { volume: name, fromNodeId, toNodeId });
     return { nodeId: toNodeId };
   } catch (error) {
     if (isSwarmError(error)) return { problem: error.message };
@@ -94,13 +119,25 @@ export function volumeTarget(
   }
 }
 
-/** A task of the service without mounts, so that its claims do not tie it to the source. */
-function probeOf({ claim, service, task }: RemainingVolume): Task {
+/** A task of the service, with the constraints of all slots that move with it. */
+function probeOf(
+  tx: ReadTx,
+  { claim, service, task }: RemainingVolume,
+  slots: readonly VolumeOwner[],
+): Task {
   const probe = task
     ? asReplacement(service, task)
     : { ...Task.fromPartial({ id: claim.id }), ...firstTask(service) };
-  const { spec } = probe;
-  if (spec?.runtime?.$case !== 'container') return probe;
-  const container = { ...spec.runtime.container, mounts: [] };
-  return { ...probe, spec: { ...spec, runtime: { $case: 'container', container } } };
+  const services = [
+    service,
+    ...slots.flatMap((slot) => tx.find('service', { name: slot.service })),
+  ];
+  const constraints = new Set(
+    services.flatMap(({ spec }) => spec?.task?.placement?.constraints ?? []),
+  );
+  const placement = Placement.fromPartial({
+    ...probe.spec?.placement,
+    constraints: [...constraints],
+  });
+  return { ...probe, spec: probe.spec && { ...probe.spec, placement } };
 }

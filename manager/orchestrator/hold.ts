@@ -5,8 +5,8 @@ import { placementOf } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
 
 /**
- * Stops the tasks whose volume is held, and gives each a successor that the scheduler keeps pending
- * until the hold ends. This is not a restart, so the restart policy does not apply. Jobs run to their
+ * Stops the tasks whose volume is held or stale, and gives each a successor that waits for the
+ * data. This is not a restart, so the restart policy does not apply. Jobs run to their
  * end, since a second run may do harm.
  */
 export function* holdTasks(plan: Plan, starts: StartTimes): Steps {

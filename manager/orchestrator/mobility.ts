@@ -1,3 +1,4 @@
+import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as MountType } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
@@ -25,7 +26,8 @@ export function hasLocalData(service: Service, task: Task): boolean {
 /** A drain does not replace a task that is pinned, or whose volumes it is going to move. */
 export function staysForVolumes(tx: ReadTx, task: Task, moveVolumes: boolean): boolean {
   return taskVolumes(tx, task).some(
-    ({ claim, policy }) => claim?.nodeId === task.nodeId && (policy === 'pin' || moveVolumes),
+    ({ claim, policy, name }) =>
+      claim?.nodeId === task.nodeId && (policy === 'pin' || (moveVolumes && !isBindName(name))),
   );
 }
 

@@ -5,6 +5,7 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
+import { copyState } from '../store/copy-state.ts';
 import { isHeld } from '../store/holds.ts';
 import { removedReferences } from '../store/references.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
@@ -115,10 +116,13 @@ export class Orchestrator implements Startable {
         if (change.type === 'create') this.#dueNodes.add(change.object.nodeId);
         break;
       case 'claim': {
-        // A task that loses its claim no longer blocks a drain.
+        // A task that loses its claim no longer blocks a drain, and must leave a stale copy.
         const { nodeId } = change.object;
         const node = this.#components.store.view((tx) => tx.get('node', nodeId));
-        if (isDraining(node)) this.#dueNodes.add(nodeId);
+        const isLost =
+          copyState(change.object) === 'stale' ||
+          (change.type === 'update' && change.object.owners.length < change.old.owners.length);
+        if (isLost || isDraining(node)) this.#dueNodes.add(nodeId);
         break;
       }
       default:
@@ -235,7 +239,10 @@ export class Orchestrator implements Startable {
       tasks,
       cluster,
       removedReferences: (spec) => store.view((now) => removedReferences(now, spec)),
-      isHeld: tx.count('hold') > 0 ? (task) => store.view((now) => isHeld(now, task)) : undefined,
+      isHeld:
+        tx.count('hold') + tx.count('claim') > 0
+          ? (task) => store.view((now) => isHeld(now, task))
+          : undefined,
       claimSlots: (wanted) => this.#quota.claim(service.id, wanted),
       node: (id) => store.view((now) => now.get('node', id)),
       nodes: () => store.view((now) => [...now.all('node')]),

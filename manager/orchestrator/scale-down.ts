@@ -37,7 +37,9 @@ export function* slotsToKeep(
   if (pinsVolumes(plan.service)) {
     return new Set([...taken.keys()].sort((a, b) => Number(a) - Number(b)).slice(0, keep));
   }
-  const keepsFirst = plan.service.pinsByDefault && serviceVolumes(plan.service).length > 0;
+  const { pinsByDefault, volumeDefaults } = plan.service;
+  const hasDefaults = pinsByDefault || Boolean(volumeDefaults?.mounts.length);
+  const keepsFirst = hasDefaults && serviceVolumes(plan.service).length > 0;
   const candidates: Candidate[] = [];
   for (const [key, tasks] of taken) {
     candidates.push(candidate(plan, key, tasks));

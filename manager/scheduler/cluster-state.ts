@@ -1,6 +1,6 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { hasNamedVolumes } from '../store/local-volumes.ts';
+import { dataMounts } from '../store/local-volumes.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
 import { faultKey, NodeInfo } from './node-info.ts';
 
@@ -29,6 +29,11 @@ export class ClusterState {
   #fresh = new Set<string>();
   #freshPinned = new Set<string>();
   #retryAll = false;
+  readonly #mountsData: (task: Task) => boolean;
+
+  constructor(components: { readonly mountsData: (task: Task) => boolean }) {
+    this.#mountsData = components.mountsData;
+  }
 
   /**
    * Starts over from the store, a part at a time: between two parts others may run, and commits may
@@ -134,6 +139,7 @@ export class ClusterState {
       old &&
       old.spec === node.spec &&
       old.status === node.status &&
+      old.volumesUnreported === node.volumesUnreported &&
       old.description === node.description &&
       old.attachments.length <= node.attachments.length;
     if (!same) this.#retryAll = true;
@@ -166,11 +172,14 @@ export class ClusterState {
       if (isNew) this.#freshPinned.add(task.id);
       return;
     }
-    const key = groupKey(task);
+    // A task is placed by itself if it has no version to compare, or data, which differs by slot.
+    const key = task.specVersion && !this.#mountsData(task) ? faultKey(task) : `/${task.id}`;
+    const isRegrouped = this.#groupOf.has(task.id) && this.#groupOf.get(task.id) !== key;
+    if (isRegrouped) this.#drop(task.id);
     const group = this.#groups.get(key) ?? new Map<string, Task>();
     this.#groups.set(key, group.set(task.id, task));
     this.#groupOf.set(task.id, key);
-    if (isNew) this.#fresh.add(key);
+    if (isNew || isRegrouped) this.#fresh.add(key);
   }
 
   #removeTask(task: Task): void {
@@ -196,18 +205,12 @@ export class ClusterState {
   }
 }
 
-/** A task is placed by itself if it has no version to compare, or named volumes, which differ by slot. */
-function groupKey(task: Task): string {
-  return task.specVersion && !hasNamedVolumes(task.spec) ? faultKey(task) : `/${task.id}`;
-}
-
-/** A slot lost a claim, or a service's new replica count may have changed its default policy. */
+/** A volume record changed, or what decides a service's volume policies. */
 function mayUnpin(change: StoreChange): boolean {
-  if (change.kind === 'claim' && change.type === 'remove') return true;
-  if (change.type !== 'update') return false;
-  if (change.kind === 'claim') return change.object.owners.length < change.old.owners.length;
-  if (change.kind !== 'service' || change.object.spec === change.old.spec) return false;
-  return hasNamedVolumes(change.old.spec?.task);
+  if (change.kind !== 'service' || change.type !== 'update') return change.kind === 'claim';
+  const { object, old } = change;
+  if (object.volumeDefaults !== old.volumeDefaults) return true;
+  return object.spec !== old.spec && dataMounts(old.spec?.task).length > 0;
 }
 
 function hasFailed({ status }: Task): boolean {

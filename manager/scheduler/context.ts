@@ -1,9 +1,9 @@
 import type { Volume } from '../../proto/gen/swarm/objects.ts';
 import { hasFreeAddress } from '../allocator/addresses.ts';
-import { holdAgainst } from '../store/holds.ts';
+import { holdAgainst, mountsData } from '../store/holds.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { FilterContext } from './filters/filter.ts';
-import { volumeAffinity } from './volume-affinity.ts';
+import { NO_AFFINITY, volumeAffinity } from './volume-affinity.ts';
 
 const GROUP_PREFIX = 'group:';
 
@@ -12,6 +12,7 @@ export function filterContext(view: <T>(read: (tx: ReadTx) => T) => T): FilterCo
   const free = new Map<string, boolean>();
   return {
     volumes: (source) => view((tx) => findVolumes(tx, source)),
+    mayBeHeld: (task) => view((tx) => tx.count('hold') > 0 && mountsData(tx, task)),
     holdAgainst: (task, nodeId) => view((tx) => holdAgainst(tx, task, nodeId)),
     volumeAffinity: (task) => view((tx) => volumeAffinity(tx, task)),
     hasFreeAddress(networkId) {
@@ -25,6 +26,12 @@ export function filterContext(view: <T>(read: (tx: ReadTx) => T) => T): FilterCo
       return answer;
     },
   };
+}
+
+/** For the target of a move, which ends the claims and holds that tie tasks to the source. */
+export function contextAfterMove(tx: ReadTx): FilterContext {
+  const context = filterContext((read) => read(tx));
+  return { ...context, mayBeHeld: () => false, volumeAffinity: () => NO_AFFINITY };
 }
 
 function findVolumes(tx: ReadTx, source: string): readonly Volume[] {

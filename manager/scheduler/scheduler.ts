@@ -8,7 +8,7 @@ import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
 import { adoptFromPredecessor, claimTentatively } from '../store/claim-lifecycle.ts';
-import { holdAgainst } from '../store/holds.ts';
+import { holdAgainst, mountsData } from '../store/holds.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import { taskName } from '../store/task-name.ts';
 import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
@@ -17,7 +17,8 @@ import { filterContext } from './context.ts';
 import { acceptsTask } from './filters/ready.ts';
 import { satisfies } from './satisfies.ts';
 import { type Assignment, assignedTo, confirm, type Explanation, schedule } from './schedule.ts';
-import { volumeAffinity, volumePlacement } from './volume-affinity.ts';
+import { admitsNode, NO_AFFINITY, volumeAffinity } from './volume-affinity.ts';
+import { volumePlacement } from './volume-placement.ts';
 
 const ASSIGNED = 'scheduler assigned task to node';
 const CONFIRMED = 'scheduler confirmed task can run on preassigned node';
@@ -48,7 +49,9 @@ export class Scheduler implements Startable {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #pacing: Pacing;
-  readonly #state = new ClusterState();
+  readonly #state = new ClusterState({
+    mountsData: (task) => this.#store.view((tx) => mountsData(tx, task)),
+  });
   readonly #loop: StoreLoop;
   #mustLoad = true;
 
@@ -199,11 +202,12 @@ export class Scheduler implements Startable {
 
   /** Decisions see committed claims only, not those made earlier in the same round. */
   #hasNewClaims(tx: ReadTx, task: Task, nodeId: string): boolean {
-    const { pins, preferred } = volumeAffinity(tx, task);
-    if (pins.some((pin) => pin.nodeId !== nodeId)) return true;
-    if (preferred.length === 0 || preferred.includes(nodeId)) return false;
+    const affinity = volumeAffinity(tx, task);
+    if (!admitsNode(affinity, nodeId)) return true;
+    const { preferred } = affinity;
+    if (affinity === NO_AFFINITY || preferred.includes(nodeId)) return false;
     const seen = this.#store.view((committed) => volumeAffinity(committed, task).preferred);
-    return preferred.some((id) => !seen.includes(id));
+    return seen.includes(nodeId) || preferred.some((id) => !seen.includes(id));
   }
 
   #explain(tx: WriteTx, id: string, { summary, rejections }: Explanation): void {

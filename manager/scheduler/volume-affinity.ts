@@ -1,12 +1,13 @@
-import type { Node, Task, VolumeClaim, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
-import { NodeState } from '../../proto/gen/swarm/types.ts';
-import { isConfirmed } from '../store/claim-lifecycle.ts';
-import { claimId, includesOwner, type TaskVolume, taskVolumes } from '../store/claims.ts';
-import { hasOneSlot } from '../store/local-volumes.ts';
+import type { Node, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
+import { copyState, narrow } from '../store/copy-state.ts';
+import { mountsData, volumeNames } from '../store/holds.ts';
 import { nodeName } from '../store/node-name.ts';
 import type { ReadTx } from '../store/types.ts';
+import { locateVolumes, mayRunAt } from './locate-volume.ts';
+import { satisfies } from './satisfies.ts';
 
-/** A volume that restricts a task to one node. */
+/** A copy of a volume, with its node. */
 export interface Pin {
   readonly volume: string;
   readonly nodeId: string;
@@ -15,61 +16,106 @@ export interface Pin {
   readonly node: Node | undefined;
 }
 
+/** A volume that restricts a task to some nodes. */
+export interface Choice {
+  readonly volume: string;
+  readonly nodeIds: ReadonlySet<string>;
+}
+
 /** Where a task's local volumes want it to run. */
 export interface VolumeAffinity {
+  /** Each restricts it to one node. */
   readonly pins: readonly Pin[];
+  readonly choices: readonly Choice[];
+  /** Copies that nothing may mount, which rule out their nodes. */
+  readonly stale: readonly Pin[];
   /** The ids of the nodes to try first. */
   readonly preferred: readonly string[];
+  /** Why it can run nowhere, as "problem: remedy". */
+  readonly obstacle?: string | undefined;
 }
+
+export const NO_AFFINITY: VolumeAffinity = { pins: [], choices: [], stale: [], preferred: [] };
 
 export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
-  const volumes = taskVolumes(tx, task);
-  const pins = volumes.flatMap(({ claim, policy, name: volume }) => {
-    if (!claim) return [];
-    const { nodeId } = claim;
-    const node = tx.get('node', nodeId);
-    // A new leader marks all nodes unknown until they register: no reason to abandon the data.
-    if (policy === 'prefer' && node?.status?.state !== NodeState.UNKNOWN) return [];
-    return [{ volume, nodeId, node, nodeName: nodeName(tx, nodeId) }];
-  });
-  const own = volumes.flatMap(({ claim }) => claim ?? []);
-  const copies = own.length > 0 ? own : volumes.flatMap((one) => sharedCopies(tx, task, one));
-  return { pins, preferred: copies.map(({ nodeId }) => nodeId) };
-}
-
-/** For a task that is being assigned, before it claims its volumes. */
-export function volumePlacement(tx: ReadTx, task: Task): VolumePlacement | undefined {
-  const required: string[] = [];
-  const warnings: string[] = [];
-  for (const volume of taskVolumes(tx, task)) {
-    const { claim, name, owner, policy } = volume;
-    const copies = claim ? [claim] : sharedCopies(tx, task, volume);
-    const [first] = copies;
-    if (first && !copies.some(({ nodeId }) => nodeId === task.nodeId)) {
-      warnings.push(dataLeftBehind(tx, first, task.nodeId));
-    } else if (claim && policy === 'pin' && isConfirmed(claim, owner)) required.push(name);
+  if (!mountsData(tx, task)) return NO_AFFINITY;
+  const located = locateVolumes(tx, task);
+  const pinned: VolumeClaim[] = [];
+  const choices: Choice[] = [];
+  let obstacle: string | undefined;
+  for (const { volume, location } of located) {
+    const { kind, copies } = location;
+    if (kind === 'blocked') obstacle ??= location.reason;
+    if (kind === 'new' || kind === 'near') continue;
+    if (copies.length === 1) pinned.push(...copies);
+    else choices.push({ volume: volume.name, nodeIds: new Set(copies.map(nodeOf)) });
   }
-  return required.length + warnings.length > 0 ? { required, warnings } : undefined;
+  const created = located.find((one) => one.volume.policy === 'pin' && one.location.kind === 'new');
+  const group = created && tx.get('service', task.serviceId)?.volumeDefaults?.group;
+  if (created && group && pinned.length + choices.length === 0) {
+    const anchor = groupAnchor(tx, task, group);
+    if (anchor) pinned.push(anchor);
+    else choices.push(...groupChoice(tx, task, group, created.volume.name));
+  }
+  const found = located.filter(({ location }) => location.kind !== 'new');
+  const own = found.filter(({ volume }) => volume.claim);
+  return {
+    pins: pinned.map((claim) => pinOf(tx, claim)),
+    choices,
+    stale: unmountableCopies(tx, task).map((claim) => pinOf(tx, claim)),
+    preferred: (own.length > 0 ? own : found).flatMap(({ location }) =>
+      location.copies.map(nodeOf),
+    ),
+    obstacle,
+  };
 }
 
-/**
- * The copies of other slots, for the only slot of a service that has none yet: a backup job should
- * find its database's volume. Not a pin, since unrelated services may use one name on different nodes.
- * A restored copy without owners comes first, for any slot.
- */
-function sharedCopies(tx: ReadTx, task: Task, { name, owner }: TaskVolume): VolumeClaim[] {
-  const service = tx.get('service', task.serviceId);
-  const restored = tx
-    .find('claim', { volume: name })
-    .filter(({ isRestored, owners }) => isRestored && owners.length === 0);
-  if (restored.length > 0 || !service || !hasOneSlot(service)) return restored;
-  return tx
-    .find('claim', { volume: name })
-    .filter(({ owners, formerOwners }) => owners.length > 0 && !includesOwner(formerOwners, owner));
+export function admitsNode(
+  { obstacle, pins, choices, stale }: VolumeAffinity,
+  id: string,
+): boolean {
+  return (
+    obstacle === undefined &&
+    pins.every(({ nodeId }) => nodeId === id) &&
+    choices.every(({ nodeIds }) => nodeIds.has(id)) &&
+    stale.every(({ nodeId }) => nodeId !== id)
+  );
 }
 
-function dataLeftBehind(tx: ReadTx, { volume, nodeId }: VolumeClaim, targetId: string): string {
-  const found = tx.get('claim', claimId(targetId, volume)) ? 'a different copy of' : 'an empty';
-  const [source, target] = [nodeName(tx, nodeId), nodeName(tx, targetId)];
-  return `starts with ${found} volume ${volume} on ${target}: its data is on ${source}`;
+/** A new volume goes where its group has data, since some service mounts both. */
+function groupAnchor(tx: ReadTx, task: Task, { volumes }: VolumeGroup): VolumeClaim | undefined {
+  for (const volume of volumes) {
+    const usable = tx
+      .find('claim', { volume })
+      .filter(
+        (claim) => !claim.isReleased && !claim.stamp?.isRemote && tx.get('node', claim.nodeId),
+      )
+      .filter((claim) => claim.owners.length > 0 || copyState(claim) === 'current');
+    const [only, other] = narrow(usable, ({ owners }) => owners.length > 0);
+    if (only && !other && mayRunAt(tx, task, only)) return only;
+  }
+  return undefined;
+}
+
+/** The first volume of a group goes where all of its services can follow. */
+function groupChoice(tx: ReadTx, task: Task, group: VolumeGroup, volume: string): Choice[] {
+  if (group.constraints.length === 0) return [];
+  const constraints = [...group.constraints, ...(task.spec?.placement?.constraints ?? [])];
+  const nodes = [...tx.all('node')].filter((node) => satisfies(node, constraints));
+  return nodes.length > 0 ? [{ volume, nodeIds: new Set(nodes.map(({ id }) => id)) }] : [];
+}
+
+/** Whatever the policy and the service's mode. */
+function unmountableCopies(tx: ReadTx, task: Task): VolumeClaim[] {
+  return volumeNames(tx, task)
+    .flatMap((volume) => tx.find('claim', { volume }))
+    .filter((claim) => ['stale', 'moving'].includes(copyState(claim)));
+}
+
+function pinOf(tx: ReadTx, { volume, nodeId }: VolumeClaim): Pin {
+  return { volume, nodeId, node: tx.get('node', nodeId), nodeName: nodeName(tx, nodeId) };
+}
+
+function nodeOf({ nodeId }: VolumeClaim): string {
+  return nodeId;
 }

@@ -1,5 +1,18 @@
-import { type Task, VolumeClaim, type VolumeOwner } from '../../proto/gen/swarm/objects.ts';
-import { type LocalVolume, localVolumesOf, ownerOf } from './local-volumes.ts';
+import { changedStamp, isSameSlot } from '../../common/volume-stamp.ts';
+import {
+  type Service,
+  type Task,
+  VolumeClaim,
+  type VolumeOwner,
+} from '../../proto/gen/swarm/objects.ts';
+import type { VolumeStamp } from '../../proto/gen/swarm/volumes.ts';
+import {
+  firstTask,
+  type LocalVolume,
+  localVolumesOf,
+  ownerOf,
+  type SlotTask,
+} from './local-volumes.ts';
 import type { ReadTx, WriteTx } from './types.ts';
 
 /** A local volume of a task, with the copy that the task's slot owns. */
@@ -12,12 +25,8 @@ export function claimId(nodeId: string, volume: string): string {
   return `${nodeId}/${volume}`;
 }
 
-export function isSameOwner(a: VolumeOwner, b: VolumeOwner): boolean {
-  return a.service === b.service && a.slot === b.slot;
-}
-
 export function includesOwner(owners: readonly VolumeOwner[], owner: VolumeOwner): boolean {
-  return owners.some((other) => isSameOwner(owner, other));
+  return owners.some((other) => isSameSlot(owner, other));
 }
 
 /** `<service>.<slot>`, as in a task's name. */
@@ -26,18 +35,42 @@ export function ownerName({ service, slot }: VolumeOwner): string {
 }
 
 /** Empty once the task's service is removed. */
-export function taskVolumes(tx: ReadTx, task: Task): TaskVolume[] {
+export function taskVolumes(tx: ReadTx, task: SlotTask): TaskVolume[] {
   const service = tx.get('service', task.serviceId);
   if (!service) return [];
   return localVolumesOf(service, task).map((volume) => {
     const owner = ownerOf(service, task);
-    const copies = tx.find('claim', { volume: volume.name });
-    return { ...volume, owner, claim: copies.find(({ owners }) => includesOwner(owners, owner)) };
+    return { ...volume, owner, claim: ownedCopy(tx, volume.name, owner) };
   });
 }
 
+export function ownedCopy(tx: ReadTx, volume: string, owner: VolumeOwner): VolumeClaim | undefined {
+  return tx.find('claim', { volume }).find(({ owners }) => includesOwner(owners, owner));
+}
+
+/** How a slot mounts a volume under its service's current spec, whether or not it has a task. */
+export interface SlotUse {
+  readonly owner: VolumeOwner;
+  readonly service: Service;
+  readonly volume: LocalVolume;
+}
+
+/** Undefined if the service is gone, or no longer claims the volume. */
+export function useOf(tx: ReadTx, owner: VolumeOwner, name: string): SlotUse | undefined {
+  const [service] = tx.find('service', { name: owner.service });
+  const volumes = service
+    ? localVolumesOf(service, { ...firstTask(service), slot: owner.slot })
+    : [];
+  const volume = volumes.find((one) => one.name === name);
+  return service && volume && { owner, service, volume };
+}
+
+export function usesOf(tx: ReadTx, { owners, volume }: VolumeClaim): SlotUse[] {
+  return owners.flatMap((owner) => useOf(tx, owner, volume) ?? []);
+}
+
 /** The claims that keep the task's slot on their nodes. */
-export function pinningClaims(tx: ReadTx, task: Task): VolumeClaim[] {
+export function pinningClaims(tx: ReadTx, task: SlotTask): VolumeClaim[] {
   return taskVolumes(tx, task).flatMap(({ claim, policy }) =>
     claim && policy === 'pin' ? [claim] : [],
   );
@@ -72,8 +105,46 @@ export function claimVolume(
     tx.create('claim', VolumeClaim.fromPartial({ id, volume, nodeId, owners: added }));
   } else if (added.length > 0) {
     const formerOwners = without(claim.formerOwners, added);
-    tx.update('claim', { ...claim, owners: [...claim.owners, ...added], formerOwners });
+    tx.update('claim', {
+      ...claim,
+      owners: [...claim.owners, ...added],
+      formerOwners,
+      isReleased: false,
+    });
   }
+}
+
+/** The data of `from` is now at `to`, and so is all that the store knows about its use. */
+export function handOver(
+  tx: WriteTx,
+  from: VolumeClaim,
+  to: Pick<VolumeClaim, 'volume' | 'nodeId'>,
+): void {
+  const id = claimId(to.nodeId, to.volume);
+  claimVolume(tx, to, from.owners);
+  const owners = tx.get('claim', id)?.owners ?? [];
+  updateClaim(tx, id, {
+    formerOwners: without(from.formerOwners, owners),
+    isRestored: from.isRestored,
+    isReplaced: from.isReplaced,
+    isReleased: from.isReleased && owners.length === 0,
+  });
+}
+
+/** Has the copy's node change its stamp. Does nothing for a copy without one. */
+export function restamp(tx: WriteTx, id: string, change: Partial<VolumeStamp>): void {
+  const { stamp, desiredStamp } = tx.get('claim', id) ?? {};
+  if (!stamp) return;
+  const desired = changedStamp(stamp, {
+    expected: stamp,
+    desired: { ...(desiredStamp ?? stamp), ...change },
+  });
+  updateClaim(tx, id, { desiredStamp: desired === stamp ? undefined : desired });
+}
+
+export function updateClaim(tx: WriteTx, id: string, change: Partial<VolumeClaim>): void {
+  const claim = tx.get('claim', id);
+  if (claim) tx.update('claim', { ...claim, ...change });
 }
 
 export function disown(tx: WriteTx, claim: VolumeClaim, leaving: readonly VolumeOwner[]): void {

@@ -7,6 +7,7 @@ import type {
   Service,
   Task,
   VolumeClaim,
+  VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, TaskSpec } from '../../proto/gen/swarm/specs.ts';
@@ -41,8 +42,9 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
     case 'move':
       return [...keys, ...moveKeys(object as VolumeMove)];
     case 'hold':
+      return [...keys, ...copyKeys(object as VolumeHold)];
     case 'claim':
-      return [...keys, ...copyKeys(object as VolumeClaim)];
+      return [...keys, ...claimKeys(object as VolumeClaim)];
     default:
       return keys;
   }
@@ -80,6 +82,8 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('serviceId' in by) return { key: `s${by.serviceId}` };
   if ('nodeId' in by) return { key: `h${by.nodeId}` };
   if ('volume' in by) return { key: `v${by.volume}` };
+  if ('dataId' in by) return { key: `g${by.dataId}` };
+  if ('slotVolumesOf' in by) return { key: `t${by.slotVolumesOf}` };
   if ('stack' in by) return { key: `k${by.stack}` };
   if ('slot' in by) return { key: slotKey(by.slot.serviceId, by.slot.slot) };
   if ('desiredState' in by) return { key: `d${by.desiredState}` };
@@ -141,6 +145,15 @@ function versionKeys({ spec }: Config, name = ''): string[] {
 
 function copyKeys({ volume, nodeId }: Pick<VolumeClaim, 'volume' | 'nodeId'>): string[] {
   return [`v${volume}`, `h${nodeId}`];
+}
+
+function* claimKeys(claim: VolumeClaim): Iterable<string> {
+  const { volume, stamp, desiredStamp } = claim;
+  yield* copyKeys(claim);
+  if (stamp) yield `g${stamp.id}`;
+  if (desiredStamp && desiredStamp.id !== stamp?.id) yield `g${desiredStamp.id}`;
+  // A slot volume's name has its last dot after the service's name.
+  if (stamp?.target) yield `t${volume.slice(0, volume.lastIndexOf('.'))}`;
 }
 
 function moveKeys({ volumes, fromNodeId, toNodeId }: VolumeMove): string[] {

@@ -52,6 +52,8 @@ export type Selector =
   | { readonly serviceId: string } // tasks
   | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it
   | { readonly volume: string } // claims, holds and moves
+  | { readonly dataId: string } // claims, by their reported or desired stamp
+  | { readonly slotVolumesOf: string } // claims, by service name
   | { readonly stack: string } // stack parts, and what has a stack's label
   | { readonly slot: { readonly serviceId: string; readonly slot: number } } // tasks
   | { readonly desiredState: TaskState } // tasks

@@ -2,9 +2,15 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { adoptVolumes, CLAIMS_FEATURE_LEVEL, isLive } from '../store/claim-lifecycle.ts';
-import { mayLead, supportsLevel } from '../store/cluster-level.ts';
-import { hasNamedVolumes } from '../store/local-volumes.ts';
+import { isStale } from '../../common/volume-stamp.ts';
+import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { isDown } from '../orchestrator/facts.ts';
+import { adoptVolumes, isLive } from '../store/claim-lifecycle.ts';
+import { claimId } from '../store/claims.ts';
+import { clusterLevel, mayLead } from '../store/cluster-level.ts';
+import { dataMounts } from '../store/local-volumes.ts';
+import { isActive } from '../store/moves.ts';
+import { reconcileData, relatedIds } from '../store/reconcile-copy.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { ReadTx, Store, StoreChange } from '../store/types.ts';
 
@@ -17,26 +23,35 @@ export interface ClaimKeeperComponents {
 }
 
 /**
- * The leader's loop that claims the volumes of running tasks once the last manager is upgraded, and
- * deletes the records of unowned copies on removed nodes.
+ * The leader's loop that reconciles volume records when their nodes or moves change, and claims the
+ * data of running tasks after an upgrade.
  */
 export class ClaimKeeper implements Startable {
   readonly #store: Store;
+  readonly #clock: Clock;
   readonly #loop: StoreLoop;
-  #hasAdopted = false;
-  #mustPrune = true;
+  readonly #dueClaims = new Set<string>();
+  readonly #dueNodes = new Set<string>();
+  /** The feature level at the last pass over everything. */
+  #level: number | undefined;
+  #mustCheckLevel = true;
 
   constructor({ store, clock, logger }: ClaimKeeperComponents) {
     this.#store = store;
+    this.#clock = clock;
     this.#loop = new StoreLoop(
       { clock, store },
       {
         act: () => this.#act(),
-        concerns: ({ changes }) => changes.filter((change) => this.#note(change)).length > 0,
+        concerns: ({ changes }) => {
+          for (const change of changes) this.#note(change);
+          return this.#mustCheckLevel || this.#dueClaims.size + this.#dueNodes.size > 0;
+        },
         retryMs: RETRY_MS,
         onFailure: (error) => {
-          this.#mustPrune = true;
-          logger.warn({ err: errorMessage(error) }, 'failed to update volume claims, retrying');
+          this.#level = undefined;
+          this.#mustCheckLevel = true;
+          logger.warn({ err: errorMessage(error) }, 'failed to update volume records, retrying');
         },
       },
     );
@@ -50,49 +65,79 @@ export class ClaimKeeper implements Startable {
     return this.#loop.stop();
   }
 
-  #note(change: StoreChange): boolean {
-    const isObsolete =
-      change.kind === 'claim' &&
-      this.#store.view((tx) => change.type === 'update' && isPrunable(tx, change.object.id));
-    if (isObsolete || (change.kind === 'node' && change.type === 'remove')) {
-      this.#mustPrune = true;
-      return true;
+  #note(change: StoreChange): void {
+    if (change.kind === 'claim' && change.type === 'update') this.#dueClaims.add(change.object.id);
+    if (change.kind === 'move' && !isActive(change.object)) {
+      const { volumes, fromNodeId } = change.object;
+      for (const volume of volumes) this.#dueClaims.add(claimId(fromNodeId, volume));
     }
-    // Only managers decide the feature level.
-    if (change.kind !== 'node') return false;
-    return mayLead(change.object) || (change.type === 'update' && mayLead(change.old));
+    if (change.kind !== 'node') return;
+    const node = change.object;
+    const old = change.type === 'update' ? change.old : undefined;
+    this.#mustCheckLevel ||= mayLead(node) || (old !== undefined && mayLead(old));
+    const isSame =
+      old && isDown(old) === isDown(node) && old.volumesUnreported === node.volumesUnreported;
+    if (!isSame) this.#dueNodes.add(node.id);
   }
 
   async #act(): Promise<void> {
-    const isSupported = this.#store.view((tx) => supportsLevel(tx, CLAIMS_FEATURE_LEVEL));
-    if (isSupported && !this.#hasAdopted) await this.#adopt();
-    this.#hasAdopted = isSupported;
-    if (this.#mustPrune) await this.#prune();
-  }
-
-  async #adopt(): Promise<void> {
-    const tasks = this.#store
-      .view((tx) => [...tx.all('task')])
-      .filter((task) => isLive(task) && hasNamedVolumes(task.spec));
-    await this.#store.batch(tasks, (tx, { id }) => {
+    const store = this.#store;
+    if (this.#mustCheckLevel) store.view((tx) => this.#checkLevel(tx));
+    const nodeIds = take(this.#dueNodes);
+    await store.batch(this.#tasksOn(nodeIds), (tx, id) => {
       const task = tx.get('task', id);
       if (task) adoptVolumes(tx, task);
     });
+    await store.batch(this.#claimsOn(nodeIds, take(this.#dueClaims)), (tx, id) => {
+      reconcileData(tx, id, this.#clock.now());
+      const claim = tx.get('claim', id);
+      if (claim && isObsolete(tx, claim)) tx.remove('claim', id);
+    });
   }
 
-  async #prune(): Promise<void> {
-    this.#mustPrune = false;
-    const claims = this.#store.view((tx) =>
-      [...tx.all('claim')].filter(({ id }) => isPrunable(tx, id)),
-    );
-    await this.#store.batch(claims, (tx, { id }) => {
-      if (isPrunable(tx, id)) tx.remove('claim', id);
-    });
+  #checkLevel(tx: ReadTx): void {
+    this.#mustCheckLevel = false;
+    const level = clusterLevel(tx);
+    if (level === this.#level) return;
+    this.#level = level;
+    for (const { id } of tx.all('node')) this.#dueNodes.add(id);
+    for (const { nodeId } of tx.all('claim')) this.#dueNodes.add(nodeId);
+  }
+
+  *#tasksOn(nodeIds: readonly string[]): Iterable<string> {
+    for (const nodeId of nodeIds) {
+      for (const task of this.#store.view((tx) => tx.find('task', { nodeId }))) {
+        if (isLive(task) && dataMounts(task.spec).length > 0) yield task.id;
+      }
+    }
+  }
+
+  /** With `ids` and their related records, and the sources of moves to these nodes. */
+  *#claimsOn(nodeIds: readonly string[], ids: readonly string[]): Iterable<string> {
+    const tx = this.#store.view((committed) => committed);
+    yield* new Set(ids.flatMap((id) => [id, ...relatedIds(tx, id)]));
+    for (const nodeId of nodeIds) {
+      for (const { id } of tx.find('claim', { nodeId })) yield id;
+      for (const { volumes, fromNodeId } of tx.find('move', { nodeId })) {
+        for (const volume of volumes) yield claimId(fromNodeId, volume);
+      }
+    }
   }
 }
 
-/** An owned claim outlives its node: only a user may give the data up. */
-function isPrunable(tx: ReadTx, id: string): boolean {
-  const claim = tx.get('claim', id);
-  return claim?.owners.length === 0 && !tx.get('node', claim.nodeId);
+function take(set: Set<string>): string[] {
+  const all = [...set];
+  set.clear();
+  return all;
+}
+
+/**
+ * An owned record outlives its node: only a user may give the data up. That of a copy that was given
+ * up does too, or the copy would rival its successor if the machine joined again.
+ */
+function isObsolete(tx: ReadTx, { owners, nodeId, stamp }: VolumeClaim): boolean {
+  if (owners.length > 0 || tx.get('node', nodeId)) return false;
+  return (
+    !stamp || stamp.isRemote || isStale(stamp) || !stamp.users.some(({ isPinned }) => isPinned)
+  );
 }

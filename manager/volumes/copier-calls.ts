@@ -3,13 +3,16 @@ import { type Clock, sleep } from '../../common/async/clock.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { VOLUME_MOVE_LIMITS } from '../../common/limits/volume-move.ts';
 import type { VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import { transferId } from '../store/moves.ts';
 import type { Transfer } from './copier.ts';
 
 const RETRY_MS = 1_000;
 const STALL_MS = VOLUME_MOVE_LIMITS.stall.max * 1_000;
 
-export function transfersOf({ id, volumes, fromNodeId, toNodeId, epoch }: VolumeMove): Transfer[] {
-  return volumes.map((volume, at) => ({ id: `${id}-${at}`, volume, fromNodeId, toNodeId, epoch }));
+export function transfersOf(move: VolumeMove): Transfer[] {
+  const { volumes, fromNodeId, toNodeId, epoch, isStamped } = move;
+  const common = { fromNodeId, toNodeId, epoch, isStamped };
+  return volumes.map((volume) => ({ id: transferId(move, volume), volume, ...common }));
 }
 
 export function isRetryable(error: unknown): boolean {

@@ -4,11 +4,13 @@ import { levelOf } from '../../common/feature-level.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../common/limits/volume-move.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
 import type { MoveVolumeRequest } from '../../proto/gen/swarm/control.ts';
 import type { Node, VolumeMove, VolumeOwner } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { isDown, isGlobal } from '../orchestrator/facts.ts';
 import { claimId, includesOwner, ownerName } from '../store/claims.ts';
+import { copyState, hasStamps } from '../store/copy-state.ts';
 import { notFound } from '../store/errors.ts';
 import { slotOf } from '../store/holds.ts';
 import { firstTask, localVolumesOf } from '../store/local-volumes.ts';
@@ -21,6 +23,9 @@ import { misfitOn } from './target-fit.ts';
 /** The first feature level whose nodes can send and receive volumes. */
 const TRANSFER_LEVEL = 2;
 
+export const BIND_HINT =
+  'Scale its service to 0, copy the files, run "swarmctl volume release", and constrain the service to the new node.';
+
 /** Volumes that must move together, and the slots that use them. */
 export interface MoveGroup {
   readonly volumes: string[];
@@ -32,6 +37,7 @@ type Ends = Pick<VolumeMove, 'fromNodeId' | 'toNodeId'>;
 /** What a new move would take along. Throws a SwarmError for the user if the store rules it out. */
 export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
   const { volume, fromNodeId, toNodeId } = request;
+  if (isBindName(volume)) throw refusal(`bind source ${volume} cannot be moved`, BIND_HINT);
   checkLimit(ENGINE_LIMITS.pathComponent, 'volume name', volume.length);
   if (!isVolumeName(volume)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid volume name: ${JSON.stringify(volume)}`);
@@ -43,6 +49,7 @@ export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
   const group = moveGroup(tx, fromNodeId, [volume]);
   for (const name of group.volumes) {
     for (const nodeId of [fromNodeId, toNodeId]) requireIdle(tx, { volume: name, nodeId });
+    requireCurrent(tx, { ...request, volume: name });
   }
   checkTarget(tx, request, group);
   return group;
@@ -112,6 +119,18 @@ export function requireIdle(tx: ReadTx, copy: Copy): void {
   if (hold?.isLeased) throw heldError(tx, hold);
 }
 
+function requireCurrent(tx: ReadTx, { volume, fromNodeId, toNodeId }: MoveVolumeRequest): void {
+  const claim = tx.get('claim', claimId(fromNodeId, volume));
+  if (claim && ['stale', 'missing'].includes(copyState(claim))) {
+    const hint = '"swarmctl volume ls --cluster" shows the current copy.';
+    throw refusal(`volume ${copyName(tx, claim)} is ${copyState(claim)}`, hint);
+  }
+  if (claim?.stamp?.target && !hasStamps(tx, toNodeId)) {
+    const message = `node ${nodeName(tx, toNodeId)} cannot keep the anonymous volumes of a stack`;
+    throw refusal(message, 'Upgrade swarmd on that node.');
+  }
+}
+
 /** Tasks that do not claim the volume would not follow it. */
 function requireMovable(tx: ReadTx, copy: Copy): void {
   for (const task of tasksMounting(tx, copy)) {
@@ -136,8 +155,10 @@ function volumesOfSlot(tx: ReadTx, nodeId: string, slot: VolumeOwner): string[] 
   const names = service
     ? localVolumesOf(service, { ...firstTask(service), slot: slot.slot }).map(({ name }) => name)
     : tx.find('claim', { nodeId }).map(({ volume }) => volume);
-  return names.filter((name) =>
-    includesOwner(tx.get('claim', claimId(nodeId, name))?.owners ?? [], slot),
+  return names.filter(
+    (name) =>
+      !isBindName(name) &&
+      includesOwner(tx.get('claim', claimId(nodeId, name))?.owners ?? [], slot),
   );
 }
 

@@ -14,7 +14,7 @@ import type { Store, WriteTx } from '../store/types.ts';
 import type { CopyProgress, Transfer, VolumeCopier } from './copier.ts';
 import { callNodes, transfersOf } from './copier-calls.ts';
 import { abandonMove, copiesOn, stopTasks, switchOwner } from './move-steps.ts';
-import { waitUntilStopped } from './stopped.ts';
+import { waitUntilSealed, waitUntilStopped } from './stopped.ts';
 
 export interface MoveRunnerComponents {
   readonly store: Store;
@@ -83,6 +83,7 @@ export class MoveRunner {
       await this.#change({ phase: Phase.INSTALLING });
     }
     await this.#forEachTransfer((copier, transfer, signal) => copier.install(transfer, signal));
+    await waitUntilSealed(this.#components, this.#move, this.#signal);
     await this.#write(switchOwner);
   }
 

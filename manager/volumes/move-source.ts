@@ -1,9 +1,10 @@
 import { SwarmError } from '../../common/errors.ts';
 import { VolumeMove_Phase as Phase } from '../../proto/gen/swarm/objects.ts';
 import { claimId } from '../store/claims.ts';
+import { copyState } from '../store/copy-state.ts';
 import { byLastWrite, isActive } from '../store/moves.ts';
 import { resolveObject } from '../store/resolve.ts';
-import { resolveClaim } from '../store/resolve-claim.ts';
+import { resolveClaim, separatorOf } from '../store/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Copy } from './holds.ts';
 
@@ -12,20 +13,23 @@ import type { Copy } from './holds.ts';
  * after its move resolves to the target, although the source still has a copy.
  */
 export function resolveMoveSource(tx: ReadTx, reference: string, toNodeId: string): Copy {
-  const slash = reference.lastIndexOf('/');
+  const slash = separatorOf(reference);
   const volume = reference.slice(slash + 1);
   const moves = tx.find('move', { volume }).toSorted(byLastWrite);
   const last = moves.findLast(({ phase }) => phase === Phase.COMPLETED);
-  const isOwned = (nodeId: string) =>
-    Boolean(tx.get('claim', claimId(nodeId, volume))?.owners.length);
+  const isHome = (nodeId: string) => {
+    const claim = tx.get('claim', claimId(nodeId, volume));
+    if (claim?.owners.length) return true;
+    return Boolean(claim?.stamp && !claim.isReleased && copyState(claim) === 'current');
+  };
   if (slash >= 0) {
     const { id } = resolveObject(tx, 'node', reference.slice(0, slash));
-    const hasMoved = last?.fromNodeId === id && last.toNodeId === toNodeId && !isOwned(id);
-    return { volume, nodeId: hasMoved && isOwned(toNodeId) ? toNodeId : id };
+    const hasMoved = last?.fromNodeId === id && last.toNodeId === toNodeId && !isHome(id);
+    return { volume, nodeId: hasMoved && isHome(toNodeId) ? toNodeId : id };
   }
   const active = moves.find((move) => isActive(move) && move.toNodeId === toNodeId);
   if (active) return { volume, nodeId: active.fromNodeId };
-  if (tx.find('claim', { volume }).some(({ nodeId }) => isOwned(nodeId))) {
+  if (tx.find('claim', { volume }).some(({ nodeId }) => isHome(nodeId))) {
     return resolveClaim(tx, volume);
   }
   throw new SwarmError('SWM_NOT_FOUND', `no service has a claim on volume ${volume}`, {

@@ -1,6 +1,19 @@
 import { SwarmError } from '../../common/errors.ts';
-import { VolumeMove_Phase as Phase, type VolumeMove } from '../../proto/gen/swarm/objects.ts';
-import { claimId, claimVolume, includesOwner } from '../store/claims.ts';
+import {
+  VolumeMove_Phase as Phase,
+  type VolumeClaim,
+  type VolumeMove,
+} from '../../proto/gen/swarm/objects.ts';
+import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
+import {
+  claimId,
+  claimVolume,
+  handOver,
+  includesOwner,
+  restamp,
+  updateClaim,
+} from '../store/claims.ts';
+import { transferId } from '../store/moves.ts';
 import { nodeName } from '../store/node-name.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { type Copy, createHold, holdOf, releaseHold } from './holds.ts';
@@ -25,19 +38,49 @@ export function stopTasks(tx: WriteTx, move: VolumeMove): void {
 /** The commit point: the target's copies become the owners, and the tasks may start. */
 export function switchOwner(tx: WriteTx, move: VolumeMove): void {
   recheck(tx, move);
+  if (!isSealed(tx, move)) throw new SwarmError('SWM_CONFLICT', 'a copy changed during the move');
   for (const source of copiesOn(move.fromNodeId, move)) {
     const { volume } = source;
     const claims = tx.find('claim', { volume });
-    const claimed = tx.get('claim', claimId(source.nodeId, volume))?.owners ?? [];
     // A slot without a claim, which ran before claims were recorded, follows its data too.
     const unclaimed = (holdOf(tx, source)?.slots ?? []).filter(
       (slot) => !claims.some(({ owners }) => includesOwner(owners, slot)),
     );
-    const owners = [...claimed, ...unclaimed];
-    if (owners.length > 0) claimVolume(tx, { volume, nodeId: move.toNodeId }, owners);
+    if (unclaimed.length > 0) claimVolume(tx, source, unclaimed);
+    const claim = tx.get('claim', claimId(source.nodeId, volume));
+    if (claim) switchRecord(tx, move, claim);
   }
   for (const copy of allCopies(move)) releaseHold(tx, copy, move.id);
   tx.update('move', { ...move, phase: Phase.COMPLETED });
+}
+
+/** Whether both nodes have reported that nothing can mount their copies, which are therefore equal. */
+export function isSealed(tx: ReadTx, move: VolumeMove): boolean {
+  const isIn =
+    (state: State) =>
+    ({ volume, nodeId }: Copy) => {
+      const { stamp, isMissing } = tx.get('claim', claimId(nodeId, volume)) ?? {};
+      if (isMissing || tx.get('node', nodeId)?.volumesUnreported) return false;
+      return stamp?.state === state && stamp.transfer === transferId(move, volume);
+    };
+  if (!move.isStamped) return true;
+  return (
+    copiesOn(move.fromNodeId, move).every(isIn(State.OUTGOING)) &&
+    copiesOn(move.toNodeId, move).every(isIn(State.INCOMING))
+  );
+}
+
+function switchRecord(tx: WriteTx, { toNodeId, isStamped }: VolumeMove, source: VolumeClaim): void {
+  const targetId = claimId(toNodeId, source.volume);
+  handOver(tx, source, { volume: source.volume, nodeId: toNodeId });
+  if (isStamped) {
+    restamp(tx, source.id, { state: State.MOVED });
+    restamp(tx, targetId, { state: State.ACTIVE, transfer: '' });
+    return;
+  }
+  // The target's copy has a new ID, and its record may still have that of the copy that it replaced.
+  updateClaim(tx, targetId, { stamp: undefined, desiredStamp: undefined });
+  if (source.stamp) updateClaim(tx, source.id, { isReleased: true, isRestored: false });
 }
 
 /** Ends a move without switching, so that the tasks start on the source again. */

@@ -2,26 +2,29 @@ import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { Trigger } from '../../common/async/trigger.ts';
 import { SwarmError } from '../../common/errors.ts';
+import type { VolumeMove } from '../../proto/gen/swarm/objects.ts';
 import { stopTimeoutMs } from '../orchestrator/start-times.ts';
 import { taskName } from '../store/task-name.ts';
-import type { Store } from '../store/types.ts';
+import type { Store, StoreChange } from '../store/types.ts';
 import { type Copy, tasksMounting } from './holds.ts';
+import { isSealed } from './move-steps.ts';
+
+interface Components {
+  readonly store: Pick<Store, 'view' | 'subscribe'>;
+  readonly clock: Clock;
+}
+
+const REPORT_TIMEOUT_MS = 30_000;
 
 /** Resolves once no task uses the held `copies`. Rejects with SWM_TIMEOUT after the tasks' stop timeout. */
-export async function waitUntilStopped(
-  { store, clock }: { readonly store: Pick<Store, 'view' | 'subscribe'>; readonly clock: Clock },
+export function waitUntilStopped(
+  components: Components,
   copies: readonly Copy[],
   signal: AbortSignal,
 ): Promise<void> {
-  const running = () => store.view((tx) => copies.flatMap((copy) => tasksMounting(tx, copy)));
+  const running = () =>
+    components.store.view((tx) => copies.flatMap((copy) => tasksMounting(tx, copy)));
   const nodeIds = new Set(copies.map(({ nodeId }) => nodeId));
-  const changed = new Trigger();
-  const unsubscribe = store.subscribe(({ changes, restored }) => {
-    const isRelevant = changes.some(
-      (change) => change.kind === 'task' && nodeIds.has(change.object.nodeId),
-    );
-    if (isRelevant || restored) changed.fire();
-  });
   const ms = Math.max(0, ...running().map(stopTimeoutMs));
   const late = () => {
     const names = [...new Set(running().map(taskName))].join(', ');
@@ -29,9 +32,50 @@ export async function waitUntilStopped(
       hint: 'A running job is not interrupted: try again when it has finished.',
     });
   };
+  return waitUntil(
+    components,
+    { ms, late, signal },
+    {
+      holds: () => running().length === 0,
+      dependsOn: (change) => change.kind === 'task' && nodeIds.has(change.object.nodeId),
+    },
+  );
+}
+
+/** Resolves once the move `isSealed`. */
+export function waitUntilSealed(
+  components: Components,
+  move: VolumeMove,
+  signal: AbortSignal,
+): Promise<void> {
+  const ms = REPORT_TIMEOUT_MS;
+  const late = () =>
+    new SwarmError('SWM_TIMEOUT', `the nodes did not report their copies within ${ms / 1_000} s`);
+  return waitUntil(
+    components,
+    { ms, late, signal },
+    {
+      holds: () => components.store.view((tx) => isSealed(tx, move)),
+      dependsOn: ({ kind }) => kind === 'claim' || kind === 'node',
+    },
+  );
+}
+
+async function waitUntil(
+  { store, clock }: Components,
+  timeout: Parameters<typeof within>[1],
+  condition: {
+    readonly holds: () => boolean;
+    readonly dependsOn: (change: StoreChange) => boolean;
+  },
+): Promise<void> {
+  const changed = new Trigger();
+  const unsubscribe = store.subscribe(({ changes, restored }) => {
+    if (restored || changes.some(condition.dependsOn)) changed.fire();
+  });
   try {
-    await within(clock, { ms, late, signal }, async (limit) => {
-      while (running().length > 0) await changed.wait(limit);
+    await within(clock, timeout, async (limit) => {
+      while (!condition.holds()) await changed.wait(limit);
     });
   } finally {
     unsubscribe();

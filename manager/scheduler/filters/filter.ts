@@ -8,6 +8,7 @@ export interface FilterContext {
   volumes(source: string): readonly Volume[];
   /** False when one more node on this overlay would find no address left. */
   hasFreeAddress(networkId: string): boolean;
+  mayBeHeld(task: Task): boolean;
   holdAgainst(task: Task, nodeId: string): VolumeHold | undefined;
   volumeAffinity(task: Task): VolumeAffinity;
 }

@@ -1,34 +1,56 @@
+import { isBindName } from '../../../common/volume-stamp.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
-import type { Pin } from '../volume-affinity.ts';
-import { type Filter, nodes } from './filter.ts';
+import { admitsNode, type Pin, type VolumeAffinity } from '../volume-affinity.ts';
+import { describeData } from '../volume-obstacles.ts';
+import { type Filter, type Mismatch, nodes } from './filter.ts';
 
-/** The node holds the data of the task's pinned volumes. */
+/** The node holds the data of the task's pinned volumes, and no stale copy of any volume. */
 export const volumeClaimFilter: Filter = {
   name: 'VolumeClaim',
   prepare(task, context) {
-    const { pins } = context.volumeAffinity(task);
-    const [first] = pins;
-    if (!first) return undefined;
-    const elsewhere = (nodeId: string) => pins.find((pin) => pin.nodeId !== nodeId);
+    const affinity = context.volumeAffinity(task);
+    const { obstacle, pins, choices, stale } = affinity;
+    if (!obstacle && pins.length + choices.length + stale.length === 0) return undefined;
     return {
-      passes: ({ node }) => elsewhere(node.id) === undefined,
-      why: ({ node }) => {
-        const { volume, nodeName } = elsewhere(node.id) ?? first;
-        return { wanted: `the data of volume ${volume}`, had: `none: it is on ${nodeName}` };
-      },
+      passes: ({ node }) => admitsNode(affinity, node.id),
+      why: ({ node }) => mismatchOf(affinity, node.id),
       explain(reasonOf) {
-        const other = elsewhere(first.nodeId);
+        const [first] = pins;
+        if (obstacle || !first) return obstacle;
+        const other = pins.find(({ nodeId }) => nodeId !== first.nodeId);
         return other ? splitData(first, other) : unavailableData(first, pins, reasonOf);
       },
     };
   },
-  summary: (count) => `volume data not on ${nodes(count)}`,
+  summary: (count, mismatches) =>
+    mismatches.every(({ had }) => had.startsWith(STALE))
+      ? `${nodes(count)} with ${mismatches[0]?.had}`
+      : `volume data not on ${nodes(count)}`,
 };
 
-function splitData(a: Pin, b: Pin): string {
-  const places = `volume ${a.volume} is on ${a.nodeName}, but volume ${b.volume} is on ${b.nodeName}`;
-  return `${places}: run "swarmctl volume move ${nameOf(b)} --to ${a.nodeName}", ${orRelease([b])}`;
+const STALE = 'a stale copy';
+
+function mismatchOf({ obstacle, pins, choices, stale }: VolumeAffinity, id: string): Mismatch {
+  if (obstacle) return { wanted: "the task's data", had: 'no copy that is known to be current' };
+  const pin = pins.find(({ nodeId }) => nodeId !== id);
+  const old = stale.find(({ nodeId }) => nodeId === id);
+  const volume = (pin ?? old ?? choices.find(({ nodeIds }) => !nodeIds.has(id)))?.volume ?? '';
+  const wanted = `the data of ${describeData(volume)}`;
+  if (pin) return { wanted, had: `none: it is on ${pin.nodeName}` };
+  return {
+    wanted,
+    had: old ? `${STALE}, which "swarmctl volume rm ${volume}" there removes` : 'none',
+  };
+}
+
+function splitData(one: Pin, other: Pin): string {
+  const [a, b] = isBindName(other.volume) ? [other, one] : [one, other];
+  const places = `${describeData(a.volume)} is on ${a.nodeName}, but ${describeData(b.volume)} is on ${b.nodeName}`;
+  const remedy = isBindName(b.volume)
+    ? 'mount only one'
+    : `run "swarmctl volume move ${nameOf(b)} --to ${a.nodeName}"`;
+  return `${places}: ${remedy}, ${orRelease([b])}`;
 }
 
 function unavailableData(
@@ -38,23 +60,27 @@ function unavailableData(
 ): string | undefined {
   const problem = problemOf(pin, reasonOf(pin.nodeId));
   return (
-    problem && `volume ${pin.volume} is on ${pin.nodeName}, which ${problem}, ${orRelease(all)}`
+    problem &&
+    `${describeData(pin.volume)} is on ${pin.nodeName}, which ${problem}, ${orRelease(all)}`
   );
 }
 
 /** The node's problem and its remedy. Undefined if it can run the task. */
 function problemOf(pin: Pin, reason: string | undefined): string | undefined {
   const { node, nodeName } = pin;
-  if (!node) return 'was removed from the swarm: restore the volume from a backup';
+  if (!node)
+    return 'was removed from the swarm: join that machine again, or restore the volume from a backup';
   if (node.status?.state === NodeState.DOWN) return 'is down: start the node';
   if (node.status?.state !== NodeState.READY) return 'is not connected: wait for the node';
-  const move = `"swarmctl volume move ${nameOf(pin)} --to NODE"`;
+  const move = isBindName(pin.volume)
+    ? ''
+    : `, or run "swarmctl volume move ${nameOf(pin)} --to NODE"`;
   const availability = node.spec?.availability ?? Availability.ACTIVE;
   if (availability === Availability.ACTIVE) {
-    return reason && `cannot run the task (${reason}): fix that, or run ${move}`;
+    return reason && `cannot run the task (${reason}): fix that${move}`;
   }
   const state = availability === Availability.DRAIN ? 'drained' : 'paused';
-  return `is ${state}: run "swarmctl node update --availability active ${nodeName}" or ${move}`;
+  return `is ${state}: run "swarmctl node update --availability active ${nodeName}"${move}`;
 }
 
 function orRelease(pins: readonly Pin[]): string {

@@ -1,5 +1,6 @@
 import type { FilterContext } from '../../../manager/scheduler/filters/filter.ts';
 import { NodeInfo } from '../../../manager/scheduler/node-info.ts';
+import { NO_AFFINITY } from '../../../manager/scheduler/volume-affinity.ts';
 import { Node, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 
@@ -45,7 +46,8 @@ export const noContext: FilterContext = {
   volumes: () => [],
   hasFreeAddress: () => true,
   holdAgainst: () => undefined,
-  volumeAffinity: () => ({ pins: [], preferred: [] }),
+  mayBeHeld: () => false,
+  volumeAffinity: () => NO_AFFINITY,
 };
 
 export function counts(nodes: Iterable<NodeInfo>, serviceId = 's'): Record<string, number> {

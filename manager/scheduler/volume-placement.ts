@@ -1,0 +1,79 @@
+// What an assigned task tells its node, and its user, about its data.
+import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
+import { type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
+import { VolumeUse } from '../../proto/gen/swarm/volumes.ts';
+import { isConfirmed } from '../store/claim-lifecycle.ts';
+import { claimId } from '../store/claims.ts';
+import { raiseRequiredLevel } from '../store/cluster-level.ts';
+import { copyState, hasStamps, stampOf } from '../store/copy-state.ts';
+import { ownerOf, slotVolumePolicy, slotVolumesOf } from '../store/local-volumes.ts';
+import { nodeName } from '../store/node-name.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import { type LocatedVolume, locateVolumes } from './locate-volume.ts';
+import { describeData } from './volume-obstacles.ts';
+
+/** For a task that is being assigned, before it claims its volumes. */
+export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | undefined {
+  const service = tx.get('service', task.serviceId);
+  if (!service) return undefined;
+  const { nodeId } = task;
+  const located = locateVolumes(tx, task);
+  const required = located.filter((one) => mustExist(one, nodeId)).map(({ volume }) => volume.name);
+  const warnings = located.flatMap((one) => dataLeftBehind(tx, one, nodeId) ?? []);
+  const mode = service.spec?.mode?.$case;
+  const isGlobal = mode === 'global' || mode === 'globalJob';
+  const volumes = isGlobal
+    ? slotVolumesOf(service, task).map(({ name, target }) =>
+        VolumeUse.fromPartial({ name, target }),
+      )
+    : located.map((one) => volumeUse(one, nodeId));
+  // A job often borrows a database's image for its client, and would be pinned to an empty volume.
+  const keepsImageVolumes =
+    (mode === 'replicated' || mode === 'global') && slotVolumePolicy(service) !== 'any';
+  if ((volumes.length > 0 || keepsImageVolumes) && hasStamps(tx, nodeId)) {
+    raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
+    return { required, warnings, owner: ownerOf(service, task), volumes, keepsImageVolumes };
+  }
+  if (required.length + warnings.length === 0) return undefined;
+  return VolumePlacement.fromPartial({ required, warnings });
+}
+
+function mustExist({ volume, location }: LocatedVolume, nodeId: string): boolean {
+  if (volume.policy !== 'pin' || isBindName(volume.name)) return false;
+  const claim = location.copies.find((copy) => copy.nodeId === nodeId);
+  return Boolean(claim?.stamp ?? claim?.owners.some((owner) => isConfirmed(claim, owner)));
+}
+
+function volumeUse({ volume, location }: LocatedVolume, nodeId: string): VolumeUse {
+  const { name, target, policy } = volume;
+  const isPinned = policy === 'pin';
+  const claim = location.copies.find((copy) => copy.nodeId === nodeId);
+  const stamp = isPinned && claim ? stampOf(claim) : undefined;
+  return VolumeUse.fromPartial({
+    name,
+    target,
+    isPinned,
+    id: stamp?.id,
+    generation: stamp?.generation,
+  });
+}
+
+function dataLeftBehind(
+  tx: ReadTx,
+  { volume, location }: LocatedVolume,
+  nodeId: string,
+): string | undefined {
+  const [first] = location.copies;
+  if (!first) return undefined;
+  const data = describeData(volume.name);
+  const target = nodeName(tx, nodeId);
+  const here = tx.get('claim', claimId(nodeId, volume.name));
+  if (here && location.copies.some(({ id }) => id === here.id)) {
+    const hasVanished = copyState(here) === 'missing';
+    return hasVanished
+      ? `starts with an empty ${data} on ${target}: its data has vanished`
+      : undefined;
+  }
+  const found = here || isBindName(volume.name) ? 'a different copy of' : 'an empty';
+  return `starts with ${found} ${data} on ${target}: its data is on ${nodeName(tx, first.nodeId)}`;
+}
