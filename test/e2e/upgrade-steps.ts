@@ -47,6 +47,16 @@ export async function inWebTask(lab: Lab, host: string, script: string): Promise
   return lab.swarmctl(host, 'exec', id, 'sh', '-c', script);
 }
 
+/** Runs a shell script in each running task of `service`. Returns `HOST: LINE` for each line of output. */
+export async function inTasks(lab: Lab, service: string, script: string): Promise<string[]> {
+  const loop = `ids=$(swarmctl ps -q --filter label=com.docker.swarm.service.name=${service})
+    for id in $ids; do swarmctl exec "$id" sh -ec "$0"; done`;
+  const perHost = lab.hosts.map(async (host) =>
+    lines(await lab.exec(host, 'sh', '-ec', loop, script)).map((line) => `${host}: ${line}`),
+  );
+  return (await Promise.all(perHost)).flat();
+}
+
 /** Id, pid and start time of each running container: equal before and after means that none restarted. */
 export async function runningContainers(lab: Lab, hosts = lab.hosts): Promise<string[]> {
   const format = '{{.Id}} {{.State.Pid}} {{.State.StartedAt}}';
