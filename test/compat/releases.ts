@@ -9,6 +9,7 @@ export interface Release {
 export const RELEASES = [
   { commit: '582bb62b', version: '0.1.0' },
   { commit: '333c462d', version: '0.1.0' },
+  { commit: '691a74de', version: '0.2.0' },
 ] as const satisfies readonly Release[];
 
 export const LAST_RELEASE = RELEASES.at(-1) as Release;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { VERSION } from '../../common/version.ts';
 import { checkoutOf, noHistory } from '../compat/checkout.ts';
-import { LAST_RELEASE } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
 import { Traffic } from './traffic.ts';
 import {
@@ -19,8 +19,10 @@ import {
   waitUntilReady,
 } from './upgrade-steps.ts';
 
-/** One swarm, from the last release to this one. Each test continues where the one before ended. */
-const skip = noLab ?? noHistory(LAST_RELEASE.commit);
+const release =
+  RELEASES.find(({ commit }) => commit === process.env['SWARM_E2E_UPGRADE_FROM']) ?? LAST_RELEASE;
+/** One swarm, from `release` to this one. Each test continues where the one before ended. */
+const skip = noLab ?? noHistory(release.commit);
 /** Runs no task, so that it can leave and join with either release while the others are under traffic. */
 const SPARE = 'worker-2';
 const HOSTS = ['manager-1', 'manager-2', 'manager-3', 'worker-1'];
@@ -29,7 +31,7 @@ let checkout: string;
 
 before(async () => {
   if (skip) return;
-  checkout = checkoutOf(LAST_RELEASE.commit);
+  checkout = checkoutOf(release.commit);
   lab = await Lab.up({ managers: 3, workers: 2, swarm: false, checkout });
   // A daemon that starts slowly on a busy machine must not be marked down.
   const flags = ['--advertise-addr', lab.address(lab.manager), '--dispatcher-heartbeat', '20s'];
@@ -67,7 +69,7 @@ test('a rolling upgrade fails no request, restarts no container, and nodes join 
   await joinAndLeave('worker', 'manager-1');
   await joinAndLeave('manager', 'manager-2');
   await lab.verb('poweroff', SPARE);
-  assert.deepEqual(await versions(), [VERSION, VERSION, VERSION, LAST_RELEASE.version]);
+  assert.deepEqual(await versions(), [VERSION, VERSION, VERSION, release.version]);
 
   await upgrade('worker-1');
   await converges(async () => assert.deepEqual(await versions(), Array(4).fill(VERSION)));
@@ -88,7 +90,7 @@ test('the upgraded swarm comes back after a power cut of all nodes', { skip }, a
   await assertWorkloadServes(lab, HOSTS);
 });
 
-test('the backup of the last release is restored', { skip }, async () => {
+test('the backup of the old release is restored', { skip }, async () => {
   await restoreBackup(lab);
   assert.equal(await lab.swarmctl(lab.manager, 'service', 'ls', '--format', '{{.Name}}'), 'web');
   await assertWorkloadServes(lab, [lab.manager]);

@@ -11,7 +11,8 @@ import { eventually } from '../support/eventually.ts';
 import { busyboxTar } from '../worker/engine/rootfs.ts';
 import { GATEWAY, Guest } from './guest.ts';
 
-const LAST_RELEASE = '333c462d';
+/** The last release whose daemon binds the API sockets itself. */
+const OLD_RELEASE = '333c462d';
 const CONFIG = '/etc/swarm/swarmd.yaml';
 const SOCKET = '/run/swarm/swarmd.sock';
 /** The image has busybox only; these give it the guest's curl, and the reporter. */
@@ -62,7 +63,7 @@ function step(title: string, body: () => Promise<void>): void {
 before(async () => {
   await once(listener.listen(0, '127.0.0.1'), 'listening');
   await guest.boot({
-    'old.deb': packageOf(LAST_RELEASE),
+    'old.deb': packageOf(OLD_RELEASE),
     'new.deb': `dist/package/swarm-ts_${VERSION}_amd64.deb`,
     'reporter.sh': 'test/host/reporter.sh',
     'box.tar': await busyboxTar({}, { lib: 'usr/lib', lib64: 'usr/lib64' }),
@@ -74,24 +75,21 @@ after(async () => {
   await guest.close();
 });
 
-step(
-  'an upgrade from the last release keeps containers, and names stale socket mounts',
-  async () => {
-    await install('/mnt/old.deb');
-    await guest.run(`
+step('an upgrade from 0.1.0 keeps containers, and names stale socket mounts', async () => {
+  await install('/mnt/old.deb');
+  await guest.run(`
     echo 'host: [unix://${SOCKET}, unix:///var/run/docker.sock]' >>${CONFIG}
     systemctl restart swarmd
     swarmctl import /mnt/box.tar box
     swarmctl run -d --name client ${TOOLS} -v /var/run/docker.sock:/docker.sock ${IDLE}`);
-    const { Pid } = await stateOf('client');
-    await install('/mnt/new.deb');
-    assert.equal(await release(), `swarmd ${VERSION}`);
-    assert.equal((await stateOf('client')).Pid, Pid);
-    assert.match(await warnings(), /cannot reach the API: client\./);
-    await guest.run(`sed -i '/^host:/d' ${CONFIG}; swarmctl restart client`);
-    assert.doesNotMatch(await warnings(), /client/);
-  },
-);
+  const { Pid } = await stateOf('client');
+  await install('/mnt/new.deb');
+  assert.equal(await release(), `swarmd ${VERSION}`);
+  assert.equal((await stateOf('client')).Pid, Pid);
+  assert.match(await warnings(), /cannot reach the API: client\./);
+  await guest.run(`sed -i '/^host:/d' ${CONFIG}; swarmctl restart client`);
+  assert.doesNotMatch(await warnings(), /client/);
+});
 
 step('a service answers on its published port', async () => {
   const stop = '--stop-signal USR1 --stop-grace-period 5m --restart-condition on-failure';

@@ -30,6 +30,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('GET /stacks')) await deployStack(node);
     if (node.hasRoute('GET /webhooks')) await createWebhook(node);
     if (node.hasRoute('GET /users')) await createUser(node);
+    if (node.hasRoute('GET /audit')) await node.must('GET /audit');
     await readSwarmObjects(node);
     await readEngineObjects(node);
     if (hasClusterApi) {

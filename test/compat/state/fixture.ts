@@ -15,6 +15,14 @@ export interface Report {
   readonly writtenAt: number;
   readonly unlockKey: string;
   readonly responses: Responses;
+  /** Absent for releases below feature level 2. */
+  readonly level2?: Level2Report;
+}
+
+export interface Level2Report {
+  /** Of the user `ci`. */
+  readonly tokens: { readonly valid: string; readonly revoked: string };
+  readonly audit: readonly string[];
 }
 
 /** Disk space that the engine sets aside, and what containerd's process leaves. */
@@ -59,11 +67,10 @@ export class Fixture {
   }
 }
 
-export const FIXTURES = [
-  ...RELEASES.map(({ commit }) => new Fixture([commit])),
-  // Has `format` 1, and files that 333c462d never migrated.
-  new Fixture(['582bb62b', '333c462d']),
-];
+export const RELEASE_FIXTURES = RELEASES.map(({ commit }) => new Fixture([commit]));
+/** Has `format` 1, and files that 333c462d never migrated. */
+export const UPGRADED_FIXTURE = new Fixture(['582bb62b', '333c462d']);
+export const FIXTURES = [...RELEASE_FIXTURES, UPGRADED_FIXTURE];
 
 /** What the manager answers to GET for each of `paths`. */
 export async function fetchResponses(lab: Lab, paths: readonly string[]): Promise<Responses> {

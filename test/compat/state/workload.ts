@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { converges, image, type Lab } from '../../e2e/lab.ts';
 
 /** The image has links only, and containers mount the host's busybox, so that a fixture stays small. */
-const IMAGE = `${image('links')}:1`;
+export const IMAGE = `${image('links')}:1`;
 const BUSYBOX = '--mount type=bind,source=/bin/busybox,target=/bin/busybox,readonly';
-const SERVICE = `swarmctl service create -d --no-resolve-image --stop-grace-period 1s ${BUSYBOX}`;
-const HTTPD = `${IMAGE} httpd -f -p 80 -h /www`;
+export const SERVICE = `swarmctl service create -d --no-resolve-image --stop-grace-period 1s ${BUSYBOX}`;
+export const HTTPD = `${IMAGE} httpd -f -p 80 -h /www`;
 const SERVE_SECRET = '--secret source=token,target=/www/index.html';
 
 const IMPORT_IMAGE = `
@@ -40,7 +40,7 @@ const DEPLOY = `
     --stop-timeout 1 ${BUSYBOX} ${HTTPD}
   swarmctl create --name created -v /anonymous ${BUSYBOX} ${IMAGE} sleep 1`;
 
-/** What the first release cannot store. Extend it when a release stores something new. */
+/** What the first release cannot store. */
 const DEPLOY_LATER = `
   swarmctl network create --ipv6 --subnet fd00:29::/64 --subnet 172.28.0.0/24 \\
     --aux-address router=172.28.0.9 dual
@@ -50,20 +50,6 @@ const DEPLOY_LATER = `
   curl -fsS --unix-socket /run/swarm/swarmd.sock 'http://swarmd/containers/create?name=linked' \\
     --json '{"Image":"${IMAGE}","Cmd":["sh"],"HostConfig":{"Links":["created:other"]}}'
   ${SERVICE} --name bound --replicas 0 --network per-node -p 127.0.0.1:8060:80 ${HTTPD}`;
-
-/** A claim, a finished move, a cron run, a stack, a user, and a webhook to the service `web`. Holds do not outlast the operation that takes them. */
-const DEPLOY_LEVEL_2 = `
-  ${SERVICE} --name pinned --constraint node.role==manager --mount src=kept,dst=/www ${HTTPD}
-  until swarmctl service ps pinned | grep -q ' Running .* Running '; do sleep 0.2; done
-  swarmctl service update -d --no-resolve-image --constraint-rm node.role==manager pinned
-  swarmctl volume move kept --to worker-1
-  ${SERVICE} --name nightly --mode cron --schedule '0 0 29 2 *' ${IMAGE} sleep 0
-  swarmctl job run nightly
-  echo '{services: {idle: {image: "${IMAGE}", deploy: {replicas: 0}}}}' |
-    swarmctl stack deploy --resolve-image never -c - shop
-  swarmctl webhook create ops http://127.0.0.1:8080/hook
-  swarmctl user create ci --role deployer --stack shop --no-certificate
-  swarmctl user token create ci`;
 
 /** API paths of the objects that `deployWorkload` creates. */
 export const WORKLOAD_PATHS = [
@@ -83,18 +69,6 @@ export async function deployLaterFeatures(lab: Lab): Promise<string[]> {
   await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_LATER);
   const networks = ['dual', 'template', 'per-node', 'sealed'].map((name) => `/networks/${name}`);
   return [...networks, '/containers/linked/json', '/services/bound'];
-}
-
-/** For releases after 333c462d. Returns the API paths of the objects that it creates. */
-export async function deployLevel2Features(lab: Lab): Promise<string[]> {
-  await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_LEVEL_2);
-  return [
-    '/services/pinned',
-    '/volume-moves',
-    '/jobs/nightly',
-    '/stacks/shop/revisions',
-    '/webhooks',
-  ];
 }
 
 /** Fills a swarm of a manager and a worker with objects of every kind, and waits until they run. */

@@ -5,25 +5,21 @@ import { installOn } from '../../e2e/upgrade-steps.ts';
 import { checkoutOf } from '../checkout.ts';
 import { RELEASES } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
-import {
-  deployLaterFeatures,
-  deployLevel2Features,
-  deployWorkload,
-  unlock,
-  WORKLOAD_PATHS,
-} from './workload.ts';
+import { deployLevel2Features, LEVEL_2_PATHS } from './level-2-workload.ts';
+import { deployLaterFeatures, deployWorkload, unlock, WORKLOAD_PATHS } from './workload.ts';
 
 /** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
 async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<Report> {
   await deployWorkload(lab);
   const laterPaths = commit === RELEASES[0].commit ? [] : await deployLaterFeatures(lab);
   const isLevel2 = !RELEASES.slice(0, 2).some((release) => release.commit === commit);
-  if (isLevel2) laterPaths.push(...(await deployLevel2Features(lab)));
+  const level2 = isLevel2 ? await deployLevel2Features(lab) : undefined;
+  if (level2) laterPaths.push(...LEVEL_2_PATHS);
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
   const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
   const responses = await fetchResponses(lab, [...WORKLOAD_PATHS, ...laterPaths]);
-  return { writtenAt: Date.now(), unlockKey, responses };
+  return { writtenAt: Date.now(), unlockKey, responses, level2 };
 }
 
 async function upgradeTo(lab: Lab, commit: string, unlockKey: string): Promise<void> {

@@ -1,0 +1,3 @@
+// The oldest release that supports a rolling upgrade.
+process.env['SWARM_E2E_UPGRADE_FROM'] = '333c462d';
+await import('../upgrade.test.ts');

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, rmSync } from 'node:fs';
+import { after, describe, test } from 'node:test';
+import { changedFields } from '../compat/state/changed-fields.ts';
+import { type Fixture, fetchResponses, type Responses } from '../compat/state/fixture.ts';
+import {
+  assertAuditKept,
+  assertCronJobContinues,
+  assertDataMounted,
+  assertStackRollsBack,
+  assertTokensApply,
+  assertUnusedVolumesKept,
+  USER_API_FLAGS,
+} from '../compat/state/level-2-checks.ts';
+import {
+  assertAcceptsChanges,
+  assertWorkloadRuns,
+  recoverManager,
+  unlock,
+} from '../compat/state/workload.ts';
+import { converges, IS_IPV6, Lab, noLab, script } from './lab.ts';
+
+const skip = noLab ?? (IS_IPV6 && 'the fixtures have IPv4 addresses');
+
+after(async () => skip || (await script('down')));
+
+async function boot(fixture: Fixture): Promise<Lab> {
+  process.env['SWARMD_FLAGS'] = USER_API_FLAGS;
+  const lab = await Lab.up({ workers: 1, swarm: false, registry: false, clocks: true });
+  const { writtenAt, unlockKey } = fixture.report();
+  // Ten minutes on: later than all that the fixture has, and earlier than any renewal.
+  const offset = Math.round((writtenAt - Date.now()) / 1000) + 600;
+  const start = async (host: string) => {
+    await lab.verb('poweroff', host);
+    const stateDir = lab.stateFile(host, '');
+    rmSync(stateDir, { recursive: true });
+    mkdirSync(stateDir);
+    fixture.unpack(host, stateDir);
+    await lab.verb('clock', host, offset < 0 ? `${offset}` : `+${offset}`);
+    await lab.verb('restart', host);
+  };
+  await Promise.all(lab.hosts.map(start));
+  await unlock(lab, unlockKey);
+  return lab;
+}
+
+async function changesSince(lab: Lab, recorded: Responses): Promise<string[]> {
+  return changedFields(recorded, await fetchResponses(lab, Object.keys(recorded)));
+}
+
+/** Boots this checkout on a fixture. Each test continues from the one before. */
+export function describeFixture(fixture: Fixture): void {
+  const { level2 } = fixture.report();
+  describe(`the state of ${fixture.name}`, { skip }, () => {
+    let lab: Lab;
+
+    test('opens, and its services and containers run again', async () => {
+      lab = await boot(fixture);
+      await assertWorkloadRuns(lab);
+    });
+
+    if (level2) {
+      test('gives each task its data', () => assertDataMounted(lab));
+      test("applies a user's role and tokens", () => assertTokensApply(lab, level2));
+      test('has the audit records of both nodes', () => assertAuditKept(lab, level2));
+    }
+
+    test('has every object as the release reported it', async () => {
+      assert.deepEqual(await changesSince(lab, fixture.report().responses), []);
+    });
+
+    test('accepts a new published port and a forced update', () => assertAcceptsChanges(lab, 8081));
+
+    const { backup } = fixture;
+    if (backup) {
+      test('is restored from its backup', async () => {
+        await recoverManager(lab, backup);
+        await assertWorkloadRuns(lab);
+        if (level2) await Promise.all([assertDataMounted(lab), assertTokensApply(lab, level2)]);
+        await converges(async () =>
+          // The backup was taken before the manager was locked.
+          assert.deepEqual(await changesSince(lab, fixture.report().responses), [
+            '/swarm.Spec.EncryptionConfig.AutoLockManagers: true, now false',
+          ]),
+        );
+      });
+    }
+
+    if (level2) {
+      test('runs a cron job on the data of its last run', () => assertCronJobContinues(lab));
+      test('rolls a stack back, with its data', () => assertStackRollsBack(lab));
+      test("keeps a moved volume's old copy, and a removed service's data", () =>
+        assertUnusedVolumesKept(lab));
+    }
+
+    // Last, since it changes the container's state.
+    test("keeps a stopped container's log and writable layer", async () => {
+      assert.match(await lab.swarmctl(lab.manager, 'logs', 'stopped'), /^logged$/);
+      const output = await lab.swarmctl(lab.manager, 'start', '-a', 'stopped');
+      assert.equal(output, 'the layer\nlogged');
+    });
+  });
+}
