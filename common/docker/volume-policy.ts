@@ -2,3 +2,6 @@
 export const VOLUME_POLICY_LABEL = 'swarm.volume.policy';
 export const VOLUME_POLICIES = ['pin', 'prefer', 'any'] as const;
 export type VolumePolicy = (typeof VOLUME_POLICIES)[number];
+
+/** The volume label of a mount that stands for a directory of a Compose project, such as `./data`. */
+export const SEED_LABEL = 'swarm.volume.seed';
