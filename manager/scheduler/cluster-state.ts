@@ -118,8 +118,11 @@ export class ClusterState {
 
   #noteChange(change: StoreChange): void {
     if (change.kind === 'node') {
-      if (change.type === 'remove') this.nodes.delete(change.object.id);
-      else this.#noteNode(change.object, change.type === 'update' ? change.old : undefined);
+      if (change.type === 'remove') {
+        this.nodes.delete(change.object.id);
+        // Tasks may have been waiting for its volumes.
+        this.#retryAll = true;
+      } else this.#noteNode(change.object, change.type === 'update' ? change.old : undefined);
     } else if (change.kind === 'task') {
       if (change.type === 'remove') this.#removeTask(change.object);
       else this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);

@@ -1,3 +1,4 @@
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { Mount_MountType, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_UpdateOrder as Order,
@@ -8,6 +9,8 @@ export interface VolumeServiceInit {
   readonly name?: string;
   readonly replicas?: number;
   readonly volumes?: readonly string[];
+  readonly readonly?: boolean;
+  readonly stack?: string;
   readonly policy?: string;
   readonly options?: Record<string, string>;
   /** Constrains the service to this node. */
@@ -22,13 +25,14 @@ export function volumeService(init: VolumeServiceInit = {}): ServiceSpec {
   const { name = 'db', replicas = 1, volumes = ['data'], policy, options = {}, dir = '' } = init;
   const labels = policy ? { 'swarm.volume.policy': policy } : {};
   const mounts = volumes.map((source, index) => ({
-    type: Mount_MountType.VOLUME,
+    type: source.startsWith('/') ? Mount_MountType.BIND : Mount_MountType.VOLUME,
+    readonly: init.readonly,
     source,
     target: `/mnt/${index}`,
-    volumeOptions: { labels, driverConfig: { options } },
+    volumeOptions: source.startsWith('/') ? undefined : { labels, driverConfig: { options } },
   }));
   return ServiceSpec.fromPartial({
-    annotations: { name },
+    annotations: { name, labels: init.stack ? { [STACK_LABEL]: init.stack } : {} },
     mode: { $case: 'replicated', replicated: { replicas } },
     task: {
       runtime: { $case: 'container', container: { image: 'busybox', dir, mounts } },
