@@ -132,6 +132,11 @@ export const CLUSTER_LIMITS = {
   stackServices: { subject: 'services of a stack, with their pre-start steps', max: 1_000 },
   stackObjects: { subject: 'networks, secrets or configs of a stack', max: 1_000 },
   stackDependencies: { subject: 'dependencies of all services of a stack', max: 10_000 },
+  stackHandovers: {
+    subject: 'pairs of services between which one deploy hands data over',
+    max: 10_000,
+    hint: 'Remove the old services first.',
+  },
   preStartSteps: { subject: 'pre-start steps of a service', max: 16 },
   stackServiceBytes: {
     subject: 'size of a service of a stack, with its dependencies and pre-start steps',

@@ -3,10 +3,12 @@ import { TimeSlices } from '../../common/async/time-slices.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import {
   StackEntry_Action as Action,
   Stack,
   StackContent,
+  type StackEntry,
   type StackFailure,
   type StackPart,
   StackRevision,
@@ -18,6 +20,7 @@ import type { StackPlan } from '../stacks/plan.ts';
 import type { Step } from '../stacks/progress.ts';
 import { appendRevision, findStack, serviceOf, splitContent } from '../stacks/revisions.ts';
 import { findByName, nameOf } from '../stacks/specs.ts';
+import { raiseRequiredLevel } from '../store/cluster-level.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from './control-context.ts';
@@ -73,6 +76,10 @@ export async function commitRevision(
     // Before the parts: an older manager would drop those too.
     (tx: WriteTx) =>
       admitFeatures(tx, 'stack', { before: undefined, after: Stack.fromPartial({}) }),
+    (tx: WriteTx) => {
+      if (plan.content.entries.some(needsVolumeRecords))
+        raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
+    },
     ...plan.fileWrites.map((write) => (tx: WriteTx) => writeFile(context, tx, write)),
     ...parts.map((part) => (tx: WriteTx) => tx.create('stackPart', part)),
   ];
@@ -138,6 +145,10 @@ function* rehearsal(context: StackContext, { spec, plan }: RevisionRequest): Ste
     warnings.push(...serviceWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
   }
   return warnings;
+}
+
+function needsVolumeRecords({ volumeGroup, dataHolders, isListed }: StackEntry): boolean {
+  return volumeGroup !== undefined || dataHolders.length > 0 || isListed;
 }
 
 function refuseTooMuch(tx: ReadTx, added: readonly StackPart[]): void {

@@ -2,6 +2,7 @@ import { TimeSlices } from '../../common/async/time-slices.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import type {
   DeployStackRequest,
   Empty,
@@ -27,10 +28,12 @@ import {
   contentOf,
   findStack,
   isUnderWay,
+  orphansOf,
   rollbackTarget,
   stackState,
 } from '../stacks/revisions.ts';
 import { findByName, nameOf } from '../stacks/specs.ts';
+import { supportsLevel } from '../store/cluster-level.ts';
 import { notFound } from '../store/errors.ts';
 import { writeOnce } from './control-context.ts';
 import {
@@ -106,7 +109,11 @@ export async function startRollback(
   const name = nameOf(stack.spec);
   const target = rollbackTarget(stack, init.revision);
   const planning = planContext(context, name, true);
-  const steps = planRollback(planning, contentOf(planning.tx, target));
+  const steps = planRollback(
+    planning,
+    contentOf(planning.tx, target),
+    orphansOf(planning.tx, stack, target),
+  );
   const plan = await new TimeSlices(context, 'stacks: plan').run(steps);
   return submit(
     context,
@@ -244,7 +251,9 @@ function planContext(
   stack: string,
   isRollback: boolean,
 ): PlanContext {
-  return { tx: store.draft(), stack, now: clock.now(), isRollback };
+  const tx = store.draft();
+  const hasVolumeRecords = supportsLevel(tx, STAMPS_FEATURE_LEVEL);
+  return { tx, stack, now: clock.now(), isRollback, hasVolumeRecords };
 }
 
 function specOf(name: string, options: StackOptions | undefined): StackSpec {

@@ -13,6 +13,7 @@ import type { Steps } from '../orchestrator/plan.ts';
 import { assess, type Progress, type Step } from '../stacks/progress.ts';
 import { keyOf, serviceOf } from '../stacks/revisions.ts';
 import { nameOf } from '../stacks/specs.ts';
+import { outgoingWriters } from '../stacks/writers.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** How long a task may lack a node. Longer than nodes take to register with a new leader. */
@@ -75,7 +76,11 @@ export class RolloutTracker {
         service,
         isOptional,
       })),
-      ...service.entry.portHolders.map((key) => ({ key, service, isOptional: false })),
+      ...[...service.entry.portHolders, ...service.entry.dataHolders].map((key) => ({
+        key,
+        service,
+        isOptional: false,
+      })),
     ]);
     this.#dependents = groupBy(edges, ({ key }) => key);
   }
@@ -90,13 +95,16 @@ export class RolloutTracker {
   *refresh(tx: ReadTx): Steps<DueStep[]> {
     const due: DueStep[] = [];
     const progressOf = (key: string) => this.#services.get(key)?.progress;
+    const outgoing = outgoingWriters(tx, nameOf(this.#stack.spec));
     for (const [key, service] of this.#services) {
+      // In this state it waits for the tasks of other services.
+      if (service.progress?.state === 'removing') service.isDirty = true;
       if (!service.isDirty && service.wakeAt > this.#clock.monotonic()) continue;
       service.isDirty = false;
       const { entry, progress: before } = service;
       if (before?.state === 'failed') continue;
       const assessed = assess(
-        { tx, stack: this.#stack, now: this.#clock.now(), progressOf },
+        { tx, stack: this.#stack, now: this.#clock.now(), progressOf, outgoing },
         entry,
       );
       const progress = this.#withTimeouts(tx, service, assessed);

@@ -28,3 +28,19 @@ export function dependenciesFirst<T>(
   for (const key of items.keys()) visit(key);
   return [...sorted.values()];
 }
+
+/** Which services wait for which, by key. */
+export class WaitGraph {
+  readonly #waiters = new Map<string, Set<string>>();
+
+  add(waiter: string, awaited: string): void {
+    this.#waiters.set(awaited, (this.#waiters.get(awaited) ?? new Set<string>()).add(waiter));
+  }
+
+  /** The services that wait for `key`, directly or not. */
+  waitersOf(key: string): Set<string> {
+    const found = new Set(this.#waiters.get(key));
+    for (const one of found) for (const waiter of this.#waiters.get(one) ?? []) found.add(waiter);
+    return found;
+  }
+}

@@ -14,7 +14,16 @@ import type { ReadTx } from '../store/types.ts';
 import { healthOf } from './health.ts';
 import { findOwned } from './ownership.ts';
 import { preStartName, preStartRun } from './pre-start.ts';
-import { byId, byName, isSameSpec, mergedSpec, nameOf, withContainer } from './specs.ts';
+import { serviceOf } from './revisions.ts';
+import {
+  byId,
+  byName,
+  containerOf,
+  isSameSpec,
+  mergedSpec,
+  nameOf,
+  withContainer,
+} from './specs.ts';
 
 export interface PlanContext {
   readonly tx: ReadTx;
@@ -22,6 +31,8 @@ export interface PlanContext {
   readonly now: number;
   /** A rollback runs neither pre-start steps nor existing jobs. */
   readonly isRollback: boolean;
+  /** All managers have feature level 3. */
+  readonly hasVolumeRecords: boolean;
 }
 
 export interface ServicePlan {
@@ -48,10 +59,7 @@ export function planService(
     ...wanted,
     action: action === Action.NONE && wanted.preStartHash !== passed ? Action.WRITE : action,
     runsPreStart,
-    replacedIds: [
-      ...wanted.replacedIds,
-      ...(current && change?.action === 'replace' ? [current.id] : []),
-    ],
+    ...(current && change?.action === 'replace' && replacing(wanted, current)),
   };
   const steps = runsPreStart ? (wanted.service?.preStart ?? []) : [];
   const runs = steps.flatMap((_, step) => {
@@ -93,9 +101,26 @@ export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
   return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
 }
 
+/** Records the replicas and credentials that an update would keep, since `current` is gone by the write. */
+function replacing(
+  entry: StackEntry,
+  current: Service,
+): Pick<StackEntry, 'service' | 'replacedIds'> {
+  const service = serviceOf(entry);
+  const merged = mergedSpec(service, current.spec);
+  const spec = withContainer(
+    { ...merged, task: service.spec?.task },
+    { pullOptions: containerOf(merged)?.pullOptions },
+  );
+  return {
+    service: { ...service, spec },
+    replacedIds: [...new Set([...entry.replacedIds, current.id])],
+  };
+}
+
 function planUpdate(
   { tx, now, isRollback }: PlanContext,
-  { service }: StackEntry,
+  { service, replacedIds }: StackEntry,
   current: Service,
   mustRestart: boolean,
 ): { action: Action; change?: StackChange } {
@@ -108,7 +133,11 @@ function planUpdate(
     restarts,
   });
   const losesSchedule = current.cronStatus && !hasSchedule(merged.annotations?.labels);
-  if (merged.mode?.$case !== before.mode?.$case || losesSchedule) {
+  if (
+    merged.mode?.$case !== before.mode?.$case ||
+    losesSchedule ||
+    replacedIds.includes(current.id)
+  ) {
     return { action: Action.WRITE, change: change('replace', merged, true) };
   }
   const { isExhausted = false, state } = healthOf(tx, current, { now, sinceIndex: 0 });

@@ -1,5 +1,4 @@
 // Plans are pure functions of a model and the store. They yield after each object, for `TimeSlices`.
-import { SwarmError } from '../../common/errors.ts';
 import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -12,13 +11,13 @@ import {
   StackService,
 } from '../../proto/gen/swarm/stacks.ts';
 import type { Steps } from '../orchestrator/plan.ts';
-import { stackOf } from '../store/index-keys.ts';
 import type { FileKind } from '../store/types.ts';
 import { FileVersions, type FileWrite, fileKey } from './files.ts';
+import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
 import { findOwned } from './ownership.ts';
-import { changeOf, type PlanContext, planService, portHolders } from './plan-service.ts';
+import { changeOf, type PlanContext, planService } from './plan-service.ts';
 import { preStartHash, preStartOf } from './pre-start.ts';
 import {
   type ContentDraft,
@@ -38,12 +37,21 @@ import {
   withContainer,
   withResolvedImage,
 } from './specs.ts';
+import { writtenData } from './writers.ts';
 
 export interface StackPlan {
   readonly content: StackContent;
   readonly fileWrites: readonly FileWrite[];
   readonly warnings: readonly string[];
 }
+
+/** What a request does to the stack's objects that it does not deploy, by name. */
+interface Others {
+  readonly fateOf: (name: string) => Fate;
+  readonly keepsNetwork: (name: string) => boolean;
+}
+
+const PRUNE_ALL: Others = { fateOf: () => ({ kind: 'pruned' }), keepsNetwork: () => false };
 
 /** `previous`: the content of the stack's current revision. */
 export function* planDeploy(
@@ -75,23 +83,34 @@ export function* planDeploy(
     changeOf(kind, nameOf(spec), id ? 'update' : 'create'),
   );
   const content = { entries, networks: [...networks], files: versions.files, changes };
-  const warnings = yield* planObjects(context, content);
-  const listed = new Set([
-    ...all.services.map(({ spec }) => fileKey('service', nameOf(spec))),
-    ...keep.map((name) => fileKey('service', name)),
-    ...all.networks.map((spec) => fileKey('network', nameOf(spec))),
+  const listed = new Map<string, StackService | undefined>([
+    ...keep.map((name) => [name, undefined] as const),
+    ...all.services.map((service) => [nameOf(service.spec), service] as const),
   ]);
-  const keeps = (kind: string, name: string) => !prune || listed.has(fileKey(kind, name));
-  for (const name of yield* planOthers(context, content, previous, keeps)) {
-    if (only.length > 0 || listed.has(fileKey('service', name))) continue;
+  const listedNetworks = new Set(all.networks.map(nameOf));
+  const others: Others = {
+    fateOf: (name) =>
+      listed.has(name)
+        ? { kind: 'skipped', wanted: listed.get(name) }
+        : { kind: prune ? 'pruned' : 'orphaned' },
+    keepsNetwork: (name) => !prune || listedNetworks.has(name),
+  };
+  const warnings = yield* planObjects(context, content, others);
+  for (const name of yield* planOthers(context, content, previous, others)) {
+    if (only.length > 0 || listed.has(name)) continue;
     warnings.push(`service ${name} is no longer in the file: deploy with --prune to remove it`);
   }
   return { content, fileWrites: versions.writes, warnings };
 }
 
 /** Makes the stack equal to an earlier revision. */
-export function* planRollback(context: PlanContext, target: StackContent): Steps<StackPlan> {
-  const entries = target.entries.map((entry) => {
+export function* planRollback(
+  context: PlanContext,
+  target: StackContent,
+  orphans: ReadonlySet<string>,
+): Steps<StackPlan> {
+  const restored = yield* withoutSecondWriters(context, target.entries, orphans);
+  const entries = restored.entries.map((entry) => {
     const service = serviceOf(entry);
     // The service's current credentials are more likely to be valid still.
     const current = containerOf(findByName(context.tx, 'service', nameOf(service.spec))?.spec);
@@ -110,8 +129,8 @@ export function* planRollback(context: PlanContext, target: StackContent): Steps
     files: [...target.files],
     changes: [],
   };
-  const warnings = yield* planObjects(context, content);
-  yield* planOthers(context, content, undefined, () => false);
+  const warnings = [...restored.warnings, ...(yield* planObjects(context, content, PRUNE_ALL))];
+  yield* planOthers(context, content, undefined, PRUNE_ALL);
   return { content, fileWrites: [], warnings };
 }
 
@@ -179,7 +198,11 @@ function resolveService(
 }
 
 /** Orders the entries of `content`, decides their actions and adds the changes. Returns warnings. */
-function* planObjects(context: PlanContext, content: ContentDraft): Steps<string[]> {
+function* planObjects(
+  context: PlanContext,
+  content: ContentDraft,
+  { fateOf }: Others,
+): Steps<string[]> {
   const { tx, stack } = context;
   const warnings: string[] = [];
   for (const spec of content.networks) {
@@ -188,12 +211,15 @@ function* planObjects(context: PlanContext, content: ContentDraft): Steps<string
     else content.changes.push(changeOf('network', nameOf(spec), 'create'));
     yield;
   }
-  const entries = yield* withPortHolders(context, content.entries);
+  const entries = yield* withHandovers(context, content.entries, fateOf);
   const dependenciesOf = (entry: StackEntry) => [
     ...serviceOf(entry).dependsOn.map(({ key }) => key),
     ...entry.portHolders,
+    ...entry.dataHolders,
   ];
   const restarted = new Set<string>();
+  const deployed = new Set(content.entries.map(({ service }) => nameOf(service?.spec)));
+  const removed = new Set<string>();
   content.entries = [];
   for (const wanted of dependenciesFirst(entries, dependenciesOf)) {
     const mustRestart = serviceOf(wanted).dependsOn.some(
@@ -202,69 +228,45 @@ function* planObjects(context: PlanContext, content: ContentDraft): Steps<string
     const { entry, changes, restarts } = planService(context, wanted, mustRestart);
     if (restarts) restarted.add(keyOf(entry));
     content.entries.push(entry);
+    for (const id of entry.action >= Action.WRITE ? entry.replacedIds : []) {
+      const name = nameOf(tx.get('service', id)?.spec);
+      if (removed.has(id) || deployed.has(name)) continue;
+      removed.add(id);
+      content.changes.push(changeOf('service', name, 'remove'));
+    }
     content.changes.push(...changes);
     yield;
   }
   return warnings;
 }
 
-/** The entries by key, each with the services that hand a port over to it. */
-function* withPortHolders(
-  { tx, stack, isRollback }: PlanContext,
-  entries: readonly StackEntry[],
-): Steps<Map<string, StackEntry>> {
-  const keys = new Map(entries.map((entry) => [nameOf(entry.service?.spec), keyOf(entry)]));
-  const byKey = new Map<string, StackEntry>();
-  for (const entry of entries) {
-    const holders = portHolders(tx, entry.service?.spec).filter(
-      (one) => stackOf('service', one) === stack,
-    );
-    const unplanned = holders.filter(({ spec }) => !keys.has(nameOf(spec)));
-    if (unplanned[0] && !isRollback) throw portNotReleased(entry, unplanned[0]);
-    byKey.set(keyOf(entry), {
-      ...entry,
-      portHolders: holders.flatMap(({ spec }) => keys.get(nameOf(spec)) ?? []),
-      replacedIds: unplanned.map(({ id }) => id),
-    });
-    yield;
-  }
-  return byKey;
-}
-
-function portNotReleased({ service }: StackEntry, holder: Service): SwarmError {
-  const name = nameOf(holder.spec);
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `service ${nameOf(service?.spec)} publishes a port that service ${name} still holds`,
-    {
-      hint: `Pruning comes last. Remove ${name} first, with "swarmctl service rm ${name}", or deploy it with another port.`,
-    },
-  );
-}
-
 /**
- * Adds the stack's services and networks that `content` lacks: as they are if it `keeps` them, so that a
+ * Adds the stack's services and networks that `content` lacks: as they are if they stay, so that a
  * rollback to this revision has them too, and otherwise as removals. Returns the names of kept services.
  */
 function* planOthers(
   context: PlanContext,
   content: ContentDraft,
   previous: StackContent | undefined,
-  keeps: (kind: 'service' | 'network', name: string) => boolean,
+  { fateOf, keepsNetwork }: Others,
 ): Steps<string[]> {
   const { tx, stack } = context;
   const planned = new Set(content.entries.map(({ service }) => nameOf(service?.spec)));
+  for (const { action, name } of content.changes) if (action === 'remove') planned.add(name);
   const keys = new Set(content.entries.map(keyOf));
   const earlier = new Map(previous?.entries.map(({ service }) => [nameOf(service?.spec), service]));
   const kept: string[] = [];
   for (const service of tx.find('service', { stack })) {
     const name = nameOf(service.spec);
     if (planned.has(name) || preStartOf(service)) continue;
-    if (keeps('service', name)) {
+    const { kind } = fateOf(name);
+    if (kind !== 'pruned') {
       const key = earlier.get(name)?.key ?? serviceKey(stack, name);
-      content.entries.push(
-        keptEntry(context, service, keys.has(key) ? `${name}.kept` : key, earlier.get(name)),
-      );
+      content.entries.push({
+        ...keptEntry(context, service, keys.has(key) ? `${name}.kept` : key, earlier.get(name)),
+        isListed:
+          kind === 'skipped' && context.hasVolumeRecords && writtenData(service.spec).length > 0,
+      });
       kept.push(name);
     } else content.changes.push(changeOf('service', name, 'remove'));
     yield;
@@ -274,7 +276,7 @@ function* planOthers(
   for (const { spec } of tx.find('network', { stack })) {
     const name = nameOf(spec);
     if (declared.has(name)) continue;
-    if (used.has(name) || keeps('network', name)) content.networks.push(spec as NetworkSpec);
+    if (used.has(name) || keepsNetwork(name)) content.networks.push(spec as NetworkSpec);
     else content.changes.push(changeOf('network', name, 'remove'));
   }
   return kept;

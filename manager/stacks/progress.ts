@@ -15,6 +15,7 @@ import { type Health, healthOf } from './health.ts';
 import { preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
 import { findByName, nameOf } from './specs.ts';
+import { describeData, type OutgoingWriters, wantedData, writtenData } from './writers.ts';
 
 /** A write of a rollout. */
 export type Step =
@@ -36,9 +37,12 @@ export interface ProgressContext {
   readonly tx: ReadTx;
   readonly stack: Stack;
   readonly now: number;
+  readonly outgoing: OutgoingWriters;
   /** Undefined for a service that is not part of the rollout. */
   readonly progressOf: (key: string) => Progress | undefined;
 }
+
+type Next = Omit<Progress, 'upToDate' | 'desired'>;
 
 const NONE = { upToDate: 0, desired: 0 };
 
@@ -90,6 +94,9 @@ function blockerOf({ progressOf }: ProgressContext, entry: StackEntry): string |
     const lacking = progress && unmet(dependency, progress);
     if (lacking) return `waiting for ${dependency.key} to ${lacking}`;
   }
+  // Until its update has ended, the orchestrator may roll it back onto the data.
+  const writer = entry.dataHolders.find((key) => progressOf(key)?.state !== 'ready');
+  if (writer) return `waiting for ${writer} to release a volume`;
   const holder = entry.portHolders.find((key) => progressOf(key)?.isPending);
   return holder && `waiting for ${holder} to release a port`;
 }
@@ -103,10 +110,16 @@ function unmet({ condition, isOptional }: StackDependency, progress: Progress): 
   return hasStarted && state !== 'failed' ? undefined : 'start';
 }
 
-function nextStep(
-  { tx, stack }: ProgressContext,
-  entry: StackEntry,
-): Omit<Progress, 'upToDate' | 'desired'> {
+function nextStep(context: ProgressContext, entry: StackEntry): Next {
+  // Pre-start steps mount the service's data. Without any, the old service serves until they succeed.
+  const hasData = wantedData(serviceOf(entry)).length > 0;
+  const next = hasData
+    ? (removal(context, entry) ?? previousWriter(context, entry) ?? preStart(context, entry))
+    : (preStart(context, entry) ?? removal(context, entry));
+  return next ?? { state: 'updating', step: { type: 'write' } };
+}
+
+function preStart({ tx, stack }: ProgressContext, entry: StackEntry): Next | undefined {
   const steps = entry.runsPreStart ? serviceOf(entry).preStart.length : 0;
   for (let index = 0; index < steps; index++) {
     const run = preStartRun(tx, entry, index);
@@ -130,14 +143,28 @@ function nextStep(
       serviceId: run.job.id,
     };
   }
-  const { replacedIds } = entry;
+  return undefined;
+}
+
+function removal({ tx }: ProgressContext, { replacedIds }: StackEntry): Next | undefined {
   if (replacedIds.some((id) => tx.get('service', id)))
     return { state: 'removing', step: { type: 'remove-replaced' } };
-  // The old tasks could still write to the volumes of the new ones.
   const isStopping = replacedIds.some((serviceId) =>
     tx.find('task', { serviceId }).some((task) => isLingering(tx, task)),
   );
-  return isStopping
-    ? { state: 'removing', message: 'stopping the old tasks' }
-    : { state: 'updating', step: { type: 'write' } };
+  return isStopping ? { state: 'removing', message: 'stopping the old tasks' } : undefined;
+}
+
+/** The plan cannot name all previous writers: a superseded rollout may have removed their service. */
+function previousWriter({ tx, outgoing }: ProgressContext, entry: StackEntry): Next | undefined {
+  const service = findByName(tx, 'service', nameOf(entry.service?.spec));
+  const current = new Set(writtenData(service?.spec));
+  for (const data of wantedData(serviceOf(entry))) {
+    if (current.has(data)) continue;
+    const writer = outgoing(data).find(({ serviceId }) => serviceId !== service?.id);
+    if (!writer) continue;
+    const message = `waiting for ${writer.serviceAnnotations?.name} to stop writing to ${describeData(data)}`;
+    return { state: 'removing', message };
+  }
+  return undefined;
 }

@@ -3,6 +3,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import {
+  StackEntry_Action as Action,
   StackRevision_State as RevisionState,
   type Stack,
   StackChange,
@@ -18,7 +19,7 @@ import type { Steps } from '../orchestrator/plan.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
-import { containerOf } from './specs.ts';
+import { containerOf, nameOf } from './specs.ts';
 
 /** Content that is still being put together. */
 export type ContentDraft = { -readonly [K in keyof StackContent]: StackContent[K][number][] };
@@ -128,6 +129,16 @@ export function rollbackTarget({ revisions, spec }: Stack, number?: number): Sta
         { hint },
       )
     : new SwarmError('SWM_NOT_FOUND', `stack ${name} has no revision ${number}`, { hint });
+}
+
+/** The names of the services that a revision only recorded, and that its file may have lacked. */
+export function orphansOf(tx: ReadTx, stack: Stack, revision: StackRevision): Set<string> {
+  const restored = stack.revisions.find(({ number }) => number === revision.rollbackOf);
+  if (restored) return orphansOf(tx, stack, restored);
+  const orphans = contentOf(tx, revision).entries.filter(
+    ({ action, isListed }) => action === Action.KEEP && !isListed,
+  );
+  return new Set(orphans.map(({ service }) => nameOf(service?.spec)));
 }
 
 export function serviceOf({ service }: StackEntry): StackService {

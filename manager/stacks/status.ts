@@ -13,6 +13,7 @@ import { preStartOf } from './pre-start.ts';
 import { assess, type Progress } from './progress.ts';
 import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';
 import { findByName, nameOf } from './specs.ts';
+import { outgoingWriters } from './writers.ts';
 
 export interface StackStatus {
   readonly object: StackObject;
@@ -78,7 +79,8 @@ function* revisionRows(tx: ReadTx, stack: Stack, now: number): Steps<Map<string,
   const rows = new Map<string, Row>();
   if (stack.state === State.REMOVING) return rows;
   const byKey = new Map<string, Progress>();
-  const context = { tx, stack, now, progressOf: (key: string) => byKey.get(key) };
+  const outgoing = outgoingWriters(tx, nameOf(stack.spec));
+  const context = { tx, stack, now, outgoing, progressOf: (key: string) => byKey.get(key) };
   for (const entry of contentOf(tx, stack.revisions.at(-1)).entries) {
     if (entry.action === Action.KEEP) continue;
     const name = nameOf(entry.service?.spec);

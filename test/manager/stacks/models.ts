@@ -1,11 +1,12 @@
 import { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
-import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { type Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackDependency_Condition as Condition,
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
 
 type SpecInit = Parameters<typeof ServiceSpec.fromPartial>[0];
+export type MountInit = Parameters<typeof Mount.fromPartial>[0];
 export type RequestInit = Parameters<typeof DeployStackRequest.fromPartial>[0];
 
 export interface ServiceInit {
@@ -20,10 +21,23 @@ export interface ServiceInit {
   readonly preStart?: readonly string[];
   readonly secret?: string;
   readonly volume?: string;
+  readonly mounts?: readonly MountInit[];
   readonly port?: number;
   readonly networks?: readonly string[];
   readonly spec?: SpecInit;
   readonly task?: SpecInit['task'];
+}
+
+export const BIND: MountInit = { type: 0, source: '/srv/db', target: '/data' };
+export const NFS = mount('nfs', {
+  volumeOptions: {
+    driverConfig: { options: { type: 'nfs', o: 'addr=192.0.2.1', device: ':/db' } },
+  },
+});
+
+/** The volume `source` at `/<source>`. */
+export function mount(source: string, init: MountInit = {}): MountInit {
+  return { type: 1, source, target: `/${source}`, ...init };
 }
 
 const CONDITIONS = {
@@ -38,7 +52,7 @@ export function service(key: string, init: ServiceInit = {}): StackService {
   const container = {
     image,
     secrets: secret ? [{ secretName: secret, file: { name: 'password', uid: '0', gid: '0' } }] : [],
-    mounts: volume ? [{ type: 1, source: volume, target: '/data' }] : [],
+    mounts: volume ? [{ type: 1, source: volume, target: '/data' }] : [...(init.mounts ?? [])],
   };
   const spec = ServiceSpec.fromPartial({
     annotations: { name: `app_${key}` },

@@ -1,0 +1,92 @@
+// Which services and tasks of a stack write to which data. Policies play no part: two writers damage a
+// remote volume as much as a local one.
+import { groupBy } from '../../common/group-by.ts';
+import { bindName, isBindName } from '../../common/volume-stamp.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { type Mount, Mount_MountType, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import type { StackService } from '../../proto/gen/swarm/stacks.ts';
+import { isUpdating } from '../orchestrator/budget.ts';
+import { hasEnded, isDown, isJob, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
+import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { expandSource, firstTask } from '../store/local-volumes.ts';
+import type { ReadTx } from '../store/types.ts';
+import { containerOf, nameOf } from './specs.ts';
+
+/** The tasks that may still write to `data`, although their service has given it up. */
+export type OutgoingWriters = (data: string) => Task[];
+
+const ANY_NODE = {
+  id: 'NODE',
+  description: { hostname: 'NODE', platform: { architecture: 'ARCH', os: 'linux' } },
+};
+
+/** The names of the volumes and bind sources that `mounts` write to, as those of the first slot. */
+export function writtenData(
+  spec: ServiceSpec | undefined,
+  mounts = containerOf(spec)?.mounts ?? [],
+): string[] {
+  return mounts.filter(({ readonly }) => !readonly).flatMap((mount) => dataNames(spec, mount));
+}
+
+/** `writtenData` of a service and its pre-start steps. */
+export function wantedData({ spec, preStart }: StackService): string[] {
+  return [...writtenData(spec), ...preStart.flatMap(({ mounts }) => writtenData(spec, mounts))];
+}
+
+/** What the service writes to now, or may write to without another request. */
+export function heldData(tx: ReadTx, service: Service): Set<string> {
+  const hasFinished =
+    isJob(service) && !service.cronStatus && jobOutcome(tx, service).state !== 'running';
+  const tasks = tx.find('task', { serviceId: service.id }).filter((task) => mayWrite(tx, task));
+  return new Set([
+    ...(hasFinished ? [] : writtenData(service.spec)),
+    // The orchestrator rolls a failed update back.
+    ...(isUpdating(service) ? writtenData(service.previousSpec) : []),
+    ...tasks.flatMap(taskData),
+  ]);
+}
+
+/** Reads the stack's tasks at the first call, which most rollouts never make. */
+export function outgoingWriters(tx: ReadTx, stack: string): OutgoingWriters {
+  const released = (task: Task) => {
+    const service = tx.get('service', task.serviceId);
+    const isCurrent = service && task.specVersion?.index === service.specVersion?.index;
+    if (isCurrent || !mayWrite(tx, task)) return [];
+    const kept = new Set(writtenData(service?.spec));
+    return taskData(task).flatMap((name) => (kept.has(name) ? [] : { name, task }));
+  };
+  let byData: ReadonlyMap<string, { readonly task: Task }[]> | undefined;
+  return (data) => {
+    byData ??= groupBy(tx.find('task', { stack }).flatMap(released), ({ name }) => name);
+    return byData.get(data)?.map(({ task }) => task) ?? [];
+  };
+}
+
+export function describeData(name: string): string {
+  return `${isBindName(name) ? 'host path' : 'volume'} ${name}`;
+}
+
+/** A node that is down cannot confirm a stop. When it returns, its agent orders the writers itself. */
+function mayWrite(tx: ReadTx, task: Task): boolean {
+  if (isRunnable(task)) return !hasEnded(task);
+  return mayBeRunning(task) && !isDown(tx.get('node', task.nodeId));
+}
+
+function taskData({ spec, serviceAnnotations }: Task): string[] {
+  return writtenData({ task: spec, annotations: serviceAnnotations, networks: [] });
+}
+
+function dataNames(spec: ServiceSpec | undefined, mount: Mount): string[] {
+  const id = nameOf(spec);
+  const source = mount.source.includes('{{')
+    ? expandSource(mount.source, { ...firstTask({ id, spec }), id, name: id }, ANY_NODE)
+    : mount.source;
+  if (!source) return [];
+  if (mount.type === Mount_MountType.BIND) return [bindName(source) ?? []].flat();
+  if (mount.type !== Mount_MountType.VOLUME) return [];
+  // Volumes of different names are the same data if they mount the same directory or export.
+  const { device = '', o = '' } = mount.volumeOptions?.driverConfig?.options ?? {};
+  if (!device.includes('/')) return [source];
+  const server = /(?:^|,)addr=([^,]*)/.exec(o)?.[1] ?? '';
+  return [source, `${server}${bindName(device) ?? device}`];
+}
