@@ -78,7 +78,7 @@ export interface StackDeployRequest extends StackApplyOptions {
   readonly Spec: StackSpec;
   /** Keys of the services to deploy; the others stay as they are. Default: all. */
   readonly Only?: readonly string[];
-  /** Remove the stack's services and networks that `Spec` lacks, after everything else succeeded. */
+  /** Remove the stack's services and networks that `Spec` lacks: last, unless another needs their ports or data. */
   readonly Prune?: boolean;
   /** Names of services that `Spec` lacks and `Prune` spares, such as those of inactive profiles. */
   readonly Keep?: readonly string[];
@@ -109,7 +109,39 @@ export interface StackPlan {
   readonly Revision: number;
   /** In the order of application. Unchanged objects are not listed. */
   readonly Changes: readonly StackChange[];
+  /** Absent without writable mounts, below feature level 3, and if the request joined an earlier one. */
+  readonly Data?: readonly StackData[];
   readonly Warnings: readonly string[];
+}
+
+export type DataOutcome =
+  | 'kept'
+  | 'created'
+  | 'seeded'
+  /** A bind source that the slot has not used yet. */
+  | 'host'
+  | 'per-node'
+  | 'remote'
+  | 'temporary'
+  /** The task cannot start; `Note` has the cause and the remedy. */
+  | 'blocked'
+  /** The data stays, but no service of the stack mounts it any more. */
+  | 'unmounted';
+
+/** Where the data of a writable mount is, and what the plan does with it. Never has driver options. */
+export interface StackData {
+  readonly Service: string;
+  /** Absent if the row applies to all slots. */
+  readonly Slots?: readonly number[];
+  /** The volume or host path. Absent for a tmpfs, and for anonymous and image volumes. */
+  readonly Source?: string;
+  /** Absent if it is unmounted. */
+  readonly Target?: string;
+  readonly Outcome: DataOutcome;
+  /** The first of the `NodeCount` nodes that have the data now, by host name. */
+  readonly Nodes: readonly string[];
+  readonly NodeCount: number;
+  readonly Note?: string;
 }
 
 export interface StackChange {
@@ -181,6 +213,8 @@ export interface StackRevision {
 
 /** `DELETE /stacks/{name}`, which responds when the stack is gone, or at once with `?detach=1`. */
 export interface StackRemoval {
+  /** The local volumes that its services mounted, as `NODE/NAME`. They stay. Absent if there are none. */
+  readonly KeptVolumes?: readonly string[];
   /** The networks, secrets and configs that stay because something outside the stack uses them. */
   readonly Warnings: readonly string[];
 }

@@ -137,6 +137,15 @@ export const CLUSTER_LIMITS = {
     max: 10_000,
     hint: 'Remove the old services first.',
   },
+  volumeGroupBytes: {
+    subject:
+      'volume names, and constraints, that place a group of services; later ones are ignored',
+    max: 2_048,
+    unit: 'bytes',
+  },
+  plannedMounts: { subject: "mounts that a stack's plan lists", max: 2_000 },
+  plannedSlots: { subject: 'slots of a service whose data a plan examines', max: 1_000 },
+  plannedNodes: { subject: 'nodes that a plan names for one mount', max: 10 },
   preStartSteps: { subject: 'pre-start steps of a service', max: 16 },
   stackServiceBytes: {
     subject: 'size of a service of a stack, with its dependencies and pre-start steps',

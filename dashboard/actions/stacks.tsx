@@ -5,6 +5,7 @@ import type {
   StackPlan,
   StackRollbackRequest,
 } from '../../common/docker/api-stack.ts';
+import { describeStackData } from '../../common/docker/stack-data-text.ts';
 import { post } from '../api.ts';
 import { Banner, ErrorMessage } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';
@@ -34,6 +35,13 @@ function PlanPreview({ load }: { load: () => Promise<StackPlan> }) {
   return (
     <>
       <StackDiff changes={value.Changes} />
+      {value.Data && (
+        <ul aria-label="Data">
+          {value.Data.map(describeStackData).map((line) => (
+            <li key={line}>{line}</li>
+          ))}
+        </ul>
+      )}
       {value.Warnings.length > 0 && <Banner tone="warn">{value.Warnings.join('\n')}</Banner>}
     </>
   );

@@ -16,11 +16,14 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import type { Steps } from '../orchestrator/plan.ts';
+import { type DataPlan, planData } from '../stacks/data-plan.ts';
+import { prunedServices } from '../stacks/leftovers.ts';
 import type { StackPlan } from '../stacks/plan.ts';
+import type { PlanContext } from '../stacks/plan-service.ts';
 import type { Step } from '../stacks/progress.ts';
 import { appendRevision, findStack, serviceOf, splitContent } from '../stacks/revisions.ts';
 import { findByName, nameOf } from '../stacks/specs.ts';
-import { raiseRequiredLevel } from '../store/cluster-level.ts';
+import { raiseRequiredLevel, supportsLevel } from '../store/cluster-level.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from './control-context.ts';
@@ -54,8 +57,19 @@ export function withStackLock<T>(store: Store, work: () => Promise<T>): Promise<
   return lock.run(work);
 }
 
-/** Makes every write of the plan in a draft, and so throws what the rollout would. Resolves with warnings. */
-export function rehearse(context: StackContext, request: RevisionRequest): Promise<string[]> {
+/** A draft, because planning spans several time slices. */
+export function planContext(
+  { store, clock }: StackContext,
+  stack: string,
+  isRollback: boolean,
+): PlanContext {
+  const tx = store.draft();
+  const hasVolumeRecords = supportsLevel(tx, STAMPS_FEATURE_LEVEL);
+  return { tx, stack, now: clock.now(), isRollback, hasVolumeRecords };
+}
+
+/** Makes every write of the plan in a draft, and so throws what the rollout would. */
+export function rehearse(context: StackContext, request: RevisionRequest): Promise<DataPlan> {
   return new TimeSlices(context, 'stacks: validate').run(rehearsal(context, request));
 }
 
@@ -119,7 +133,11 @@ export function putStack(
   tx[before ? 'update' : 'create']('stack', after);
 }
 
-function* rehearsal(context: StackContext, { spec, plan }: RevisionRequest): Steps<string[]> {
+function* rehearsal(
+  context: StackContext,
+  { spec, plan, rollbackOf }: RevisionRequest,
+): Steps<DataPlan> {
+  const planning = planContext(context, nameOf(spec), Boolean(rollbackOf));
   const tx = context.store.draft();
   const rollout = { ...context, stack: nameOf(spec), revisionId: 'draft' };
   const warnings: string[] = [];
@@ -144,7 +162,10 @@ function* rehearsal(context: StackContext, { spec, plan }: RevisionRequest): Ste
     const stored = findByName(tx, 'service', name)?.spec;
     warnings.push(...serviceWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
   }
-  return warnings;
+  for (const { id } of prunedServices(tx, rollout.stack, plan.content, planning.isRollback))
+    yield tx.remove('service', id);
+  const dataPlan = yield* planData(planning, tx);
+  return { ...dataPlan, warnings: [...warnings, ...dataPlan.warnings] };
 }
 
 function needsVolumeRecords({ volumeGroup, dataHolders, isListed }: StackEntry): boolean {

@@ -2,6 +2,7 @@
 import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
+import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { isUpdatePaused } from '../orchestrator/budget.ts';
 import type { FileWrite } from '../stacks/files.ts';
 import { findOwned } from '../stacks/ownership.ts';
@@ -9,7 +10,16 @@ import { withForcedUpdate } from '../stacks/plan-service.ts';
 import { preStartName, preStartSpec } from '../stacks/pre-start.ts';
 import type { Step } from '../stacks/progress.ts';
 import { serviceOf } from '../stacks/revisions.ts';
-import { byId, byName, isSameSpec, mergedSpec, nameOf } from '../stacks/specs.ts';
+import {
+  byId,
+  byName,
+  findByName,
+  isSameMessage,
+  isSameSpec,
+  mergedSpec,
+  nameOf,
+} from '../stacks/specs.ts';
+import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import { requireObject, type WriteContext } from './control-context.ts';
 import { admitFeatures } from './feature-gate.ts';
@@ -23,6 +33,8 @@ export interface RolloutContext extends WriteContext {
   readonly stack: string;
   readonly revisionId: string;
 }
+
+const NO_GROUP = VolumeGroup.fromPartial({});
 
 export function writeFile(context: WriteContext, tx: WriteTx, { kind, spec, id }: FileWrite): void {
   about(`${kind} ${nameOf(spec)}`, () => {
@@ -38,6 +50,15 @@ export function ensureNetwork(context: RolloutContext, tx: WriteTx, spec: Networ
   about(`network ${nameOf(spec)}`, () =>
     admitFeatures(tx, 'network', { before: undefined, after: insertNetwork(context, tx, spec) }),
   );
+}
+
+/** A group also changes for the services that the rollout does not write. No task restarts for it. */
+export function regroup({ stack }: RolloutContext, tx: WriteTx, entry: StackEntry): void {
+  const service = findByName(tx, 'service', nameOf(entry.service?.spec));
+  if (!service?.volumeDefaults || stackOf('service', service) !== stack) return;
+  const group = groupOf(entry);
+  if (isSameMessage(VolumeGroup, service.volumeDefaults.group ?? NO_GROUP, group)) return;
+  tx.update('service', { ...service, volumeDefaults: { ...service.volumeDefaults, group } });
 }
 
 /** Does nothing if the revision has made the write already. */
@@ -68,7 +89,13 @@ export function writeStep(
     tx.update('service', { ...current, stackStamp: stamp, updateStatus: undefined });
   } else {
     const wanted = current && restarts && !isJob(spec) ? withForcedUpdate(spec) : spec;
-    putService(context, tx, { current, spec: wanted, stamp, runsJob: restarts });
+    putService(context, tx, {
+      current,
+      spec: wanted,
+      stamp,
+      runsJob: restarts,
+      group: groupOf(entry),
+    });
   }
   consumePreStart(context, tx, entry);
 }
@@ -86,7 +113,7 @@ function startPreStart(
   if (current?.stackStamp?.revisionId === revisionId) return;
   const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: nameOf(service) };
   about(`pre-start step ${index + 1}`, () =>
-    putService(context, tx, { current, spec, stamp, runsJob: true }),
+    putService(context, tx, { current, spec, stamp, runsJob: true, group: groupOf(entry) }),
   );
 }
 
@@ -100,10 +127,15 @@ function consumePreStart({ stack }: RolloutContext, tx: WriteTx, entry: StackEnt
   }
 }
 
+function groupOf({ volumeGroup }: StackEntry): VolumeGroup {
+  return volumeGroup ?? NO_GROUP;
+}
+
 interface ServiceWrite {
   readonly current: Service | undefined;
   readonly spec: ServiceSpec;
   readonly stamp: StackStamp;
+  readonly group: VolumeGroup;
   /** Whether the update of a job starts a run. */
   readonly runsJob: boolean;
 }
@@ -111,16 +143,16 @@ interface ServiceWrite {
 function putService(
   context: WriteContext,
   tx: WriteTx,
-  { current, spec: named, stamp, runsJob }: ServiceWrite,
+  { current, spec: named, stamp, runsJob, group }: ServiceWrite,
 ): void {
   const spec = byId(tx, named);
   let written: Service;
   if (current) {
-    written = withSpec(context, tx, current, spec);
+    written = withSpec(context, tx, current, spec, group);
     if (!runsJob && !written.cronStatus) written = { ...written, jobStatus: current.jobStatus };
   } else {
     validateService(spec);
-    written = requireObject(tx, 'service', insertService(context, tx, spec).id);
+    written = requireObject(tx, 'service', insertService(context, tx, spec, group).id);
   }
   admitFeatures(tx, 'service', { before: current, after: written });
   tx.update('service', { ...written, stackStamp: stamp });

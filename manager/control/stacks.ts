@@ -2,7 +2,6 @@ import { TimeSlices } from '../../common/async/time-slices.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import type {
   DeployStackRequest,
   Empty,
@@ -20,6 +19,7 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import type { Steps } from '../orchestrator/plan.ts';
+import { planData } from '../stacks/data-plan.ts';
 import { healthOf } from '../stacks/health.ts';
 import { SHARED_KINDS } from '../stacks/leftovers.ts';
 import { isCoveredBy, isEmpty, planDeploy, planRollback } from '../stacks/plan.ts';
@@ -33,11 +33,11 @@ import {
   stackState,
 } from '../stacks/revisions.ts';
 import { findByName, nameOf } from '../stacks/specs.ts';
-import { supportsLevel } from '../store/cluster-level.ts';
 import { notFound } from '../store/errors.ts';
 import { writeOnce } from './control-context.ts';
 import {
   commitRevision,
+  planContext,
   putStack,
   type RevisionRequest,
   rehearse,
@@ -79,7 +79,8 @@ export function deployStack(
     const isFine =
       stack.state === State.DEPLOYED && (await slices.run(isHealthy(planning, plan.content)));
     if (!isFine && !options?.dryRun) await startVerifying(context, spec);
-    return { ...unchanged(stack), warnings: plan.warnings };
+    const { data, warnings } = await slices.run(planData(planning, planning.tx));
+    return { ...unchanged(stack), data, warnings: [...plan.warnings, ...warnings] };
   });
 }
 
@@ -161,7 +162,7 @@ function planOnce(
     const revision = Number(earlier);
     const stored = stack?.revisions.find(({ number }) => number === revision);
     const { changes } = store.view((tx) => contentOf(tx, stored));
-    return { baseRevision: revision - 1, revision, changes, warnings: [] };
+    return { baseRevision: revision - 1, revision, changes, data: [], warnings: [] };
   });
 }
 
@@ -172,10 +173,16 @@ async function submit(
   options: StackOptions | undefined,
 ): Promise<StackPlanResponse> {
   const { content, warnings } = request.plan;
-  const all = [...warnings, ...(await rehearse(context, request))];
+  const { data, warnings: rehearsed } = await rehearse(context, request);
   const baseRevision = revisionOf(stack);
   const revision = options?.dryRun ? baseRevision : await commitRevision(context, request);
-  return { baseRevision, revision, changes: content.changes, warnings: all };
+  return {
+    baseRevision,
+    revision,
+    changes: content.changes,
+    data,
+    warnings: [...warnings, ...rehearsed],
+  };
 }
 
 /** A rollout without writes, so that an unchanged deploy of a broken stack does not end as a success. */
@@ -192,7 +199,7 @@ async function startVerifying(context: StackContext, spec: StackSpec): Promise<v
 
 function unchanged(stack: Stack | undefined): StackPlanResponse {
   const revision = revisionOf(stack);
-  return { baseRevision: revision, revision, changes: [], warnings: [] };
+  return { baseRevision: revision, revision, changes: [], data: [], warnings: [] };
 }
 
 function refuseConflict(
@@ -243,17 +250,6 @@ function withoutRevisions({ store }: StackContext, name: string): SwarmError {
       hint: 'Adopt it with "swarmctl stack deploy".',
     },
   );
-}
-
-/** A draft, because planning spans several time slices. */
-function planContext(
-  { store, clock }: StackContext,
-  stack: string,
-  isRollback: boolean,
-): PlanContext {
-  const tx = store.draft();
-  const hasVolumeRecords = supportsLevel(tx, STAMPS_FEATURE_LEVEL);
-  return { tx, stack, now: clock.now(), isRollback, hasVolumeRecords };
 }
 
 function specOf(name: string, options: StackOptions | undefined): StackSpec {

@@ -8,7 +8,7 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import type { StackContext } from '../control/stack-revision.ts';
-import { ensureNetwork, type RolloutContext, writeStep } from '../control/stack-writes.ts';
+import { ensureNetwork, type RolloutContext, regroup, writeStep } from '../control/stack-writes.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../stacks/leftovers.ts';
 import { contentOf, keyOf } from '../stacks/revisions.ts';
 import { nameOf } from '../stacks/specs.ts';
@@ -34,7 +34,7 @@ export class Rollout {
   readonly tracker: RolloutTracker;
   readonly #context: StackContext & RolloutContext;
   readonly #content: StackContent;
-  #hasNetworks = false;
+  #isPrepared = false;
   #pruningSince: number | undefined;
 
   constructor(context: StackContext, stack: Stack) {
@@ -78,11 +78,12 @@ export class Rollout {
   async #writeDue(): Promise<void> {
     const context = this.#context;
     const { store } = context;
-    if (!this.#hasNetworks) {
+    if (!this.#isPrepared) {
       await store.batch(this.#content.networks, (tx, spec) =>
         refusing({}, () => ensureNetwork(context, tx, spec)),
       );
-      this.#hasNetworks = true;
+      await store.batch(this.#content.entries, (tx, entry) => regroup(context, tx, entry));
+      this.#isPrepared = true;
     }
     const due = await new TimeSlices(context, 'stacks: rollout').run(
       this.tracker.refresh(store.draft()),

@@ -12,7 +12,7 @@ import { type PlanContext, portHolders } from './plan-service.ts';
 import { preStartOf } from './pre-start.ts';
 import { keyOf, serviceOf } from './revisions.ts';
 import { findByName, nameOf } from './specs.ts';
-import { describeData, heldData, wantedData, writtenData } from './writers.ts';
+import { describeWritten, heldData, wantedData, writtenData } from './writers.ts';
 
 /** What a request does to a service of the stack that it does not deploy. */
 export type Fate =
@@ -109,7 +109,7 @@ export function* withoutSecondWriters(
     );
     if (other) {
       warnings.push(
-        `service ${name} is not restored: that revision did not deploy it, and service ${other.name} writes to its ${describeData(other.data)}. To run both, deploy a file that has both`,
+        `service ${name} is not restored: that revision did not deploy it, and service ${other.name} writes to its ${describeWritten(serviceOf(entry), other.data)}. To run both, deploy a file that has both`,
       );
     } else entries.push(entry);
     yield;
@@ -161,7 +161,7 @@ function dataHoldersOf(
     // Services that share the data already hand nothing over.
     if (!isRemoved && current.has(data)) continue;
     if (!isRemoved && fate) {
-      const problem = `service ${name} would write to ${describeData(data)} while service ${other} still does`;
+      const problem = `service ${name} would write to ${describeWritten(service, data)} while service ${other} still does`;
       throw new SwarmError('SWM_FAILED_PRECONDITION', `${problem}: ${remedy(other, fate)}`, {
         hint: 'Two writers can corrupt the data. To share it, mount it in both services in the file.',
       });

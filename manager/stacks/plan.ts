@@ -37,6 +37,7 @@ import {
   withContainer,
   withResolvedImage,
 } from './specs.ts';
+import { withVolumeGroups } from './volume-groups.ts';
 import { writtenData } from './writers.ts';
 
 export interface StackPlan {
@@ -100,6 +101,7 @@ export function* planDeploy(
     if (only.length > 0 || listed.has(name)) continue;
     warnings.push(`service ${name} is no longer in the file: deploy with --prune to remove it`);
   }
+  content.entries = yield* withVolumeGroups(context, content.entries);
   return { content, fileWrites: versions.writes, warnings };
 }
 
@@ -123,7 +125,7 @@ export function* planRollback(
       service: { ...service, spec: service.spec && withContainer(service.spec, fields) },
     };
   });
-  const content = {
+  const content: ContentDraft = {
     entries,
     networks: [...target.networks],
     files: [...target.files],
@@ -131,6 +133,7 @@ export function* planRollback(
   };
   const warnings = [...restored.warnings, ...(yield* planObjects(context, content, PRUNE_ALL))];
   yield* planOthers(context, content, undefined, PRUNE_ALL);
+  content.entries = yield* withVolumeGroups(context, content.entries);
   return { content, fileWrites: [], warnings };
 }
 

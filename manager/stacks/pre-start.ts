@@ -1,6 +1,7 @@
 // A pre-start step runs as a job service, which keeps its logs and which no failover starts twice.
 import { createHash } from 'node:crypto';
 import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
+import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../orchestrator/job-outcome.ts';
+import { servicePolicy } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { containerOf, findByName, nameOf, registryOf, withContainer } from './specs.ts';
 
@@ -52,9 +54,13 @@ export function preStartSpec(
     [STACK_LABEL]: spec.annotations?.labels[STACK_LABEL] ?? '',
     [PRE_START_LABEL]: service,
   };
+  const policy = servicePolicy({ spec });
   const attachments = task.networks.length > 0 ? task.networks : spec.networks;
   const job = ServiceSpec.fromPartial({
-    annotations: { name: preStartName(service, step), labels },
+    annotations: {
+      name: preStartName(service, step),
+      labels: { ...labels, ...(policy && { [VOLUME_POLICY_LABEL]: policy }) },
+    },
     mode: { $case: 'replicatedJob', replicatedJob: { maxConcurrent: 1, totalCompletions: 1 } },
     endpoint: { mode: ResolutionMode.DNSRR },
     task: {

@@ -15,7 +15,7 @@ import { type Health, healthOf } from './health.ts';
 import { preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
 import { findByName, nameOf } from './specs.ts';
-import { describeData, type OutgoingWriters, wantedData, writtenData } from './writers.ts';
+import { describeWritten, type OutgoingWriters, wantedData, writtenData } from './writers.ts';
 
 /** A write of a rollout. */
 export type Step =
@@ -163,7 +163,7 @@ function previousWriter({ tx, outgoing }: ProgressContext, entry: StackEntry): N
     if (current.has(data)) continue;
     const writer = outgoing(data).find(({ serviceId }) => serviceId !== service?.id);
     if (!writer) continue;
-    const message = `waiting for ${writer.serviceAnnotations?.name} to stop writing to ${describeData(data)}`;
+    const message = `waiting for ${writer.serviceAnnotations?.name} to stop writing to ${describeWritten(serviceOf(entry), data)}`;
     return { state: 'removing', message };
   }
   return undefined;

@@ -1,13 +1,14 @@
 // Which services and tasks of a stack write to which data. Policies play no part: two writers damage a
 // remote volume as much as a local one.
 import { groupBy } from '../../common/group-by.ts';
-import { bindName, isBindName } from '../../common/volume-stamp.ts';
+import { bindName } from '../../common/volume-stamp.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { isUpdating } from '../orchestrator/budget.ts';
 import { hasEnded, isDown, isJob, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { describeData } from '../scheduler/volume-obstacles.ts';
 import { expandSource, firstTask } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { containerOf, nameOf } from './specs.ts';
@@ -62,8 +63,10 @@ export function outgoingWriters(tx: ReadTx, stack: string): OutgoingWriters {
   };
 }
 
-export function describeData(name: string): string {
-  return `${isBindName(name) ? 'host path' : 'volume'} ${name}`;
+/** Names the mount rather than `data`, which may come from driver options that a viewer must not see. */
+export function describeWritten({ spec, preStart }: StackService, data: string): string {
+  const mounts = [containerOf(spec) ?? [], preStart].flat().flatMap((one) => one.mounts);
+  return describeData(mounts.find((mount) => dataNames(spec, mount).includes(data))?.source ?? '');
 }
 
 /** A node that is down cannot confirm a stop. When it returns, its agent orders the writers itself. */
@@ -79,7 +82,7 @@ function taskData({ spec, serviceAnnotations }: Task): string[] {
 function dataNames(spec: ServiceSpec | undefined, mount: Mount): string[] {
   const id = nameOf(spec);
   const source = mount.source.includes('{{')
-    ? expandSource(mount.source, { ...firstTask({ id, spec }), id, name: id }, ANY_NODE)
+    ? expandSource(mount.source, { ...firstTask({ id, spec }), slot: 1, id, name: id }, ANY_NODE)
     : mount.source;
   if (!source) return [];
   if (mount.type === Mount_MountType.BIND) return [bindName(source) ?? []].flat();

@@ -7,7 +7,7 @@ import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
 import { revisionsOf } from './api.ts';
 import { examine, type Failure, failureLines } from './failure-report.ts';
-import { planLines } from './plan-lines.ts';
+import { dataLines, planLines } from './plan-lines.ts';
 import { progressLines } from './progress-lines.ts';
 import { isUnderWay, watchStack } from './watch.ts';
 
@@ -47,12 +47,13 @@ export async function followPlan(
   plan: StackPlan,
   flags: ApplyFlags,
 ): Promise<void> {
-  const { Changes, Revision, Warnings } = plan;
+  const { Changes, Data, Revision, Warnings } = plan;
   const say = (text: string) => (flags.quiet && !flags.dryRun ? undefined : print(context, text));
   for (const warning of Warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
   if (Changes.length === 0) say(`Stack ${name} has no changes.`);
   else
     say([`Plan for stack ${name}:`, ...planLines(Changes, { verbose: flags.dryRun })].join('\n'));
+  if (Data && (flags.dryRun || Changes.length > 0)) say(['Data:', ...dataLines(Data)].join('\n'));
   if (flags.dryRun) return;
   if (flags.detach) {
     if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);

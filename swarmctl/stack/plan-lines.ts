@@ -1,4 +1,5 @@
-import type { FieldChange, StackChange } from '../../common/docker/api-stack.ts';
+import type { FieldChange, StackChange, StackData } from '../../common/docker/api-stack.ts';
+import { describeStackData } from '../../common/docker/stack-data-text.ts';
 import { escapeLine } from '../output/text-output.ts';
 
 const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
@@ -19,6 +20,10 @@ export function planLines(changes: readonly StackChange[], { verbose = false } =
       ...(verbose || Action !== 'create' ? Fields.map(fieldLine) : []),
     ])
     .map(escapeLine);
+}
+
+export function dataLines(data: readonly StackData[]): string[] {
+  return data.map((row) => escapeLine(`  ${describeStackData(row)}`));
 }
 
 function fieldLine({ From, Path, Restarts, To }: FieldChange): string {

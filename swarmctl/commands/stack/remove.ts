@@ -33,6 +33,7 @@ async function remove(context: Context, name: string, { detach }: RemoveFlags): 
       const removal = await context.api.delete<StackRemoval | undefined>(stackPath(name), query);
       for (const text of removal?.Warnings ?? [])
         context.err.write(`WARNING: ${escapeLine(text)}\n`);
+      reportVolumes(context, removal?.KeptVolumes ?? []);
       break;
     } catch (error) {
       // The managers finished the removal while this client was disconnected.
@@ -41,4 +42,11 @@ async function remove(context: Context, name: string, { detach }: RemoveFlags): 
     }
   }
   print(context, name);
+}
+
+/** On stderr, so that stdout has only the names of the stacks. */
+function reportVolumes({ err }: Context, volumes: readonly string[]): void {
+  if (volumes.length === 0) return;
+  err.write('These volumes are kept for the next deploy. Delete them with "swarmctl volume rm":\n');
+  for (const volume of volumes) err.write(`  ${escapeLine(volume)}\n`);
 }

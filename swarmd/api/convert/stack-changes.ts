@@ -3,7 +3,7 @@ import { abbreviate } from '../../../common/abbreviate.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import type { ServiceSpec as ApiServiceSpec } from '../../../common/docker/api-types.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { StackChange, StackService } from '../../../proto/gen/swarm/stacks.ts';
+import type { StackChange, StackData, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
 
 const VALUE_LENGTH = 200;
@@ -29,6 +29,20 @@ export function stackChangeToApi({
     Action: action as Api.StackChange['Action'],
     ...(restarts ? { Restarts: true } : {}),
     ...(after ? { Fields: fieldChanges(before, after, restarts) } : {}),
+  };
+}
+
+export function stackDataToApi(data: StackData): Api.StackData {
+  const { service, slots, source, target, outcome, nodes, nodeCount, note } = data;
+  return {
+    Service: service,
+    ...(slots.length > 0 ? { Slots: slots } : {}),
+    ...(source ? { Source: source } : {}),
+    ...(target ? { Target: target } : {}),
+    Outcome: outcome as Api.DataOutcome,
+    Nodes: nodes,
+    NodeCount: nodeCount,
+    ...(note ? { Note: note } : {}),
   };
 }
 

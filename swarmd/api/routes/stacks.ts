@@ -1,7 +1,13 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { contentOf, findStack, sharedObjectWarnings, stackNames } from '../../../manager/index.ts';
+import {
+  contentOf,
+  findStack,
+  sharedObjectWarnings,
+  stackNames,
+  stackVolumes,
+} from '../../../manager/index.ts';
 import type { StackPlanResponse } from '../../../proto/gen/swarm/control.ts';
 import {
   StackRevision_State as RevisionState,
@@ -10,7 +16,7 @@ import {
 import { restrictedAccess } from '../access/access.ts';
 import { admitStackDeploy, admitStackRollback } from '../access/stack-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
-import { stackChangeToApi, withNewSpecs } from '../convert/stack-changes.ts';
+import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
 import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
 import { requireManager } from '../guards.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
@@ -99,9 +105,11 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const detaches = new Query(request).flag('detach');
     const warnings = await manager.read((tx) => sharedObjectWarnings(tx, name));
+    const steps = await manager.read((tx) => stackVolumes(tx, name));
+    const kept = await new TimeSlices(components, 'api: stacks').run(steps);
     await manager.control.removeStack({ name });
     if (!detaches) await stackGone({ ...components, manager }, name, clientSignal(reply));
-    return { Warnings: warnings };
+    return { Warnings: warnings, ...(kept.length > 0 ? { KeptVolumes: kept } : {}) };
   });
 };
 
@@ -113,6 +121,7 @@ async function planToApi(
     BaseRevision: plan.baseRevision,
     Revision: plan.revision,
     Changes: await changesToApi(components, plan.changes),
+    ...(plan.data.length > 0 ? { Data: plan.data.map(stackDataToApi) } : {}),
     Warnings: plan.warnings,
   };
 }

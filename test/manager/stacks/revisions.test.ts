@@ -140,11 +140,11 @@ test('the stack object goes when another client removes its services', async (t)
   );
 });
 
-test('a rollback takes a port back from a service that it removes, and a deploy does not', async (t) => {
+test('a rollback takes a port back from a service that it removes, and a deploy without --prune does not', async (t) => {
   const bench = await StackBench.start(t);
   await bench.deploy([service('web', { port: 80 })]);
   const proxy = service('proxy', { port: 80, image: 'crash' });
-  await assert.rejects(bench.submit([proxy], { prune: true }), /service app_web still holds/);
+  await assert.rejects(bench.submit([proxy]), /service app_web still holds/);
   await bench.deploy([proxy, service('web')], { rollbackOnFailure: true });
   assert.match(await bench.state(), /^rolled-back 3: service app_proxy/);
   assert.equal(bench.service('web')?.endpoint?.ports[0]?.publishedPort, 80);

@@ -1,0 +1,174 @@
+// Says for each writable mount of a stack where its data is, and what a rollout does with it.
+import type { DataOutcome } from '../../common/docker/api-stack.ts';
+import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { bindName, cleanPath, isBindName } from '../../common/volume-stamp.ts';
+import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { type Mount, Mount_MountType as Type } from '../../proto/gen/swarm/specs.ts';
+import type { StackData } from '../../proto/gen/swarm/stacks.ts';
+import { isActive, isInvalid } from '../orchestrator/facts.ts';
+import type { Steps } from '../orchestrator/plan.ts';
+import { type LocatedVolume, mayRunAt } from '../scheduler/locate-volume.ts';
+import { copyState } from '../store/copy-state.ts';
+import { dataName, isOnNodeDisk, type SlotTask } from '../store/local-volumes.ts';
+import type { ReadTx } from '../store/types.ts';
+import { checkPlacement } from './data-problems.ts';
+import {
+  localCopies,
+  mountedData,
+  nodeNames,
+  type Survey,
+  type SurveyedService,
+  type SurveyedSlot,
+  surveyData,
+} from './data-survey.ts';
+import type { PlanContext } from './plan-service.ts';
+import { containerOf } from './specs.ts';
+
+export interface DataPlan {
+  readonly data: readonly StackData[];
+  readonly warnings: readonly string[];
+}
+
+/** What happens to one mount of one slot. */
+interface Forecast {
+  readonly outcome: DataOutcome;
+  readonly copies?: readonly VolumeClaim[];
+  readonly note?: string;
+}
+
+type MountForecast = Forecast & Pick<StackData, 'source' | 'target'>;
+
+/** `draft` has the rollout's writes. Throws if they leave a service without a node for its data. */
+export function* planData(
+  { tx, stack, hasVolumeRecords }: PlanContext,
+  draft: ReadTx,
+): Steps<DataPlan> {
+  if (!hasVolumeRecords) return { data: [], warnings: [] };
+  const before = yield* surveyData(tx, stack);
+  const after = draft === tx ? before : yield* surveyData(draft, stack);
+  const { max } = CLUSTER_LIMITS.plannedMounts;
+  const warnings = (yield* checkPlacement(before, after)).slice(0, max);
+  const data = yield* unmountedRows(before, after);
+  for (const service of after.services) data.push(...(yield* serviceRows(draft, service)));
+  if (data.length > max) warnings.push(`the plan lists only ${max} of ${data.length} mounts`);
+  return { data: data.slice(0, max), warnings };
+}
+
+/** One row for the slots of a mount that have the same outcome. */
+function* serviceRows(tx: ReadTx, { name, slots }: SurveyedService): Steps<StackData[]> {
+  const rows = new Map<
+    string,
+    { first: MountForecast; numbers: number[]; byNode: Map<string, VolumeClaim> }
+  >();
+  for (const slot of slots) {
+    for (const forecast of slotForecasts(tx, slot)) {
+      const key = `${forecast.outcome} ${forecast.target} ${forecast.note}`;
+      const row = rows.get(key) ?? { first: forecast, numbers: [] as number[], byNode: new Map() };
+      rows.set(key, row);
+      row.numbers.push(slot.task.slot);
+      for (const copy of forecast.copies ?? []) row.byNode.set(copy.nodeId, copy);
+    }
+    yield;
+  }
+  return Array.from(
+    rows.values(),
+    ({ first: { source, target, outcome, note = '' }, numbers, byNode }) => ({
+      service: name,
+      source,
+      target,
+      outcome,
+      note,
+      slots: numbers.length < slots.length ? numbers : [],
+      ...placeOf(tx, [...byNode.values()]),
+    }),
+  );
+}
+
+function* slotForecasts(tx: ReadTx, { task, volumes }: SurveyedSlot): Iterable<MountForecast> {
+  for (const mount of containerOf({ task: task.spec, networks: [] })?.mounts ?? []) {
+    const { source, target, type, readonly } = mount;
+    if (readonly || (type === Type.BIND && isBindName(source) && !bindName(source))) continue;
+    if (volumes.some(({ volume }) => volume.target === cleanPath(target))) continue;
+    const name = dataName(mount, task);
+    const located = volumes.find(({ volume }) => volume.name === name);
+    const forecast = located
+      ? locatedForecast(tx, task, located)
+      : untrackedForecast(tx, mount, name);
+    const isSeeded = mount.volumeOptions?.labels[SEED_LABEL] !== undefined;
+    yield { source, target, ...(isSeeded ? seeded(forecast) : forecast) };
+  }
+  for (const located of volumes) {
+    const { target } = located.volume;
+    if (target) yield { source: '', target, ...locatedForecast(tx, task, located) };
+  }
+}
+
+function locatedForecast(
+  tx: ReadTx,
+  task: SlotTask,
+  { volume, location }: LocatedVolume,
+): Forecast {
+  const { kind, copies } = location;
+  if (kind === 'blocked') return { outcome: 'blocked', copies, note: location.reason };
+  if (isRemote(copies)) return { outcome: 'remote' };
+  if (volume.isPerNode && (volume.policy === 'prefer' || kind === 'new'))
+    return { outcome: 'per-node', copies: kind === 'new' ? [] : copies };
+  const homes = (kind === 'new' ? [] : copies)
+    .filter((copy) => copyState(copy) === 'current' && mayRunAt(tx, task, copy))
+    .flatMap(({ nodeId }) => tx.get('node', nodeId) ?? []);
+  if (homes.some(isActive)) return { outcome: 'kept', copies };
+  if (kind === 'at')
+    return { outcome: 'kept', copies, note: 'a new task waits until it can run there' };
+  if (!homes.every(isInvalid))
+    return {
+      outcome: 'kept',
+      copies,
+      note: 'that node is not active, so a new task starts without the data',
+    };
+  const outcome = isBindName(volume.name) ? 'host' : 'created';
+  const [elsewhere] = nodeNames(tx, copies);
+  return elsewhere ? { outcome, note: `separate from the copy on ${elsewhere}` } : { outcome };
+}
+
+/** For a mount that ties its task to no node. */
+function untrackedForecast(tx: ReadTx, mount: Mount, name: string | undefined): Forecast {
+  const { source, volumeOptions } = mount;
+  if (volumeOptions?.driverConfig?.options['type'] === 'tmpfs') return { outcome: 'temporary' };
+  if (!isOnNodeDisk(mount)) return { outcome: 'remote' };
+  if (source === '' || /\.Task\.(ID|Name)/.test(source)) return { outcome: 'temporary' };
+  if (name === undefined) return { outcome: 'per-node' };
+  if (isRemote(tx.find('claim', { volume: name }))) return { outcome: 'remote' };
+  return { outcome: 'per-node', copies: localCopies(tx, name) };
+}
+
+function seeded(forecast: Forecast): Forecast {
+  if (forecast.outcome === 'created') return { ...forecast, outcome: 'seeded' };
+  return { note: 'gets the files that are new or changed in the project', ...forecast };
+}
+
+function isRemote(copies: readonly VolumeClaim[]): boolean {
+  return copies.length > 0 && copies.every(({ stamp }) => stamp?.isRemote);
+}
+
+function* unmountedRows(before: Survey, after: Survey): Steps<StackData[]> {
+  const mounted = yield* mountedData(after);
+  const rows: StackData[] = [];
+  for (const [source, service] of yield* mountedData(before)) {
+    const copies = mounted.has(source) ? [] : localCopies(after.tx, source);
+    const row = { service, source, target: '', outcome: 'unmounted', note: '', slots: [] };
+    if (copies.length > 0) rows.push({ ...row, ...placeOf(after.tx, copies) });
+    yield;
+  }
+  return rows;
+}
+
+function placeOf(
+  tx: ReadTx,
+  copies: readonly VolumeClaim[],
+): Pick<StackData, 'nodes' | 'nodeCount'> {
+  return {
+    nodes: nodeNames(tx, copies).slice(0, CLUSTER_LIMITS.plannedNodes.max),
+    nodeCount: copies.length,
+  };
+}
