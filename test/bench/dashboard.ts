@@ -14,8 +14,8 @@ import { type Figure, median, print } from './support/report.ts';
 import { timeUntil } from './support/swarm.ts';
 
 // After `support/lab.ts` has named the lab.
-const { launch } = await import('../e2e/long/dashboard/browser.ts');
-const { Tunnel } = await import('../e2e/long/dashboard/tunnel.ts');
+const { launch } = await import('../e2e/dashboard/browser.ts');
+const { Tunnel } = await import('../e2e/dashboard/tunnel.ts');
 
 const SERVICES = Number(process.argv[2] ?? 1_000);
 const TASKS = Number(process.argv[3] ?? 10_000);

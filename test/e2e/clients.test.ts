@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Lab, lines, noLab } from './lab.ts';
@@ -8,34 +7,25 @@ import { Lab, lines, noLab } from './lab.ts';
 const FILES = fileURLToPath(new URL('./clients', import.meta.url));
 /** That of Debian's packages, whatever else is on the PATH. */
 const PYTHON = '/usr/bin/python3';
-const MODULES = '/usr/lib/python3/dist-packages';
-
-const skipAnsible = noLab ?? missing('ansible', `${MODULES}/ansible_collections/community/docker`);
-const skipCompose = noLab ?? missing('docker-compose', '/usr/bin/docker-compose');
-const skipPython = noLab ?? missing('python3-docker', `${MODULES}/docker`);
-
+const skip = noLab;
 let lab: Lab;
 
 before(async () => {
-  if (skipAnsible && skipCompose && skipPython) return;
+  if (skip) return;
   lab = await Lab.up({ workers: 0 });
 });
 after(async () => {
   await lab?.down();
 });
 
-function missing(name: string, file: string): string | undefined {
-  return existsSync(file) ? undefined : `needs apt-get install ${name}`;
-}
-
 const run = (...command: string[]) => lab.exec(lab.manager, ...command);
 
-test('docker-py does what its guide shows', { skip: skipPython }, async () => {
+test('docker-py does what its guide shows', { skip }, async () => {
   const done = lines(await run(PYTHON, `${FILES}/basics.py`));
   assert.deepEqual(done, ['run', 'container', 'files', 'removed', 'service']);
 });
 
-test('Ansible changes nothing when it comes again', { skip: skipAnsible }, async () => {
+test('Ansible changes nothing when it comes again', { skip }, async () => {
   const python = ['-e', `ansible_python_interpreter=${PYTHON}`];
   const play = () =>
     run('ansible-playbook', '-D', '-i', 'localhost,', ...python, `${FILES}/playbook.yml`);
@@ -43,7 +33,7 @@ test('Ansible changes nothing when it comes again', { skip: skipAnsible }, async
   assert.match(await play(), /changed=0 .*failed=0/);
 });
 
-test('Compose makes a project, changes it and leaves nothing', { skip: skipCompose }, async () => {
+test('Compose makes a project, changes it and leaves nothing', { skip }, async () => {
   const compose = (version: number, ...args: string[]) =>
     run('env', `VERSION=${version}`, 'docker-compose', '-f', `${FILES}/compose.yml`, ...args);
   const ask = (service: string, url: string) =>

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +7,7 @@ import { converges, image, Lab, lines, noLab } from './lab.ts';
 import { Traffic } from './traffic.ts';
 
 /** The real docker CLI, pointed at our sockets with -H, does what it does with Docker. */
-const skip = noLab ?? dockerMissing();
+const skip = noLab;
 let lab: Lab;
 
 before(async () => {
@@ -17,15 +16,6 @@ before(async () => {
 after(async () => {
   await lab?.down();
 });
-
-function dockerMissing(): string | undefined {
-  try {
-    execFileSync('docker', ['--version'], { stdio: 'ignore' });
-    return undefined;
-  } catch {
-    return 'no docker CLI on this machine';
-  }
-}
 
 const docker = (host: string, ...args: string[]) => lab.exec(host, 'docker', ...args);
 

@@ -1,39 +1,62 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkoutOf } from '../compat/checkout.ts';
 import { RELEASES } from '../compat/releases.ts';
+import { fetchDebianImage } from '../lab/debian-images.ts';
+import { commitSeed } from '../sim/batch/commit-seed.ts';
 import { runFiles } from '../support/run-files.ts';
+import { matching, rotated } from '../support/schedule.ts';
+import { IS_IPV6, noLab } from './lab.ts';
 
-/** Runs the e2e tests, or those whose names contain the given text; with `--long`, those in `long/`. */
-const { positionals, values } = parseArgs({
+/** Runs the e2e tests; with `--long`, those in `long/`. HACKING.md describes the arguments. */
+const { positionals: filters, values } = parseArgs({
   allowPositionals: true,
-  options: { long: { type: 'boolean' } },
+  options: {
+    long: { type: 'boolean' },
+    rotate: { type: 'boolean' },
+    'start-by': { type: 'string' },
+  },
 });
-const [wanted = ''] = positionals;
-const directory = join(import.meta.dirname, values.long ? 'long' : '');
-/** The longest first, so that none of them is left alone at the end. */
-const LONG = [
+
+/** These start first, so that none of them is left alone at the end. */
+const SLOWEST = [
   'upgrade',
+  'cluster-script',
   'overlay-walkthrough-ipv6',
   'lock',
   'released-state',
   'restart',
+  'workloads',
   'ca',
   'clients',
 ];
-const rank = (name: string) => (LONG.includes(stem(name)) ? LONG.indexOf(stem(name)) : LONG.length);
-const stem = (name: string) => name.replace('.test.ts', '');
+/** The programs of install-pinned.sh that each file needs. */
+const PINNED_PROGRAMS: Record<string, readonly string[]> = {
+  'api-sockets': ['traefik'],
+  buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
+};
+/** Their recorded state has IPv4 addresses. */
+const IPV4_ONLY = ['released-state'];
+/** .ci/run relies on this bound. */
+const FILE_TIMEOUT_MS = 1_200_000;
 
-const files = readdirSync(directory)
-  .filter((name) => name.endsWith('.test.ts') && name.includes(wanted))
-  .sort((a, b) => rank(a) - rank(b) || a.localeCompare(b))
-  .map((name) => join(directory, name));
+const stem = (name: string) => basename(name, '.test.ts');
 
-// Building takes minutes on a new machine, which must not count against the timeout of any test.
-if (process.getuid?.() === 0) {
-  execFileSync('./cluster.sh', ['prepare'], { stdio: 'inherit' });
+function rank(name: string): number {
+  const index = SLOWEST.indexOf(stem(name));
+  return index < 0 ? SLOWEST.length : index;
+}
+
+/** Takes minutes on a new machine, which must not count against the timeout of any test. */
+function prepare(names: readonly string[]): void {
+  const run = (file: string, ...args: string[]) => execFileSync(file, args, { stdio: 'inherit' });
+  const programs = names.flatMap((name) => PINNED_PROGRAMS[stem(name)] ?? []);
+  run('test/support/install-packages.sh', values.long ? 'long' : 'tests');
+  run('test/support/install-pinned.sh', ...programs);
+  run('./cluster.sh', 'prepare');
+  fetchDebianImage('postgres');
   for (const { commit } of RELEASES) {
     try {
       checkoutOf(commit);
@@ -42,5 +65,18 @@ if (process.getuid?.() === 0) {
     }
   }
 }
+
+const startBy = values['start-by'] === undefined ? Infinity : Date.parse(values['start-by']);
+if (Number.isNaN(startBy)) throw new Error('--start-by takes a time such as 2030-01-31T12:00:00Z');
+const mayStart = () => Date.now() <= startBy;
+
+const directory = join(import.meta.dirname, values.long ? 'long' : '');
+const all = readdirSync(directory)
+  .filter((name) => name.endsWith('.test.ts') && !(IS_IPV6 && IPV4_ONLY.includes(stem(name))))
+  .sort((a, b) => rank(a) - rank(b) || a.localeCompare(b));
+const names = rotated(matching(all, filters), values.rotate ? commitSeed('.') : 0);
+
+if (!noLab && mayStart()) prepare(names);
+const files = names.map((name) => join(directory, name));
 // Each file has its own lab and spends much of its time waiting.
-await runFiles({ files, processes: 3, timeoutMs: 1_200_000 });
+await runFiles({ files, processes: 3, timeoutMs: FILE_TIMEOUT_MS, mayStart });

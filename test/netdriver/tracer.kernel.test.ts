@@ -3,6 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import type { Attempt, Outcome } from '../../netdriver/diagnostics/types.ts';
 import { rule } from '../../netdriver/kernel/nftables/rule-text.ts';
 import { eventually } from '../support/eventually.ts';
+import { kernelLacks } from '../support/skips.ts';
 import { attachment, endpointConfig, overlayNetwork, sandboxConfig } from './support/builders.ts';
 import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
 import { greet } from './support/sockets.ts';
@@ -182,7 +183,7 @@ for (const isByIpv6 of [false, true])
       try {
         raw('-A');
       } catch {
-        return t.skip('no table raw of ip6tables-legacy here');
+        return t.skip(kernelLacks('the raw table of ip6tables-legacy'));
       }
       const chains = (await b.kernel.dropCounts(taskNetns)).map(({ by }) => by.chain);
       raw('-D');

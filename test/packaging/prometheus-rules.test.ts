@@ -43,9 +43,7 @@ test('every rule has a case in which it fires', () => {
   );
 });
 
-const skip = spawnSync('promtool', ['--version']).error && 'needs promtool in PATH';
-
-test('promtool passes the cases', { skip }, () => {
+test('promtool passes the cases', () => {
   const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', CASES], {
     encoding: 'utf8',
   });

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# install-packages.sh lab|clocks|tests: installs the Debian packages that a lab, a lab with --clocks or the
-# whole test suite needs. It starts no service and replaces no installed program. Without root or
+# install-packages.sh lab|clocks|tests|long: installs the Debian packages that a lab, a lab with --clocks,
+# `npm test` or `test:long` needs. It starts no service and replaces no installed program. Without root or
 # apt-get it only lists what is missing.
 set -euo pipefail
 
@@ -16,7 +16,7 @@ CLOCKS=('/usr/lib/*/faketime/libfaketimeMT.so.1:libfaketime')
 TESTS=(git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils
   /etc/ssl/certs/ca-certificates.crt:ca-certificates /etc/protocols:netbase
   "$PYTHON/ansible_collections/community/docker:ansible" "$PYTHON/docker:python3-docker"
-  /usr/bin/docker-compose:docker-compose)
+  /usr/bin/docker-compose:docker-compose chromium:chromium)
 [ "$(uname -m)" != x86_64 ] || TESTS+=(qemu-system-x86_64:qemu-system-x86)
 # The engine loads a profile where the kernel has AppArmor.
 ! grep -qs Y /sys/module/apparmor/parameters/enabled || LAB+=(apparmor_parser:apparmor)
@@ -24,8 +24,8 @@ TESTS=(git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bs
 case ${1:-} in
   lab) wanted=("${LAB[@]}") ;;
   clocks) wanted=("${LAB[@]}" "${CLOCKS[@]}") ;;
-  tests) wanted=("${LAB[@]}" "${CLOCKS[@]}" "${TESTS[@]}") ;;
-  *) echo "usage: $0 lab|clocks|tests" >&2; exit 2 ;;
+  tests | long) wanted=("${LAB[@]}" "${CLOCKS[@]}" "${TESTS[@]}") ;;
+  *) echo "usage: $0 lab|clocks|tests|long" >&2; exit 2 ;;
 esac
 
 PATH=$PATH:/usr/sbin:/sbin:$TOOLS
@@ -37,8 +37,9 @@ for pair in "${wanted[@]}"; do has "${pair%:*}" || packages+=("${pair##*:}"); do
 # Only one program of these is unpacked, into $TOOLS: docker.io would add a second container engine,
 # prometheus a server, and busybox-static would remove the busybox package.
 programs=()
-[ "$1" != tests ] || has docker || programs+=(./usr/bin/docker:docker.io)
+[[ $1 != tests && $1 != long ]] || has docker || programs+=(./usr/bin/docker:docker.io)
 [ "$1" != tests ] || has promtool || programs+=(./usr/bin/promtool:prometheus)
+[ "$1" != long ] || has prometheus || programs+=(./usr/bin/prometheus:prometheus)
 has "$TOOLS/busybox" || ! ldd /bin/busybox >/dev/null 2>&1 || programs+=(./bin/busybox:busybox-static)
 
 missing=("${packages[@]}" "${programs[@]##*:}")

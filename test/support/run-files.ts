@@ -1,9 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { finished } from 'node:stream/promises';
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
+import { runPool } from './schedule.ts';
+import { enforceSkipPolicy } from './skips.ts';
 import { type Result, summaryOf } from './summary.ts';
 import { testPath } from './tools.ts';
 
@@ -13,6 +16,8 @@ export interface TestRun {
   readonly processes: number;
   /** Per process. */
   readonly timeoutMs: number;
+  /** Once this is false no further file starts, and the summary names those that are left. */
+  readonly mayStart?: () => boolean;
 }
 
 type Ended = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>['data'];
@@ -21,18 +26,38 @@ type Ended = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>['data'];
  * Like `node --test`, but in the given order and with a summary. If `SWARM_TEST_RESULTS` names a
  * file, the results go there instead, for test/main.ts to summarize.
  */
-export async function runFiles({ files, processes, timeoutMs }: TestRun): Promise<void> {
-  if (files.length === 0) throw new Error('no test file matches that name');
+export async function runFiles(options: TestRun): Promise<void> {
+  const { files, processes, timeoutMs, mayStart = () => true } = options;
   const resultsFile = process.env['SWARM_TEST_RESULTS'];
   delete process.env['SWARM_TEST_RESULTS'];
   process.env['PATH'] = testPath(process.env);
-  const paths = files.map((file) => resolve(file));
   const results: Result[] = [];
-  const report = run({ files: paths, concurrency: processes, timeout: timeoutMs })
-    .on('test:pass', (test: Ended) => results.push(resultOf(test, 'passed')))
+  const notRun = await runPool(files, {
+    concurrency: processes,
+    mayStart,
+    async run(file) {
+      const report = runFile(file, timeoutMs, results);
+      // Concurrent reports would interleave, so each is printed whole.
+      const chunks = files.length > 1 ? [await text(report)] : report;
+      for await (const chunk of chunks) process.stdout.write(chunk);
+    },
+  });
+  for (const file of notRun) {
+    results.push({ kind: 'file', name: relative('.', file), outcome: 'not-run', ms: 0 });
+  }
+  if (results.some(({ outcome }) => outcome === 'failed')) process.exitCode = 1;
+  if (resultsFile) writeFileSync(resultsFile, JSON.stringify(results));
+  else console.log(summaryOf(results, performance.now()));
+}
+
+/** Appends to `results`, and returns the report. */
+function runFile(file: string, timeoutMs: number, results: Result[]): Readable {
+  return run({ files: [resolve(file)], timeout: timeoutMs })
+    .on('test:pass', (test: Ended) => {
+      results.push(enforceSkipPolicy(resultOf(test, 'passed'), process.getuid?.() === 0));
+    })
     .on('test:fail', (test) => {
       results.push({ ...resultOf(test, 'failed'), error: errorOf(test.details.error) });
-      process.exitCode = 1;
     })
     .on('test:complete', ({ name, nesting, details }) => {
       // Unit test files share processes, and each is a top-level suite named by its path.
@@ -41,15 +66,11 @@ export async function runFiles({ files, processes, timeoutMs }: TestRun): Promis
       results.push({ kind: 'file', name: relative('.', name), outcome, ms: details.duration_ms });
     })
     .compose(new spec());
-  report.pipe(process.stdout);
-  await finished(report);
-  if (resultsFile) writeFileSync(resultsFile, JSON.stringify(results));
-  else console.log(summaryOf(results, performance.now()));
 }
 
 function resultOf({ name, skip, details }: Ended, outcome: 'passed' | 'failed'): Result {
   const result = { kind: details.type ?? 'test', name, ms: details.duration_ms } as const;
-  if (!skip) return { ...result, outcome };
+  if (!skip || outcome === 'failed') return { ...result, outcome };
   return { ...result, outcome: 'skipped', reason: skip === true ? 'no reason given' : skip };
 }
 

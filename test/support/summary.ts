@@ -2,7 +2,7 @@
 export interface Result {
   readonly kind: 'test' | 'suite' | 'file';
   readonly name: string;
-  readonly outcome: 'passed' | 'failed' | 'skipped';
+  readonly outcome: 'passed' | 'failed' | 'skipped' | 'not-run';
   /** Why it was skipped. */
   readonly reason?: string;
   /** Why it failed; undefined for a suite that only contains a failure. */
@@ -18,7 +18,8 @@ const RUNTIME_FRAME = /^\s+at .*(\bnode:|\(<anonymous>\))/;
 
 /** The last lines of a test run. A skipped suite never declares its tests, so it counts as one. */
 export function summaryOf(results: readonly Result[], totalMs: number): string {
-  const files = results.filter(({ kind }) => kind === 'file');
+  const notRun = results.filter(({ outcome }) => outcome === 'not-run');
+  const files = results.filter(({ kind, outcome }) => kind === 'file' && outcome !== 'not-run');
   const tests = results.filter(({ kind }) => kind === 'test');
   const passed = tests.filter(({ outcome }) => outcome === 'passed');
   const failed = tests.filter(({ outcome }) => outcome === 'failed');
@@ -29,6 +30,8 @@ export function summaryOf(results: readonly Result[], totalMs: number): string {
     '',
     'Slowest files:',
     ...slowest.map(({ name, ms }) => `  ${duration(ms).padStart(6)}  ${name}`),
+    ...(notRun.length > 0 ? ['Not run, because the deadline had passed:'] : []),
+    ...notRun.map(({ name }) => `  ${name}`),
     ...errorsOf(results),
     ...(failedFiles.length > 0 ? ['Failed files:'] : []),
     ...failedFiles.map(({ name }) => `  ${name}`),

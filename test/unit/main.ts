@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { runFiles } from '../support/run-files.ts';
+import { matching } from '../support/schedule.ts';
 
 /**
  * Runs the unit tests, which are compiled already. What a file of tests imports takes longer to load than most
@@ -48,10 +49,10 @@ function writeGroup(folder: string, name: string, files: readonly string[]): str
   return path;
 }
 
-const wanted = process.argv[2] ?? '';
-const files = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
-  .filter((file) => file.endsWith('.test.ts') && !file.startsWith('e2e/') && file.includes(wanted))
+const all = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.test.ts') && !file.startsWith('e2e/'))
   .sort();
+const files = matching(all, process.argv.slice(2));
 const folder = mkdtempSync(join(COMPILED, 'groups-'));
 process.on('exit', () => rmSync(folder, { recursive: true }));
 const paths = Array.from(groupsOf(files), ([name, members]) => writeGroup(folder, name, members));

@@ -3,13 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { test } from 'node:test';
+import { kernelLacks } from '../../support/skips.ts';
 
 const CHILD = join(import.meta.dirname, `priority-child${extname(import.meta.filename)}`);
 const DAEMON = [process.execPath, ...process.execArgv, CHILD];
 const noRoot = process.getuid?.() === 0 ? false : 'needs root, to go before others';
-const noSessions = existsSync('/proc/self/autogroup')
-  ? false
-  : 'the kernel shares the processors between processes alone';
+const noSessions = existsSync('/proc/self/autogroup') ? false : kernelLacks('autogroup scheduling');
 
 /** What the daemon tells that a shell starts which leads a session of its own. */
 function inSession(script: string): { nice: number[]; session: string } {

@@ -1,23 +1,20 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { after, before, type TestContext, test } from 'node:test';
+import { PINNED, programPath } from '../../support/tools.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
-/** Real Traefik and Prometheus on a worker, with viewer sockets. HACKING.md says how to get them. */
-const which = (program: string) =>
-  spawnSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).stdout.trim();
-const missing = ['traefik', 'prometheus'].find((program) => !which(program));
-const skip = noLab ?? (missing && `${missing} is not in PATH`);
+/** Real Traefik and Prometheus on a worker, with viewer sockets. */
+const skip = noLab;
 
 const WORKER = 'worker-1';
 const SOCKETS = '/run/swarm/api-sockets';
 /** Packaged builds of both programs are linked dynamically. */
 const LIBRARIES = ['/lib', '/lib64'].filter(existsSync);
-const mountsFor = (program: string) =>
+const mountsFor = (program: string, searchPath?: string) =>
   JSON.stringify([
-    `${which(program)}:/${program}:ro`,
+    `${programPath(program, searchPath)}:/${program}:ro`,
     ...LIBRARIES.map((dir) => `${dir}:${dir}:ro`),
   ]);
 
@@ -33,7 +30,7 @@ services:
     user: "65534"
     read_only: true
     tmpfs: [/var/run]
-    volumes: ${mountsFor('traefik')}
+    volumes: ${mountsFor('traefik', PINNED)}
     ports: ["8000:8000"]
     x-swarm: { api_socket: viewer }
     deploy: { placement: { constraints: [node.role==worker] } }
@@ -51,7 +48,7 @@ services:
   web:
     image: ${image('alpine')}
     command: [/traefik, --api.insecure, --metrics.prometheus, "--entrypoints.traefik.address=:8080", --entrypoints.traefik.transport.lifecycle.gracetimeout=2s]
-    volumes: ${mountsFor('traefik')}
+    volumes: ${mountsFor('traefik', PINNED)}
     healthcheck: { test: [CMD, wget, -qO-, "http://127.0.0.1:8080/api/version"], interval: 1s, start_period: 60s }
     deploy:
       replicas: 2

@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { PINNED, programPath } from '../../support/tools.ts';
 import { image, Lab, lines, noLab } from '../lab.ts';
 
-/** The real buildx against the real buildkitd. HACKING.md says how to get them. */
-const which = (program: string) =>
-  spawnSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).stdout.trim();
-const missing = ['docker', 'docker-buildx', 'buildkitd'].find((program) => !which(program));
-const skip = noLab ?? (missing && `${missing} is not in PATH`);
-const hasComposePlugin = spawnSync('docker-compose', ['docker-cli-plugin-metadata']).status === 0;
+/** The real buildx against the real buildkitd. */
+const skip = noLab;
 
 let lab: Lab;
 let dir: string;
@@ -20,9 +16,10 @@ before(async () => {
   if (skip) return;
   dir = await mkdtemp(join(tmpdir(), 'buildx-'));
   await mkdir(join(dir, 'config/cli-plugins'), { recursive: true });
-  for (const plugin of ['docker-buildx', ...(hasComposePlugin ? ['docker-compose'] : [])]) {
-    await symlink(which(plugin), join(dir, 'config/cli-plugins', plugin));
+  for (const plugin of ['docker-buildx', 'docker-compose']) {
+    await symlink(programPath(plugin, PINNED), join(dir, 'config/cli-plugins', plugin));
   }
+  process.env['PATH'] = `${PINNED}:${process.env['PATH']}`;
   lab = await Lab.up({ workers: 0, swarm: false });
   await docker('pull', image('alpine'));
   await docker('tag', image('alpine'), 'only-here');
@@ -100,9 +97,7 @@ test('--push, a base from a registry, and an output to a directory', { skip }, a
   assert.equal(await readFile(`${files}/out/word`, 'utf8'), 'pushed\n');
 });
 
-test('docker compose build', {
-  skip: skip || (!hasComposePlugin && 'docker-compose is not version 2 or later'),
-}, async () => {
+test('docker compose build', { skip }, async () => {
   const folder = await context({
     Dockerfile: 'FROM only-here\nARG WORD\nRUN echo $WORD > /word\nCMD cat /word',
     'compose.yaml': `name: shop

@@ -7,10 +7,10 @@ import { after, before, type TestContext, test } from 'node:test';
 import type { Browser } from 'puppeteer-core';
 import { ApiClient } from '../../../swarmctl/client.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
+import { launch, Tab } from '../dashboard/browser.ts';
 import { converges, image, inUrl, Lab, noLab } from '../lab.ts';
-import { launch, noChromium, Tab } from './dashboard/browser.ts';
 
-const skip = noLab ?? noChromium;
+const skip = noLab;
 const WORKER = 'worker-1';
 const PORT = 8443;
 const CHATTER = String.raw`i=0; while :; do i=$((i+1)); printf '\033[31m<b id=canary>line %s</b>\033[0m\n' $i; sleep 0.2; done`;

@@ -7,11 +7,11 @@ import type { Browser } from 'puppeteer-core';
 import type { Role } from '../../../common/access.ts';
 import { DASHBOARD_PATHS, SOCKET_PROTOCOL } from '../../../common/dashboard.ts';
 import type { ServiceObject } from '../../../common/docker/api-types.ts';
+import { launch, Tab } from '../dashboard/browser.ts';
+import { Tunnel } from '../dashboard/tunnel.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
-import { launch, noChromium, Tab } from './dashboard/browser.ts';
-import { Tunnel } from './dashboard/tunnel.ts';
 
-const skip = noLab ?? noChromium;
+const skip = noLab;
 const SECTIONS = ['Overview', 'Nodes', 'Stacks', 'Services', 'Jobs', 'Networks', 'Volumes'];
 const CANARY = '<b id=canary>bold</b>';
 const SERVE = 'i=0; while :; do i=$((i+1)); echo "GET /orders/$i 200"; sleep 1; done';

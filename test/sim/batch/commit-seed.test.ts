@@ -19,11 +19,7 @@ function newCheckout(t: TestContext): string {
 
 test('the first seed is the start of the commit hash', (t) => {
   const root = newCheckout(t);
-  try {
-    execFileSync('git', ['init', '--quiet'], { cwd: root });
-  } catch {
-    return t.skip('git is not installed');
-  }
+  execFileSync('git', ['init', '--quiet'], { cwd: root });
   writeFileSync(join(root, '.git/HEAD'), `${COMMIT}\n`);
   assert.equal(commitSeed(root), 0xabcdef1);
 });

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { errorMessage } from '../../../common/errors.ts';
 import { nativeBeside } from '../../../packaging/bundle.ts';
+import { kernelLacks } from '../skips.ts';
 import { BUSYBOX } from '../tools.ts';
 import { archiveOf } from './archive.ts';
 import { boot, QEMU } from './boot.ts';
@@ -26,7 +27,7 @@ export interface GuestTest {
 
 /** Why there can be no guest here, or false. The first call fetches a kernel. */
 export function noGuest(): string | false {
-  if (process.arch !== 'x64') return 'guests are made of the programs of this machine, for x86-64';
+  if (process.arch !== 'x64') return kernelLacks('x86-64 support, which the test VM requires');
   for (const program of [QEMU, 'busybox', 'apt-get', 'dpkg-deb']) {
     if (!pathOf(program)) return `a virtual machine takes ${program}, which is not installed`;
   }

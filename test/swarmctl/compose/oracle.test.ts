@@ -4,6 +4,7 @@ import { systemHost } from '../../../swarmctl/compose/cli.ts';
 import { ComposeError } from '../../../swarmctl/compose/compose-error.ts';
 import { loadProject } from '../../../swarmctl/compose/load/load-project.ts';
 import { renderProject } from '../../../swarmctl/compose/load/render.ts';
+import { noCorpus } from '../../support/skips.ts';
 import { loadFiles } from './memory-host.ts';
 import { digests, ownCases, REFUSED, recordedAnswers, SAMPLES, samples } from './oracle/cases.ts';
 
@@ -26,11 +27,12 @@ describe('the loader agrees with Docker Compose', () => {
   });
 });
 
-const skip = samples().length === 0 && `${SAMPLES} is missing`;
+const isRecorded = ({ name }: { name: string }) => name in answers.samples;
+const skip = samples().length === 0 && noCorpus(SAMPLES);
 
 describe("the loader agrees with Docker Compose on other projects' files", { skip }, () => {
-  for (const { name, cwd, file, stdin = '' } of samples()) {
-    it(name, { skip: !(name in answers.samples) && 'no answer is recorded' }, () => {
+  for (const { name, cwd, file, stdin = '' } of samples().filter(isRecorded)) {
+    it(name, () => {
       const host = systemHost(cwd, { HOME: '/home/user' }, Buffer.from(stdin));
       const load = () => loadProject({ files: [file] }, host).project;
       const expected = answers.samples[name];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import type { Schema } from '../../../swarmctl/compose/load/schema.ts';
 import { PROJECT } from '../../../swarmctl/compose/load/spec.ts';
+import { noCorpus } from '../../support/skips.ts';
 import { SAMPLES } from './oracle/cases.ts';
 
 interface JsonSchema {
@@ -43,7 +44,7 @@ function specifiedKeys(
   ];
 }
 
-const skip = !existsSync(FILE) && `${FILE} is missing`;
+const skip = !existsSync(FILE) && noCorpus(FILE);
 
 it('the schema has exactly the keys of the Compose specification', { skip }, () => {
   const root = JSON.parse(readFileSync(FILE, 'utf8'));

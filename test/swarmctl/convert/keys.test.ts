@@ -7,12 +7,13 @@ import type { Project } from '../../../swarmctl/compose/project.ts';
 import { checkKeys } from '../../../swarmctl/stack/convert/check-keys.ts';
 import { KEY_RULES, KEY_SECTIONS } from '../../../swarmctl/stack/convert/keys.ts';
 import { Report } from '../../../swarmctl/stack/convert/report.ts';
+import { noCorpus } from '../../support/skips.ts';
 import { loadFiles } from '../compose/memory-host.ts';
 import { convert, SHARED_DATA } from './fixture.ts';
 import { ALTERNATIVES, GATES, SAMPLE_TREE, SAMPLES } from './key-samples.ts';
 
 const SCHEMA = `${SHARED_DATA}/compose-go/schema/compose-spec.json`;
-const skip = !existsSync(SCHEMA) && 'the Compose schema is not in ../shared/data';
+const skip = !existsSync(SCHEMA) && noCorpus(SCHEMA);
 
 interface Schema {
   $ref?: string;

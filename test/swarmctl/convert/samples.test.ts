@@ -5,10 +5,11 @@ import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { validateService } from '../../../manager/control/validate-service.ts';
 import type { FileAccess } from '../../../swarmctl/stack/convert/index.ts';
 import { serviceSpecFromApi } from '../../../swarmd/api/convert/service-spec.ts';
+import { noCorpus } from '../../support/skips.ts';
 import { convert, SHARED_DATA } from './fixture.ts';
 
 const SAMPLES = `${SHARED_DATA}/awesome-compose`;
-const skip = !existsSync(SAMPLES) && 'the awesome-compose samples are not in ../shared/data';
+const skip = !existsSync(SAMPLES) && noCorpus(SAMPLES);
 
 /** The test data has only the Compose files, so every path exists here, with one file per directory. */
 const files: FileAccess = {

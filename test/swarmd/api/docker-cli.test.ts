@@ -1,8 +1,8 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { systemClock } from '../../../common/async/clock.ts';
 import { LogMessage, LogStream } from '../../../proto/gen/swarm/logs.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -14,9 +14,6 @@ import { addNode, apiBench, NODE_ID } from './bench.ts';
 import { type Served, serve } from './served.ts';
 
 // The client that everybody has, against this server: what it prints is what users see.
-
-const found = spawnSync('docker', ['--version'], { encoding: 'utf8' });
-const skip = found.status === 0 ? false : 'there is no docker command on this machine';
 
 /** Docker 20.10, which Debian 12 has, words a 404 itself. */
 const notFound = (kind: string, name: string) =>
@@ -81,9 +78,7 @@ async function addTask({ control }: Served, serviceName: string): Promise<void> 
   });
 }
 
-const cliTest = (name: string, run: (t: TestContext) => Promise<void>) => test(name, { skip }, run);
-
-cliTest('version and info', async (t) => {
+test('version and info', async (t) => {
   const served = await serve(t);
   const version = await ok(served, 'version');
   assert.match(version, /Server: swarmd 0\.1\.0/);
@@ -99,7 +94,7 @@ cliTest('version and info', async (t) => {
   assert.equal(await ok(served, `info --format ${format}`), 'active/true\n');
 });
 
-cliTest('swarm init, join and leave', async (t) => {
+test('swarm init, join and leave', async (t) => {
   const served = await serve(t, { swarm: false });
   const refused = await docker(served, ['node', 'ls']);
   assert.equal(refused.code, 1);
@@ -110,7 +105,7 @@ cliTest('swarm init, join and leave', async (t) => {
   assert.match(left.err, /This node is not part of a swarm/);
 });
 
-cliTest('swarm tokens, keys, settings and the CA', async (t) => {
+test('swarm tokens, keys, settings and the CA', async (t) => {
   const served = await serve(t);
   const token = (await ok(served, 'swarm join-token -q worker')).trim();
   assert.match(token, /^SWMTKN-1-/);
@@ -125,7 +120,7 @@ cliTest('swarm tokens, keys, settings and the CA', async (t) => {
   assert.match(await ok(served, 'swarm ca'), /^-----BEGIN CERTIFICATE-----/);
 });
 
-cliTest('node ls, inspect, update', async (t) => {
+test('node ls, inspect, update', async (t) => {
   const served = await serve(t);
   await addNode(served.control, 'workerbbbbbbbbbbbbbbbbbbb', 'host2', NodeRole.WORKER);
   const rows = table(await ok(served, 'node ls'));
@@ -157,7 +152,7 @@ cliTest('node ls, inspect, update', async (t) => {
   });
 });
 
-cliTest('service create, ls, ps, inspect, scale, update, rm', async (t) => {
+test('service create, ls, ps, inspect, scale, update, rm', async (t) => {
   const served = await serve(t);
   const id = (
     await ok(served, 'service create -d --name web --replicas 2 -p 8080:80 nginx')
@@ -188,7 +183,7 @@ cliTest('service create, ls, ps, inspect, scale, update, rm', async (t) => {
   assert.match(gone.err, notFound('service', 'nope'));
 });
 
-cliTest('a service with everything survives its update', async (t) => {
+test('a service with everything survives its update', async (t) => {
   const served = await serve(t);
   await ok(served, 'network create -d overlay ov1');
   await ok(served, 'secret create sec1 -', 'hush');
@@ -205,7 +200,7 @@ cliTest('a service with everything survives its update', async (t) => {
   assert.deepEqual(after.Spec.Labels, { l: '1', x: 'y' });
 });
 
-cliTest('stack deploy and rm', async (t) => {
+test('stack deploy and rm', async (t) => {
   const served = await serve(t);
   const file = [
     'version: "3.8"',
@@ -227,7 +222,7 @@ cliTest('stack deploy and rm', async (t) => {
   assert.equal(removed, 'Removing service st_web\nRemoving network st_back\n');
 });
 
-cliTest('service logs', async (t) => {
+test('service logs', async (t) => {
   const served = await serve(t);
   await ok(served, 'service create -d --name web --no-resolve-image nginx');
   await addTask(served, 'web');
@@ -245,7 +240,7 @@ cliTest('service logs', async (t) => {
   assert.equal(err, 'web.1.taskaaaaaaaa@host1    | err\n');
 });
 
-cliTest('secrets and configs', async (t) => {
+test('secrets and configs', async (t) => {
   const served = await serve(t);
   const id = (await ok(served, 'secret create -l a=b sec1 -', 'hush')).trim();
   const [, row] = table(await ok(served, 'secret ls'));
@@ -257,7 +252,7 @@ cliTest('secrets and configs', async (t) => {
   assert.match(gone.err, notFound('secret', 'nope'));
 });
 
-cliTest('network ls, create, inspect, connect, rm, prune', async (t) => {
+test('network ls, create, inspect, connect, rm, prune', async (t) => {
   const served = await serve(t);
   const id = (
     await ok(served, 'network create -d overlay --attachable --subnet 10.9.0.0/24 ov1')
@@ -277,7 +272,7 @@ cliTest('network ls, create, inspect, connect, rm, prune', async (t) => {
   assert.equal(await ok(served, 'network prune -f'), 'Deleted Networks:\nlone\n\n');
 });
 
-cliTest('run: output, exit code, input, detached', async (t) => {
+test('run: output, exit code, input, detached', async (t) => {
   const served = await serve(t);
   const echo = await docker(served, ['run', '--rm', 'alpine', 'echo', 'hi']);
   assert.deepEqual(echo, { code: 0, out: 'hi\n', err: 'warned\n' });
@@ -296,7 +291,7 @@ cliTest('run: output, exit code, input, detached', async (t) => {
   assert.match(conflict.err, /The container name "\/c1" is already in use/);
 });
 
-cliTest('run pulls what is missing', async (t) => {
+test('run pulls what is missing', async (t) => {
   const served = await serve(t);
   const { code, err } = await docker(served, ['run', '-d', 'busybox', 'sleep']);
   assert.equal(code, 0, err);
@@ -304,7 +299,7 @@ cliTest('run pulls what is missing', async (t) => {
   assert.match(err, /latest: Pulling from library\/x/);
 });
 
-cliTest('exec, logs, cp, stop, wait, rm', async (t) => {
+test('exec, logs, cp, stop, wait, rm', async (t) => {
   const served = await serve(t);
   await ok(served, 'run -d --name c1 alpine sleep 100');
   const exec = await docker(served, ['exec', 'c1', 'echo', 'in']);
@@ -323,7 +318,7 @@ cliTest('exec, logs, cp, stop, wait, rm', async (t) => {
   assert.match(missing.err, /Error( response from daemon)?: No such container: c1/);
 });
 
-cliTest('images, pull, login errors, volumes, events', async (t) => {
+test('images, pull, login errors, volumes, events', async (t) => {
   const served = await serve(t);
   const pulled = await ok(served, 'pull busybox:1.36');
   assert.match(pulled, /^1\.36: Pulling from library\/x\nDigest: sha256:3+\n/);
@@ -347,7 +342,7 @@ cliTest('images, pull, login errors, volumes, events', async (t) => {
   assert.match(await ok(served, 'system df'), /^Images\s+2/m);
 });
 
-test('over TCP, on loopback and with certificates', { skip }, async (t) => {
+test('over TCP, on loopback and with certificates', async (t) => {
   const dir = await tempDir(t);
   const tls = await tlsFiles(dir);
   const { node } = await apiBench();

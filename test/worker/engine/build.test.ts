@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -383,13 +382,7 @@ echo "$@" >> ${dir}/calls
   });
 });
 
-const isMissing = !(process.env['PATH'] ?? '')
-  .split(':')
-  .some((path) => existsSync(join(path, 'buildah')));
-
-describe('a build with buildah', {
-  skip: skipReason || (isMissing && 'buildah is not installed'),
-}, () => {
+describe('a build with buildah', { skip: skipReason }, () => {
   let lab: Lab;
   before(async () => {
     lab = await Lab.open();

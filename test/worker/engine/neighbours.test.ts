@@ -9,6 +9,7 @@ import { validate } from '../../../worker/engine/container/validate.ts';
 import type { ContainerCreateBody, HostConfig } from '../../../worker/engine/types.ts';
 import { unmount } from '../../../worker/runtime/libc.ts';
 import { isMounted } from '../../../worker/runtime/mount-table.ts';
+import { kernelLacks } from '../../support/skips.ts';
 import { FakeAttacher } from './fake-attacher.ts';
 import { eventually, Lab, skipReason } from './harness.ts';
 
@@ -196,7 +197,7 @@ describe('containers side by side', { skip: skipReason }, () => {
     const { cgroupVersion, blockIo } = lab.engine.runtime.features;
     const disks = readdirSync('/dev').map((name) => join('/dev', name));
     const Path = disks.find((path) => statSync(path, { throwIfNoEntry: false })?.isBlockDevice());
-    if (!Path || !blockIo.throttle) return t.skip('no block device, or no limits of one');
+    if (!Path || !blockIo.throttle) return t.skip(kernelLacks('a block device or I/O throttling'));
     const id = await run('slow', { BlkioDeviceReadBps: [{ Path, Rate: 1_048_576 }] });
     const group = join(basename(lab.dir), id);
     const file =

@@ -1,18 +1,12 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { access, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../../support/eventually.ts';
 import { freeAddr } from '../../support/loopback.ts';
 
 const BINARY = '/usr/bin/docker-registry';
-
-export const registryMissing = (): Promise<boolean> =>
-  access(BINARY).then(
-    () => false,
-    () => true,
-  );
 
 /** docker-registry on a loopback port, with its data in a temporary directory. */
 export class RegistryServer {

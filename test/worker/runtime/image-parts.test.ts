@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -128,8 +128,8 @@ describe('compression', () => {
   });
 
   for (const program of ['bzip2', 'xz', 'zstd']) {
-    const { error, stdout } = spawnSync(program, ['-c'], { input: 'what was packed' });
-    it(`of ${program} is taken off by it`, { skip: error && `no ${program}` }, async () => {
+    it(`of ${program} is taken off by it`, async () => {
+      const stdout = execFileSync(program, ['-c'], { input: 'what was packed' });
       assert.equal(await textBehind([stdout]), 'what was packed');
       const cut = textBehind([stdout.subarray(0, -9)]);
       await assert.rejects(cut, { code: 'SWM_INVALID_ARGUMENT', message: /is damaged: / });

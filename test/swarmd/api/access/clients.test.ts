@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -7,8 +7,6 @@ import { promisify } from 'node:util';
 import { tempDir } from '../../../support/cleanup.ts';
 import { run } from '../../../swarmctl/run.ts';
 import { CANARY, serviceSpec, user, world } from './world.ts';
-
-const skip = spawnSync('docker', ['--version']).status !== 0 && 'docker is not installed';
 
 const STACK = `
 services:
@@ -20,7 +18,7 @@ volumes: {data: {}}
 secrets: {key: {file: ./compose.yaml}}
 `;
 
-test('the Docker CLI operates on redacted specs, and deploys a stack', { skip }, async (t) => {
+test('the Docker CLI operates on redacted specs, and deploys a stack', async (t) => {
   const { actAs, manager, root, sockets } = await world(t);
   const docker = (line: string) =>
     promisify(execFile)('docker', ['-H', `unix://${sockets.cluster}`, ...line.split(' ')]);

@@ -9,9 +9,8 @@ import { pack } from 'tar-stream';
 import { gcCandidates, usedPercent } from '../../../../worker/engine/image/gc-policy.ts';
 import type { ImageName } from '../../../../worker/runtime/image/store.ts';
 import { eventually, Lab, skipReason } from '../harness.ts';
-import { RegistryServer, registryMissing } from '../registry-server.ts';
+import { RegistryServer } from '../registry-server.ts';
 
-const skip = skipReason || ((await registryMissing()) && 'docker-registry is not installed');
 const MIB = 2 ** 20;
 
 test('candidates are pulled, unused and old enough, least recently used first', () => {
@@ -45,7 +44,7 @@ test('disk usage counts reserved blocks as df does, and inodes too', () => {
   assert.equal(usedPercent({ ...disk, files: 10, ffree: 1 }), 90);
 });
 
-describe('on a small disk', { skip }, () => {
+describe('on a small disk', { skip: skipReason }, () => {
   const policy = { enabled: true, highPercent: 100, lowPercent: 0, minAgeMs: 0 };
   let lab: Lab;
   let registry: RegistryServer;

@@ -6,11 +6,10 @@ import { after, before, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { ProgressMessage } from '../../../../worker/engine/types.ts';
 import { Lab, logText, skipReason } from '../harness.ts';
-import { RegistryServer, registryMissing } from '../registry-server.ts';
+import { RegistryServer } from '../registry-server.ts';
 import { busyboxTar, once } from '../rootfs.ts';
 
 const ALL_LOGS = { stdout: true, stderr: true, follow: false };
-const skip = skipReason || ((await registryMissing()) && 'docker-registry is not installed');
 const digestOf = (data: Buffer) => `sha256:${createHash('sha256').update(data).digest('hex')}`;
 
 /** Puts an image of two gzip layers behind a manifest list into a registry. */
@@ -80,7 +79,7 @@ async function publish(
   return { digest: digestOf(list), id: digestOf(config) };
 }
 
-describe('images', { skip }, () => {
+describe('images', { skip: skipReason }, () => {
   let lab: Lab;
   let registry: RegistryServer;
   before(async () => {

@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { it } from 'node:test';
+import { kernelLacks } from '../../../support/skips.ts';
 import { skipReason } from '../harness.ts';
 
 const CHILD = join(import.meta.dirname, `hung-mount-child${extname(import.meta.filename)}`);
-const skip = skipReason || (!existsSync('/dev/fuse') && 'needs /dev/fuse');
+const skip = skipReason || (!existsSync('/dev/fuse') && kernelLacks('FUSE'));
 
 // In a mount namespace of its own, so that no other program on the machine hangs on the mount.
 it('a hung mount delays only the containers that use it', { skip }, () => {

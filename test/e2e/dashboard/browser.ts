@@ -1,27 +1,23 @@
 // Drives the dashboard in headless Chromium. Page scripts are strings: these tests compile without DOM types.
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync } from 'node:fs';
 import axe from 'axe-core';
 import puppeteer, { type Browser, type Page } from 'puppeteer-core';
-import { converges } from '../../lab.ts';
+import { programPath } from '../../support/tools.ts';
+import { converges } from '../lab.ts';
 
-const CHROMIUM = (process.env['PATH'] ?? '')
-  .split(':')
-  .map((directory) => join(directory, 'chromium'))
-  .find((path) => existsSync(path));
 /** The directory for screenshots; none are taken without it. */
 const SCREENSHOTS = process.env['SWARM_E2E_SCREENSHOTS'];
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 390, height: 800 };
 
-export const noChromium = CHROMIUM ? undefined : 'needs chromium in PATH';
-
 export function launch(): Promise<Browser> {
   // Chromium's sandbox does not run as root, which the lab requires.
   const args = ['--no-sandbox', '--disable-gpu', '--no-proxy-server'];
+  // Chromium's background services must not reach the internet.
+  args.push('--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost');
   return puppeteer.launch({
-    executablePath: CHROMIUM,
+    executablePath: programPath('chromium'),
     args,
     defaultViewport: DESKTOP,
     timeout: 120_000,

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream';
-import type { Role } from '../../../../common/access.ts';
-import type { Lab } from '../../lab.ts';
+import type { Role } from '../../../common/access.ts';
+import type { Lab } from '../lab.ts';
 
 /** `swarmctl dashboard` outside the lab, behind a TCP relay that a test can cut. */
 export class Tunnel {

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# install-pinned.sh PROGRAM...: installs programs that Debian 12 lacks, once per version, and links them
+# into $PINNED. That directory is not in PATH, so only the tests that ask for a program see it.
+set -euo pipefail
+
+PINNED=/usr/local/lib/swarm-ts-tests/pinned # Also in tools.ts.
+CACHE=$PINNED/versions
+declare -A PACKAGES=(
+  [traefik]=traefik=3.7.1
+  [docker]=docker-cli=29.5.2
+  [docker-buildx]=docker-buildx=0.34.1
+  [docker-compose]=docker-compose=5.5.1
+  [buildkitd]=buildkit=0.35.1
+)
+
+die() { echo "install-pinned.sh: $*" >&2; exit 1; }
+
+install_conda() { # install_conda PACKAGE=VERSION PREFIX
+  command -v micromamba >/dev/null || die "installing $1 requires micromamba in PATH (https://mamba.readthedocs.io)"
+  micromamba create --quiet --yes --prefix "$2" --override-channels --channel conda-forge "$1"
+}
+
+# conda-forge has no BuildKit, and `go install` refuses a module with exclude directives.
+build_buildkitd() { # build_buildkitd VERSION PREFIX
+  local module=github.com/moby/buildkit
+  command -v go >/dev/null || die "building buildkitd requires Go 1.21 or later in PATH (https://go.dev/dl)"
+  go mod download "$module@v$1"
+  CGO_ENABLED=0 nice go build -C "$(go env GOMODCACHE)/$module@v$1" -mod=readonly -o "$2/bin/buildkitd" \
+    -ldflags "-s -w -X $module/version.Version=v$1" ./cmd/buildkitd
+}
+
+mkdir -p "$CACHE"
+for program in "$@"; do
+  package=${PACKAGES[$program]:-}
+  [ -n "$package" ] || die "unknown program '$program'; there are: ${!PACKAGES[*]}"
+  prefix=$CACHE/${package/=/-}
+  exec 9>"$prefix.lock" && flock 9
+  # The marker comes last, so an interrupted installation is redone.
+  if [ ! -f "$prefix/.installed" ]; then
+    echo "==> installing $package"
+    rm -rf "$prefix"
+    if [ "$program" = buildkitd ]; then build_buildkitd "${package#*=}" "$prefix"; else install_conda "$package" "$prefix"; fi
+    touch "$prefix/.installed"
+  fi
+  [ -x "$prefix/bin/$program" ] || die "$package has no bin/$program; remove $prefix to install it again"
+  ln -sf "$prefix/bin/$program" "$PINNED/$program"
+done
