@@ -115,6 +115,18 @@ test('the overlay tutorial prints what the page shows', { skip }, async () => {
   }
 });
 
+test("the README's Compose demo builds, migrates and stores a note", { skip }, async () => {
+  let output = '';
+  for (const command of commandsOf('README.md', 'stack deploy')) {
+    const { stdout, stderr, code } = await shell(command);
+    assert.equal(code, 0, `${command}\n${stdout}\n${stderr}`);
+    output = stdout;
+  }
+  assert.equal(output, 'Notes, version 1\nnone yet');
+  const post = ['-sS', '-H', 'X-Token: demo-token', '-d', 'kept', 'http://192.168.77.13:8000/'];
+  assert.equal((await script('client', 'curl', ...post)).stdout, 'Notes, version 1\n- kept');
+});
+
 test('up again, unknown hosts and unknown verbs are refused with what to do', {
   skip,
 }, async () => {

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { Notification } from '../../../common/alerts.ts';
-import { converges, image, Lab, lines, noLab } from '../lab.ts';
+import { converges, image, Lab, noLab } from '../lab.ts';
+import { startWebhookReceiver } from '../webhook-receiver.ts';
 
 /** Webhooks, cluster events and cluster metrics with three managers, across a failover. */
 const skip = noLab;
-const PORT = 9099;
-const LOG = '/run/notifications.log';
 let lab: Lab;
 
 before(async () => {
@@ -15,15 +13,6 @@ before(async () => {
 after(async () => {
   await lab?.down();
 });
-
-const RECEIVER = `
-  const fs = require('node:fs');
-  fs.writeFileSync('${LOG}', '');
-  require('node:http').createServer(async (request, response) => {
-    fs.appendFileSync('${LOG}', await require('node:stream/consumers').text(request) + '\\n');
-    response.end();
-  }).listen(${PORT});
-  setTimeout(process.exit, 300_000);`;
 
 const metricsOf = (host: string) =>
   lab.exec(host, 'curl', '-sS', '--unix-socket', '/run/swarm/swarmd.sock', 'http://d/metrics');
@@ -34,23 +23,11 @@ test('an alert starts once and ends once, although the leader is killed between'
   const leader = await lab.leader('manager-1');
   const host = lab.hosts.find((each) => each !== leader)!;
   const swarmctl = (...args: string[]) => lab.swarmctl(host, ...args);
-  await lab.exec(
-    host,
-    'sh',
-    '-c',
-    '"$0" -e "$1" >/dev/null 2>&1 </dev/null &',
-    process.execPath,
-    RECEIVER,
-  );
-  const received = async (name: string) =>
-    lines(await lab.exec(host, 'cat', LOG))
-      .flatMap((line) => (JSON.parse(line) as Notification).alerts)
-      .filter(({ object, kind }) => object.name === name && kind !== 'disk-nearly-full')
-      .map(({ status, kind }) => `${status} ${kind}`);
+  const receiver = await startWebhookReceiver(lab, host);
   const receives = (name: string, ...expected: string[]) =>
-    converges(async () => assert.deepEqual(await received(name), expected));
+    converges(async () => assert.deepEqual(await receiver.alertsOf(name), expected));
 
-  await swarmctl('webhook', 'create', 'ops', `http://${lab.address(host)}:${PORT}/canary`);
+  await swarmctl('webhook', 'create', 'ops', `${receiver.url}/canary`);
   await converges(() => swarmctl('webhook', 'test', 'ops'));
   await metricsOf(leader);
   const create = ['service', 'create', '-d', '--constraint', `node.hostname==${host}`];

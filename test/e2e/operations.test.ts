@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { onEnd, tempDir } from '../support/cleanup.ts';
+import { launch, Tab } from './dashboard/browser.ts';
+import { Tunnel } from './dashboard/tunnel.ts';
+import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { startWebhookReceiver } from './webhook-receiver.ts';
+
+/** One short test of each feature for access control and diagnosis. `long/` has the thorough ones. */
+const skip = noLab;
+const WORKER = 'worker-1';
+const BUSYBOX = image('busybox');
+let lab: Lab;
+
+const swarmctl = (line: string, ...rest: string[]) =>
+  lab.swarmctl(lab.manager, ...line.split(' '), ...rest);
+const attempt = (line: string) => lab.trySwarmctl(lab.manager, ...line.split(' '));
+const webContainers = async () =>
+  lines(await lab.swarmctl(WORKER, 'ps', '-q', '--no-trunc', '--filter', 'name=web'));
+
+before(async () => {
+  if (skip) return;
+  process.env['SWARMD_FLAGS'] = '--user-api-addr :2378';
+  lab = await Lab.up({ workers: 1 });
+  await swarmctl('network create -d overlay --attachable app');
+  const flags = '--network app -p 8080:80 --api-socket viewer --constraint node.role==worker';
+  await swarmctl(`service create --name web ${flags} -e PASSWORD=canary ${image('whoami')}`);
+});
+after(() => lab?.down());
+
+test('a viewer reads, changes nothing, and loses access when removed', { skip }, async (t) => {
+  const env = `env -u SWARM_HOST -u DOCKER_HOST DOCKER_CONFIG=${await tempDir(t)}`;
+  const asViewer = (line: string) =>
+    lab.tryExec(WORKER, ...`${env} docker -c swarm-vic ${line}`.split(' '));
+  await lab.exec(lab.manager, ...`${env} swarmctl user create vic --role viewer`.split(' '));
+  assert.match((await asViewer('service rm web')).stderr, /viewer/);
+  const { stdout, stderr } = await asViewer('service inspect web');
+  assert.match(stdout, /"Name": "web"/, stderr);
+  assert.doesNotMatch(stdout, /canary/);
+  await swarmctl('user rm vic');
+  assert.equal((await asViewer('service inspect web')).code, 1);
+});
+
+test("a task's API socket on a worker lists services and refuses writes", { skip }, async () => {
+  const [id = ''] = await webContainers();
+  await lab.swarmctl(WORKER, 'exec', id, 'test', '-S', '/var/run/docker.sock');
+  const socket = `/run/swarm/api-sockets/${id}/docker.sock`;
+  const curl = (...args: string[]) =>
+    lab.exec(WORKER, 'curl', '-sS', '--unix-socket', socket, ...args);
+  assert.match(await curl('-X', 'DELETE', 'http://api/services/web'), /SWM_PERMISSION_DENIED/);
+  assert.match(await curl('http://api/services'), /"Name":"web"/);
+});
+
+test('the audit log has the changes of all nodes, without secrets', { skip }, async () => {
+  await lab.swarmctl(WORKER, 'volume', 'create', 'audited');
+  const records = await swarmctl('audit --format', '{{.Node}} {{.User}} {{.Action}} {{.Object}}');
+  assert.match(records, /^manager root service\.create web$/m);
+  assert.match(records, /^worker-1 root volume\.create audited$/m);
+  assert.doesNotMatch(await swarmctl('audit --format json'), /canary/);
+});
+
+test('trace and doctor pass a working network, and find a closed port', { skip }, async () => {
+  await swarmctl(`run -d --name client --network app ${BUSYBOX} sleep 1d`);
+  await converges(() => swarmctl('network trace client web:80'));
+  await converges(() => swarmctl('network doctor'));
+  await swarmctl('service update -d --publish-add 8081:81 web');
+  for (const command of ['network trace client web:81', 'network doctor']) {
+    await converges(async () => {
+      const { code, stdout } = await attempt(command);
+      assert.match(stdout.replace(/\s+/g, ' '), /web\.1 is not listening on 81\/tcp/);
+      assert.equal(code, 1);
+    });
+  }
+  await swarmctl('service update --publish-rm 81 --update-monitor 100ms web');
+});
+
+test("why passes a healthy service, and shows a crash's exit code and log", { skip }, async () => {
+  const create = `service create -d --name crash --restart-delay 1h ${BUSYBOX} sh -c`;
+  await swarmctl(create, 'echo no config >&2; exit 3');
+  await converges(() => swarmctl('why web'));
+  await converges(async () => {
+    const { code, stdout } = await attempt('why crash');
+    assert.match(stdout.replace(/\s+/g, ' '), /exited with code 3.*\| no config/);
+    assert.equal(code, 1);
+  });
+  await swarmctl('service rm crash');
+});
+
+test('a webhook is notified when a job fails, and when it succeeds again', { skip }, async () => {
+  const receiver = await startWebhookReceiver(lab, WORKER);
+  const receives = (...alerts: string[]) =>
+    converges(async () => assert.deepEqual(await receiver.alertsOf('job'), alerts));
+  await swarmctl(`webhook create ops ${receiver.url}`);
+  await converges(() => swarmctl('webhook test ops'));
+  const flags = '--mode replicated-job --restart-condition none';
+  await swarmctl(`service create -d --name job ${flags} ${BUSYBOX} false`);
+  await receives('firing job-failed');
+  await swarmctl('service update -d --args true job');
+  await receives('firing job-failed', 'resolved job-failed');
+});
+
+test('the dashboard logs in with a link, and scales a service', { skip }, async (t) => {
+  const tunnel = await Tunnel.open(lab, 'admin');
+  onEnd(t, () => tunnel.close());
+  const browser = await launch();
+  onEnd(t, () => browser.close());
+  const tab = await Tab.open(browser, tunnel.link.href);
+  await tab.go('Services', 'web');
+  await tab.begin('Scale');
+  await tab.type('[name=replicas]', '2');
+  await tab.confirm('Scale');
+  await tab.shows('.facts', '2/2');
+  assert.equal((await webContainers()).length, 2);
+  assert.deepEqual(tab.violations, []);
+});

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { after, before, type TestContext, test } from 'node:test';
+import { ProjectDirectory } from '../support/project-directory.ts';
+import { converges, image, Lab, lines, noLab } from './lab.ts';
+
+/** One short test of each feature of services, jobs and volumes. `long/` has the thorough ones. */
+const skip = noLab;
+const MANAGER = 'manager';
+const WORKER = 'worker-1';
+const BUSYBOX = image('busybox');
+const GPU = {
+  name: '0',
+  containerEdits: { deviceNodes: [{ path: '/dev/gpu0', hostPath: '/dev/zero' }] },
+};
+const CDI_SPEC = { cdiVersion: '0.6.0', kind: 'vendor.com/gpu', devices: [GPU] };
+const WORKER_CONFIG = `
+cdi-spec-dir: [/run/test-cdi]
+node-generic-resource: {gpu: [vendor.com/gpu=0]}
+`;
+let lab: Lab;
+
+const swarmctl = (line: string, ...rest: string[]) =>
+  lab.swarmctl(MANAGER, ...line.split(' '), ...rest);
+const write = (host: string, path: string, text: string) =>
+  lab.exec(host, 'sh', '-c', 'mkdir -p "$(dirname "$0")"; echo "$1" >"$0"', path, text);
+
+before(async () => {
+  if (skip) return;
+  lab = await Lab.up({ workers: 1, swarm: false });
+  await write(WORKER, '/run/test-cdi/gpu.json', JSON.stringify(CDI_SPEC));
+  await write(WORKER, '/run/swarmd.yaml', WORKER_CONFIG);
+  process.env['SWARMD_FLAGS'] = '--config /run/swarmd.yaml';
+  await lab.verb('restart', WORKER);
+  await lab.makeSwarm();
+});
+after(() => lab?.down());
+
+/** Creates an idle service for the duration of a test. */
+async function create(t: TestContext, name: string, flags: string): Promise<void> {
+  const fast = '--stop-signal KILL --update-monitor 100ms';
+  await swarmctl(`service create --name ${name} ${fast} ${flags} ${BUSYBOX} sleep 1d`);
+  t.after(() => swarmctl(`service rm ${name}`));
+}
+
+/** The running containers of a service, as the hosts report them. */
+async function containersOf(service: string): Promise<{ host: string; id: string }[]> {
+  const ps = ['ps', '-q', '--filter', `label=com.docker.swarm.service.name=${service}`];
+  const on = async (host: string) =>
+    lines(await lab.swarmctl(host, ...ps)).map((id) => ({ host, id }));
+  return (await Promise.all(lab.hosts.map(on))).flat();
+}
+
+const hostsOf = async (service: string) => (await containersOf(service)).map(({ host }) => host);
+
+async function inTask(service: string, script: string): Promise<string> {
+  const { host, id } = await converges(
+    async () => (await containersOf(service))[0] ?? assert.fail(`${service} has no container`),
+  );
+  return lab.swarmctl(host, 'exec', id, 'sh', '-c', script);
+}
+
+test('a cron job runs on its schedule, and keeps the log of each run', { skip }, async (t) => {
+  const job = 'service create --name tick --mode cron --history 100 --schedule';
+  await swarmctl(job, '*/2 * * * * *', BUSYBOX, 'echo', 'tick');
+  t.after(() => swarmctl('service rm tick'));
+  await converges(async () => {
+    const history = await swarmctl('job history tick --format', '{{.Run}} {{.State}}');
+    assert.match(history, /^2 succeeded$/m);
+  });
+  assert.equal(await swarmctl('job logs --raw tick 1'), 'tick');
+});
+
+test('a task gets a GPU and a host device', { skip }, async (t) => {
+  await create(t, 'train', '--generic-resource gpu=1 --device /dev/zero:/dev/control');
+  assert.equal(await inTask('train', 'head -qc 2 /dev/gpu0 /dev/control | wc -c'), '4');
+});
+
+test('container options apply to a task', { skip }, async (t) => {
+  await create(t, 'tuned', '--shm-size 8m --uts host --security-opt no-new-privileges');
+  const state = await inTask('tuned', 'hostname; df -k /dev/shm; cat /proc/self/status');
+  assert.match(state, /^(manager|worker-1)\n.* 8192 .*NoNewPrivs:\s+1/s);
+});
+
+test('a rotated secret reaches its service', { skip }, async (t) => {
+  await write(MANAGER, '/run/password', 'one');
+  await swarmctl('secret create pw /run/password');
+  await create(t, 'reader', '--secret pw');
+  await write(MANAGER, '/run/password', 'two');
+  await swarmctl('secret rotate pw /run/password');
+  assert.equal(await inTask('reader', 'cat /run/secrets/pw'), 'two');
+});
+
+test('an unready task resolves by its own name, but not by its service', { skip }, async (t) => {
+  await swarmctl('network create -d overlay back');
+  await create(t, 'sick', '-d --network back --health-cmd false --health-start-period 1h');
+  const lookUp = (name: string) =>
+    inTask('sick', `nslookup -type=a -timeout=1 -retry=1 ${name} || true`);
+  await converges(async () => assert.match(await lookUp('1.sick'), /^Address: 10\./m));
+  assert.doesNotMatch(await lookUp('tasks.sick'), /^Address: 10\./m);
+});
+
+test("a stack's relative bind is copied, and container_name resolves", { skip }, async (t) => {
+  const project = new ProjectDirectory();
+  t.after(() => project.remove());
+  const app = {
+    image: image('nginx'),
+    container_name: 'site',
+    volumes: ['./page.html:/www/index.html:ro'],
+    deploy: { update_config: { monitor: '100ms' } },
+  };
+  project.compose({ services: { app } });
+  project.write('page.html', 'deployed');
+  await swarmctl(`stack deploy -f ${project.file} keys`);
+  t.after(() => swarmctl('stack rm keys'));
+  project.write('page.html', 'edited later');
+  const page = await converges(() => inTask('keys_app', 'timeout 5 wget -qO- http://site/'));
+  assert.equal(page, 'deployed');
+});
+
+test('a drain empties a node, and a rebalance uses it again', { skip }, async (t) => {
+  await create(t, 'web', '--replicas 2');
+  assert.deepEqual(await hostsOf('web'), [MANAGER, WORKER]);
+  await swarmctl(`node drain --wait ${WORKER}`);
+  await swarmctl(`node update --availability active ${WORKER}`);
+  assert.deepEqual(await hostsOf('web'), [MANAGER, MANAGER]);
+  await swarmctl('service rebalance web');
+  await converges(async () => assert.deepEqual(await hostsOf('web'), [MANAGER, WORKER]));
+});
+
+test('a task stays with its volume, and moves with it', { skip }, async (t) => {
+  // Without the volume, the scheduler would put the updated task on the idle manager.
+  await create(t, 'crowd', '--constraint node.role==worker');
+  await create(t, 'db', '--mount src=data,dst=/data --constraint node.role==worker');
+  await inTask('db', 'echo one >/data/rows');
+  await swarmctl('service update --force --constraint-rm node.role==worker db');
+  assert.equal(await inTask('db', 'echo two >>/data/rows; cat /data/rows'), 'one\ntwo');
+  assert.deepEqual(await hostsOf('db'), [WORKER]);
+
+  await swarmctl(`volume move data --to ${MANAGER}`);
+  await converges(async () => assert.deepEqual(await hostsOf('db'), [MANAGER]));
+  assert.equal(await inTask('db', 'cat /data/rows'), 'one\ntwo');
+});
+
+test('a restore brings back the data of a volume backup', { skip }, async (t) => {
+  await create(t, 'wiki', '--mount src=pages,dst=/data --constraint node.role==worker');
+  await inTask('wiki', 'echo saved >/data/page');
+  await swarmctl('volume backup pages -o /run/pages.tar');
+  await inTask('wiki', 'echo later | tee /data/page /data/extra');
+  await swarmctl('volume restore pages --stop --force -i /run/pages.tar');
+  assert.equal(await inTask('wiki', 'cat /data/*'), 'saved');
+});
+
+test('image garbage collection removes an unused image', { skip }, async () => {
+  const images = () => lab.swarmctl(WORKER, 'images', '-q');
+  await swarmctl(`service create --name brief --mode global-job ${BUSYBOX} true`);
+  await swarmctl('service rm brief');
+  assert.notEqual(await images(), '');
+  const config = `${WORKER_CONFIG}image-gc-high-threshold: 0\nimage-gc-min-age: 0`;
+  await converges(async () => assert.equal(await lab.swarmctl(WORKER, 'ps', '-aq'), ''));
+  await write(WORKER, '/run/swarmd.yaml', config);
+  await lab.exec(WORKER, 'sh', '-c', 'kill -HUP "$(cat /run/swarm/swarmd.pid)"');
+  await converges(async () => assert.equal(await images(), ''));
+});
