@@ -116,6 +116,10 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#agentIfMember()?.claimedVolumes() ?? [];
   }
 
+  async flushVolumes(): Promise<void> {
+    await this.agent?.flushVolumes();
+  }
+
   /** Throws on a locked or damaged node, which is in a swarm without knowing what that needs. */
   #agentIfMember(): AgentApi | undefined {
     const { localNodeState } = this.state();

@@ -6,6 +6,10 @@ export const VOLUME_RECORD_LIMITS = {
     subject: 'named volumes and bind sources of a node that the managers record',
     max: 50_000,
   },
+  binds: {
+    subject: 'bind sources that a node stamps; the least recently used unpinned one is dropped',
+    max: 4_096,
+  },
   perReport: { subject: 'volumes in one report of a node', max: 500 },
   stampBytes: {
     subject: 'a reported volume name or path with its stamp',

@@ -117,6 +117,8 @@ export interface SwarmNodeApi {
   systemInfo(): SystemInfo;
   /** See `AgentApi`. Empty outside a swarm. */
   claimedVolumes(): Promise<string[]>;
+  /** See `AgentApi`. */
+  flushVolumes(): Promise<void>;
 
   /**
    * Makes a swarm of one manager and resolves with its node id once that manager serves. The API has

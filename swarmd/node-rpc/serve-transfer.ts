@@ -15,9 +15,15 @@ const LINE_FEED = 0x0a;
 /** Lines without content, for the steps that can be silent for minutes: hashing, syncing, verifying. */
 const HEARTBEATS: Readonly<Record<string, string>> = { index: '\n', receive: '{}\n' };
 
+export interface ServeTransferComponents {
+  readonly transfers: VolumeTransfers;
+  readonly logger: Logger;
+  readonly flushVolumes: () => Promise<void>;
+}
+
 /** Serves one step of a volume's move, backup or restore. See `TRANSFER_PATH`. */
 export async function serveTransfer(
-  { transfers, logger }: { readonly transfers: VolumeTransfers; readonly logger: Logger },
+  { transfers, logger, flushVolumes }: ServeTransferComponents,
   query: URLSearchParams,
   request: IncomingMessage,
   response: ServerResponse,
@@ -26,6 +32,7 @@ export async function serveTransfer(
     id: query.get('id') ?? '',
     volume: query.get('volume') ?? '',
     epoch: Number(query.get('epoch')),
+    isStamped: query.get('stamped') === 'true',
   };
   const restore = { ...ref, force: query.get('force') === 'true' };
   const { backups } = transfers;
@@ -64,7 +71,7 @@ export async function serveTransfer(
     'backup-stopped': () => backups.backUp(ref.volume, true, { signal, write }),
     unpack: () => backups.unpack(restore, false, io),
     'unpack-running': () => backups.unpack(restore, true, io),
-    replace: () => backups.replace(restore, signal),
+    replace: () => backups.replace(restore, signal).then(flushVolumes),
     abandon: () => backups.abandon(restore, signal),
   };
   const step = query.get('step') ?? '';

@@ -121,7 +121,7 @@ export class NodeApiServer {
     );
     if (path === TRANSFER_PATH && volumeTransfers) {
       void serveTransfer(
-        { transfers: volumeTransfers, logger },
+        { transfers: volumeTransfers, logger, flushVolumes: () => node.flushVolumes() },
         new URLSearchParams(query),
         request,
         response,

@@ -80,7 +80,7 @@ export class NodeVolumeCopier implements VolumeCopier {
 
   /** Runs `work`, whose requests fail together and do not outlive it. */
   async #session(
-    { epoch, id, volume }: Transfer,
+    { epoch, id, isStamped = false, volume }: Transfer,
     signal: AbortSignal,
     work: (call: Call) => Promise<void>,
   ): Promise<void> {
@@ -90,7 +90,8 @@ export class NodeVolumeCopier implements VolumeCopier {
     const forget = onAbort(signal, () => failed.abort(signal.reason));
     const call: Call = async (nodeId, step, body) => {
       failed.signal.throwIfAborted();
-      const path = `${TRANSFER_PATH}?${new URLSearchParams({ step, id, volume, epoch: `${epoch}` })}`;
+      const query = { step, id, volume, epoch: `${epoch}`, stamped: `${isStamped}` };
+      const path = `${TRANSFER_PATH}?${new URLSearchParams(query)}`;
       const request = engines.request(nodeId, { method: 'POST', path });
       requests.push(request);
       const onError = (error: Error) => failed.abort(this.#unreachable(nodeId, error));

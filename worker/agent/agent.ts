@@ -19,6 +19,7 @@ import { ContainerController } from './container/container-controller.ts';
 import { ReservedDevices } from './container/devices.ts';
 import { ImagePuller } from './container/image-puller.ts';
 import { sweepContainers } from './container/sweep.ts';
+import { TaskVolumes } from './container/task-volumes.ts';
 import type { Controller } from './controller.ts';
 import { GrantRenewal } from './grant-renewal.ts';
 import { grantKeyOfAll, grantOn, lacksGrant } from './grants.ts';
@@ -29,11 +30,11 @@ import { type Attempt, ManagerDialer } from './manager-dialer.ts';
 import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
-import { RemovedVolumes } from './removed-volumes.ts';
 import { Reporter } from './reporter.ts';
 import { runSession, type SessionHandlers } from './session.ts';
 import type { TaskDb } from './task-db.ts';
 import type { AgentApi, SessionState } from './types.ts';
+import { VolumeReporter } from './volume-reporter.ts';
 import { Worker } from './worker.ts';
 
 export interface AgentComponents {
@@ -85,8 +86,8 @@ export class Agent implements AgentApi {
   readonly #logs: LogPublisher;
   readonly #puller: ImagePuller;
   readonly #devices: ReservedDevices;
-  readonly #removedVolumes: RemovedVolumes;
-  #unsubscribe = () => {};
+  readonly #volumeReporter: VolumeReporter;
+  readonly #volumes: TaskVolumes;
   readonly #stopping = new AbortController();
   readonly #listeners = new Set<(state: SessionState) => void>();
   readonly attacher: Attacher;
@@ -117,13 +118,20 @@ export class Agent implements AgentApi {
     this.#reporter = new Reporter({ ...components, isStarting: () => this.#worker.isStarting });
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
     this.#devices = new ReservedDevices(engine);
-    this.#removedVolumes = new RemovedVolumes(components);
+    this.#volumeReporter = new VolumeReporter(components);
+    this.#volumes = new TaskVolumes({
+      ...components,
+      node: () => ({ id: init.nodeId, description: this.#description }),
+      assignedTask: (id) => this.#worker.task(id),
+      reported: (signal) => this.#volumeReporter.committed(signal),
+    });
     this.#worker = new Worker({
       db,
       clock,
       logger,
       controllerFor: (task) => this.#controllerFor(task),
       report: (taskId, status) => this.#reporter.add(taskId, status),
+      recover: (tasks) => this.#volumes.recover(tasks),
       sweep: (keep) => sweepContainers({ engine, logger }, keep),
     });
     this.#worker.onTask((task) => this.#renewGrants(task));
@@ -155,9 +163,7 @@ export class Agent implements AgentApi {
   }
 
   async start(): Promise<void> {
-    this.#unsubscribe = this.#components.engine.onEvent((event) =>
-      this.#removedVolumes.note(event),
-    );
+    await this.#volumeReporter.start();
     await this.#worker.start();
     // The containers were connected with the first ones, whose keys may be forgotten.
     for (const task of this.#worker.tasks()) this.#renewGrants(task);
@@ -171,7 +177,7 @@ export class Agent implements AgentApi {
     }
     this.#stopping.abort(new SwarmError('SWM_UNAVAILABLE', 'the agent is stopping'));
     this.#grantRenewal.stop();
-    this.#unsubscribe();
+    this.#volumeReporter.stop();
     this.attacher.stop();
     await this.#loop;
     this.#dialer.closeIdle();
@@ -204,6 +210,10 @@ export class Agent implements AgentApi {
 
   claimedVolumes(): Promise<string[]> {
     return claimedVolumes(this.#components.clock, this.#connection);
+  }
+
+  flushVolumes(): Promise<void> {
+    return this.#volumeReporter.flush();
   }
 
   describe(description: NodeDescription): void {
@@ -255,6 +265,7 @@ export class Agent implements AgentApi {
         this.#learn(message, addr);
       },
       onAssignments: async (message) => {
+        await this.#volumeReporter.apply(message);
         await this.#worker.apply(message);
         this.attacher.onAssignments();
         // One that was lost here, but not at the manager: without a key it sends all of them.
@@ -267,17 +278,21 @@ export class Agent implements AgentApi {
       },
       beside: [
         (line, ending) => this.#logs.run(line, ending),
-        (line, ending) =>
-          this.#removedVolumes.run(
-            (names) => line.removedVolumes({ sessionId: this.#sessionId, names }, ending),
+        (line, ending) => {
+          const isUnreported = this.#session?.node?.volumesUnreported === true;
+          return this.#volumeReporter.run(
+            line,
+            { sessionId: this.#sessionId, isUnreported },
             ending,
-          ),
+          );
+        },
       ],
     };
     const request = {
       description: this.#description,
       sessionId: this.#sessionId,
       peerListDigest: this.#peers.digest,
+      volumesDigest: this.#volumeReporter.digest(),
     };
     const init = { request, grantKey };
     try {
@@ -389,7 +404,7 @@ export class Agent implements AgentApi {
       puller: this.#puller,
       devices: this.#devices,
       dependencies: this.#worker.assigned,
-      assignedTask: (id: string) => this.#worker.task(id),
+      volumes: this.#volumes,
       node: () => ({ id: nodeId, description: this.#description }),
     };
   }

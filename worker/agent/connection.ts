@@ -11,6 +11,7 @@ import type {
   NeededImagesRequest,
   NeededImagesResponse,
   RemovedVolumesRequest,
+  ReportVolumesRequest,
   SessionMessage,
   SessionRequest,
   UpdateTaskStatusRequest,
@@ -27,6 +28,7 @@ export interface ManagerConnection {
   neededImages(request: NeededImagesRequest, signal: AbortSignal): Promise<NeededImagesResponse>;
   claimedVolumes(signal: AbortSignal): Promise<ClaimedVolumesResponse>;
   removedVolumes(request: RemovedVolumesRequest, signal: AbortSignal): Promise<unknown>;
+  reportVolumes(request: ReportVolumesRequest, signal: AbortSignal): Promise<unknown>;
   attachNetwork(request: AttachNetworkRequest, signal: AbortSignal): Promise<AttachNetworkResponse>;
   detachNetwork(request: DetachNetworkRequest, signal: AbortSignal): Promise<void>;
   listenSubscriptions(signal: AbortSignal): AsyncIterable<SubscriptionMessage>;

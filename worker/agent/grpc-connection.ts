@@ -70,6 +70,8 @@ function connect(
     claimedVolumes: (signal) => unary(signal, (done) => dispatcher.claimedVolumes({}, done)),
     removedVolumes: (request, signal) =>
       unary(signal, (done) => dispatcher.removedVolumes(request, done)),
+    reportVolumes: (request, signal) =>
+      unary(signal, (done) => dispatcher.reportVolumes(request, done)),
     attachNetwork: (request, signal) =>
       unary(signal, (done) => allocator.attachNetwork(request, done)),
     async detachNetwork(request, signal) {

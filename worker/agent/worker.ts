@@ -20,6 +20,8 @@ export interface WorkerComponents {
   readonly logger: Logger;
   /** Throws when the task is of a kind that this node cannot run. */
   readonly controllerFor: (task: Task) => Controller;
+  /** Called with the tasks of the last run, before they resume. */
+  readonly recover: (tasks: readonly Task[]) => Promise<void>;
   readonly report: (taskId: string, status: TaskStatus) => void;
   /** Removes what is left of tasks that this node was told to forget, given those it keeps. */
   readonly sweep: (keep: ReadonlySet<string>) => Promise<void>;
@@ -45,7 +47,9 @@ export class Worker {
 
   /** Goes on with the tasks of the last run. */
   async start(): Promise<void> {
-    for (const { task, status } of await this.#components.db.load()) this.#lead(task, status);
+    const stored = await this.#components.db.load();
+    await this.#components.recover(stored.map(({ task }) => task));
+    for (const { task, status } of stored) this.#lead(task, status);
   }
 
   /**

@@ -103,7 +103,11 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     fsHelper,
   };
   const volumes = new Volumes(
-    { ...base, users: (name) => table.usersOfVolume(name) },
+    {
+      ...base,
+      users: (name) => table.usersOfVolume(name),
+      repoint: (from, to) => table.repointVolume(from, to),
+    },
     { dir: join(stateDir, 'volumes') },
   );
   // On the volumes' filesystem, under a name that no volume can have.

@@ -13,6 +13,7 @@ import type { LogOptions } from '../runtime/io/log-reader.ts';
 import type { BuilderApi, BuildKitApi } from './build/types.ts';
 import type { ProcessTable } from './container/process-table.ts';
 import type { ImagesApi } from './image/types.ts';
+import type { SlotVolumes, VolumesApi } from './volume/types.ts';
 
 export type * from '../runtime/config-types.ts';
 export type {
@@ -27,6 +28,8 @@ export type { LogLine } from '../runtime/io/log-format.ts';
 export type { LogOptions } from '../runtime/io/log-reader.ts';
 export type * from './build/types.ts';
 export type * from './image/types.ts';
+export type { StampUse } from './volume/stamp-table.ts';
+export type * from './volume/types.ts';
 
 /**
  * The containers of one node. Shapes are those of the Docker Engine API wherever it has one.
@@ -45,6 +48,7 @@ export interface InjectedFile {
 
 /** What only the agent can ask of a container: it belongs to a swarm task. */
 export interface TaskContainerOptions {
+  readonly slotVolumes?: SlotVolumes;
   readonly taskId: string;
   readonly endpoints: readonly EndpointConfig[];
   readonly files: readonly InjectedFile[];
@@ -203,38 +207,6 @@ export interface EngineEvent {
   readonly id: string;
   readonly attributes: Readonly<Record<string, string>>;
   readonly timeMs: number;
-}
-
-export interface VolumeInfo {
-  readonly name: string;
-  readonly driver: string;
-  readonly mountpoint: string;
-  readonly createdAt: number;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly options: Readonly<Record<string, string>>;
-}
-
-export interface VolumesApi {
-  create(spec: {
-    name?: string;
-    driver?: string;
-    labels?: Record<string, string>;
-    options?: Record<string, string>;
-  }): Promise<VolumeInfo>;
-  list(): readonly VolumeInfo[];
-  inspect(name: string): VolumeInfo;
-  remove(name: string, force: boolean): Promise<void>;
-  /** Ids of the containers that mount it. */
-  users(name: string): readonly string[];
-  /** Bytes of its files, found by walking over them; -1 for what is mounted from somewhere else. */
-  size(name: string): Promise<number>;
-  /** Whether it is a folder with nothing in it, and no container has it: it could as well be made anew. */
-  isBlank(name: string): Promise<boolean>;
-  /** Removes those that no container mounts: without `all` only those that were made without a name. */
-  prune(options: {
-    all: boolean;
-    selects: (volume: VolumeInfo) => boolean;
-  }): Promise<{ deleted: string[]; reclaimed: number }>;
 }
 
 /** The place of a standalone container on a network of the swarm. */

@@ -45,6 +45,7 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
       labels: body?.stringMap('Labels') ?? {},
       options: body?.stringMap('DriverOpts') ?? {},
     });
+    await node.flushVolumes();
     return reply.code(201).send(volumeToApi(volume));
   });
 
@@ -58,11 +59,13 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
       all,
       selects: ({ labels, name }) => !claimed.has(name) && keepsLabels(filters, labels),
     });
+    await node.flushVolumes();
     return { VolumesDeleted: deleted, SpaceReclaimed: reclaimed };
   });
 
   app.delete<ByName>('/volumes/:name', async (request, reply) => {
     await volumes.remove(request.params.name, new Query(request).flag('force'));
+    await node.flushVolumes();
     return reply.code(204).send();
   });
 };

@@ -15,14 +15,16 @@ const SERVICE_LABEL = 'com.docker.swarm.service.id';
 
 /** The containers of a host. They outlast its daemon, not its power. */
 export class SimEngine {
-  readonly #fake = new FakeEngine();
+  readonly #fake: FakeEngine;
   readonly #random: Random;
-  readonly volumes = new SimVolumes(this.#fake);
+  readonly volumes: SimVolumes;
   /** Chance that making or starting a container fails. */
   failures = 0;
 
   constructor(components: { readonly random: Random }) {
     this.#random = components.random;
+    this.#fake = new FakeEngine(components.random);
+    this.volumes = new SimVolumes(this.#fake);
   }
 
   /** Running containers by service. */

@@ -18,12 +18,13 @@ export interface VolumeStart {
 /** The named volumes on a host's disk. They survive a power loss. */
 export class SimVolumes {
   /** By volume name, its data: each task that starts with a writable mount appends its name. */
-  readonly contents = new Map<string, string[]>();
+  readonly contents: Map<string, string[]>;
   readonly #engine: FakeEngine;
   readonly #listeners: ((start: VolumeStart) => void)[] = [];
 
   constructor(engine: FakeEngine) {
     this.#engine = engine;
+    this.contents = engine.volumes.contents;
   }
 
   /** The engine, with containers that create and write to these volumes. */
@@ -31,7 +32,6 @@ export class SimVolumes {
     const engine = this.#engine.api();
     return {
       ...engine,
-      volumes: { ...engine.volumes, list: () => this.list() },
       create: (body, options) => {
         this.#createFor(body);
         return engine.create(body, options);
@@ -58,7 +58,7 @@ export class SimVolumes {
   /** `volume rm`. False if the volume is missing or in use. */
   remove(volume: string): boolean {
     if (this.users(volume).length > 0 || !this.contents.delete(volume)) return false;
-    this.#engine.emitVolumeRemoval(volume);
+    void this.#engine.volumes.remove(volume, true);
     return true;
   }
 

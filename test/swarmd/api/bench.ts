@@ -107,6 +107,8 @@ export class FakeNode implements SwarmNodeApi {
     return SYSTEM;
   }
 
+  async flushVolumes(): Promise<void> {}
+
   async claimedVolumes(): Promise<string[]> {
     return [];
   }

@@ -8,6 +8,8 @@ import type {
   VolumeInfo,
   VolumesApi,
 } from '../../../worker/index.ts';
+import { seededRandom } from '../../support/seeded-random.ts';
+import { FakeVolumes as StampedVolumes } from '../../worker/agent/fake-volumes.ts';
 
 const DIGEST = `sha256:${'3'.repeat(64)}`;
 
@@ -151,6 +153,9 @@ function image(tag: string): ImageDetail {
 }
 
 export class FakeVolumes implements VolumesApi {
+  readonly stamps = new StampedVolumes(seededRandom(1)).stamps;
+  readonly stampOf = (name: string) => this.stamps.reported(name);
+  readonly rename = () => Promise.reject(new Error('only the agent renames volumes'));
   readonly #volumes = new Map<string, VolumeInfo>();
   readonly users: VolumesApi['users'];
 

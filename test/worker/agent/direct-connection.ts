@@ -48,6 +48,10 @@ export function directConnection(
       line(signal);
       await dispatcher().removedVolumes(caller, request);
     },
+    async reportVolumes(request, signal) {
+      line(signal);
+      await dispatcher().reportVolumes(caller, request);
+    },
     attachNetwork: none,
     detachNetwork: none,
     async *listenSubscriptions(signal) {

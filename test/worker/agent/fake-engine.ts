@@ -1,5 +1,6 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import type { Random } from '../../../common/random.ts';
 import type {
   Container,
   ContainerAttachment,
@@ -12,11 +13,17 @@ import type {
   LogOptions,
   TaskContainerOptions,
 } from '../../../worker/engine/types.ts';
+import { mountRequests, withSlotVolumes } from '../../../worker/engine/volume/mounts.ts';
+import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
+import { seededRandom } from '../../support/seeded-random.ts';
+import { FakeVolumes } from './fake-volumes.ts';
 
 export interface FakeImage {
   /** The error of the registry, if it does not give the image. */
   readonly pullError?: SwarmError;
   readonly local?: boolean;
+  /** The paths of its VOLUME instructions. */
+  readonly volumes?: readonly string[];
   readonly localOnlyBytes?: number;
   /** Digest under the tag here, and at the registry. */
   readonly digests?: { readonly local: string; readonly remote: string };
@@ -52,10 +59,17 @@ export class FakeEngine {
   readonly #listeners = new Set<(event: EngineEvent) => void>();
   readonly #waiters = new Set<() => void>();
   #next = 1;
+  readonly volumes: FakeVolumes;
+
+  /** `random` draws the stamps' IDs, so each node of a cluster needs its own. */
+  constructor(random: Random = seededRandom(5)) {
+    this.volumes = new FakeVolumes(random, () => this.containers.values());
+  }
 
   api(): EngineApi {
     const partial: Partial<EngineApi> = {
       images: this.#images(),
+      volumes: this.volumes,
       create: async (body, options) =>
         this.hangsIn === 'create' ? hang(options.signal) : this.#create(body, options),
       startContainer: async (id, signal) =>
@@ -101,10 +115,6 @@ export class FakeEngine {
     const container = this.#of(taskId);
     this.#set(container, { health });
     this.#emit(container, `health_status: ${health}`);
-  }
-
-  emitVolumeRemoval(name: string): void {
-    this.#emit({ id: name }, 'destroy', 'volume');
   }
 
   print(taskId: string, text: string, stream: LogLine['stream'] = 'stdout'): void {
@@ -175,13 +185,22 @@ export class FakeEngine {
     return partial as EngineApi['images'];
   }
 
-  #create(
+  async #create(
     body: ContainerCreateBody,
     options: { name?: string; task?: TaskContainerOptions },
-  ): { id: string; warnings: string[] } {
+  ): Promise<{ id: string; warnings: string[] }> {
     const { name = '', task } = options;
-    if (!task) throw new Error('the agent creates containers of tasks alone');
-    this.created.push({ body, task, name });
+    if (task) this.created.push({ body, task, name });
+    const Volumes = Object.fromEntries(
+      (this.images[body.Image]?.volumes ?? []).map((path) => [path, {}]),
+    );
+    const requests = withSlotVolumes(
+      mountRequests({ ...body, Volumes }, body.HostConfig ?? {}),
+      task?.slotVolumes,
+    );
+    const mounts = await Promise.all(
+      requests.map((request) => this.volumes.mountPoint(request, task !== undefined)),
+    );
     const id = `${this.#next++}`.padStart(64, '0');
     const health = body.Healthcheck?.Test?.length ? 'starting' : 'none';
     this.containers.set(id, {
@@ -194,10 +213,10 @@ export class FakeEngine {
       state: { ...IDLE, health },
       healthLog: [],
       restartCount: 0,
-      mounts: [],
+      mounts,
       networks: {},
       ports: [],
-      taskId: task.taskId,
+      taskId: task?.taskId ?? '',
     });
     this.#emit(this.#get(id), 'create');
     return { id, warnings: [] };
@@ -207,6 +226,7 @@ export class FakeEngine {
     if (this.startError) throw this.startError;
     const container = this.#get(id);
     if (container.state.status === 'running') return false;
+    for (const { name } of container.mounts) checkActive(name, this.volumes.stamps.get(name));
     this.#set(container, { status: 'running', pid: 4000 + Number(id), startedAt: 1 });
     return true;
   }
@@ -218,10 +238,12 @@ export class FakeEngine {
     return true;
   }
 
-  #remove(id: string): void {
+  async #remove(id: string): Promise<void> {
+    const { mounts } = this.#get(id);
     this.calls.push(`remove ${this.#get(id).taskId}`);
     this.containers.delete(id);
     for (const wake of this.#waiters) wake();
+    for (const { anonymous, name } of mounts) if (anonymous) await this.volumes.remove(name, true);
   }
 
   #wait(id: string, signal?: AbortSignal): Promise<{ exitCode: number }> {
@@ -259,13 +281,9 @@ export class FakeEngine {
     for (const wake of [...this.#waiters]) wake();
   }
 
-  #emit(
-    { id }: Pick<Container, 'id'>,
-    action: string,
-    type: EngineEvent['type'] = 'container',
-  ): void {
+  #emit({ id }: Container, action: string): void {
     const event: EngineEvent = {
-      type,
+      type: 'container',
       action,
       id,
       attributes: {},

@@ -9,11 +9,7 @@ import type { Random } from '../../../common/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
-import {
-  type ContainerStatus,
-  type PortStatus,
-  TaskState,
-} from '../../../proto/gen/swarm/types.ts';
+import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import {
   type Controller,
@@ -28,8 +24,8 @@ import { type Dependencies, injectedFiles } from './files.ts';
 import { healthOf, UnhealthyError, watchHealth } from './health.ts';
 import type { ImagePuller } from './image-puller.ts';
 import { portStatus } from './port-status.ts';
-import { requirePinnedVolumes, slotWriters } from './slot-volumes.ts';
 import { type TaskNode, taskName, templateScope } from './task-context.ts';
+import type { TaskVolumes } from './task-volumes.ts';
 
 export interface ContainerControllerComponents {
   readonly engine: EngineApi;
@@ -40,8 +36,7 @@ export interface ContainerControllerComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly node: () => TaskNode;
-  /** Undefined for a task that is no longer assigned to this node. */
-  readonly assignedTask: (id: string) => Task | undefined;
+  readonly volumes: TaskVolumes;
 }
 
 /** A task that is a container. It is found again by its task id, so a new daemon takes it over. */
@@ -65,7 +60,7 @@ export class ContainerController implements Controller {
 
   async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
     if (this.#find()) return;
-    const { engine, puller, dependencies, random, node } = this.#components;
+    const { engine, puller, dependencies, random, node, volumes } = this.#components;
     const scope = templateScope(this.#task, node());
     // Made before the pull, so that a mistake in the spec shows without waiting for it.
     const body = createBody(this.#task, this.#spec, scope);
@@ -73,13 +68,14 @@ export class ContainerController implements Controller {
     const auth = this.#spec.pullOptions?.registryAuth ?? '';
     const onPullState = (pullState: PullState) => reportProgress(pullProgressText(pullState));
     await puller.ensure(this.#spec.image, auth, { signal, onPullState });
-    requirePinnedVolumes(engine, this.#task, node());
+    await volumes.check(this.#task, signal);
+    const slotVolumes = volumes.slotVolumes(this.#task);
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
     const hasApiSocket = activeOptions(this.#spec).includes('api-socket');
     await retryable(
       engine.create(body, {
         name: taskName(this.#task),
-        task: { taskId: this.#task.id, endpoints, files, hasApiSocket },
+        task: { taskId: this.#task.id, endpoints, files, hasApiSocket, slotVolumes },
         signal,
       }),
     );
@@ -90,12 +86,13 @@ export class ContainerController implements Controller {
     const container = this.#require();
     const localOnlyImageBytes = this.#localOnlyBytes();
     if (container.state.status === 'created') {
-      await this.#untilPredecessorsStop(container, signal);
-      this.#startAttempted = true;
-      await retryable(devices.start(container, signal)).catch((error: unknown) => {
-        // A start that was cancelled has not failed.
-        signal.throwIfAborted();
-        throw error;
+      await this.#components.volumes.start(this.#task, container, signal, async () => {
+        this.#startAttempted = true;
+        await retryable(devices.start(container, signal)).catch((error: unknown) => {
+          // A start that was cancelled has not failed.
+          signal.throwIfAborted();
+          throw error;
+        });
       });
     }
     this.#localOnlyImageBytes = await localOnlyImageBytes;
@@ -143,6 +140,7 @@ export class ContainerController implements Controller {
   async remove(): Promise<void> {
     const container = this.#find();
     if (!container) return;
+    await this.#components.volumes.record(this.#task, container);
     await this.#stop(container, new AbortController().signal);
     try {
       await this.#components.engine.remove(container.id, { force: true, volumes: true });
@@ -171,16 +169,6 @@ export class ContainerController implements Controller {
   neverStarted(): boolean {
     const container = this.#find();
     return container ? container.state.status === 'created' : !this.#startAttempted;
-  }
-
-  /** A predecessor that is still wanted is that of a start-first update, which waits for this task. */
-  async #untilPredecessorsStop(container: Container, signal: AbortSignal): Promise<void> {
-    const { assignedTask, engine } = this.#components;
-    for (const { id, taskId } of slotWriters(engine, this.#task, container)) {
-      if ((assignedTask(taskId)?.desiredState ?? TaskState.REMOVE) <= TaskState.COMPLETE) continue;
-      // The wait also fails when the container is removed.
-      await engine.wait(id, 'not-running', signal).catch(() => signal.throwIfAborted());
-    }
   }
 
   /** False if the container has exited. */

@@ -26,7 +26,12 @@ import type { Sandboxes } from '../network/sandboxes.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig } from '../types.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import { makeMountPoints, populateVolumes } from '../volume/mount-points.ts';
-import { inheritedMounts, type MountRequest, mountRequests } from '../volume/mounts.ts';
+import {
+  inheritedMounts,
+  type MountRequest,
+  mountRequests,
+  withSlotVolumes,
+} from '../volume/mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { type ApiSockets, keepingApiSocketLink, linkApiSocket } from './api-sockets.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
@@ -36,7 +41,7 @@ import { ContainerEntry } from './container.ts';
 import { ignoredOptionWarnings } from './ignored-options.ts';
 import { withLinkedIds } from './links.ts';
 import { writeMarkerFile } from './marker-file.ts';
-import { type ContainerRecord, newState } from './record.ts';
+import { type ContainerRecord, newState, volumesOf } from './record.ts';
 import { withIds } from './shared-namespaces.ts';
 import type { ContainerTable } from './table.ts';
 import { withoutUnsupported } from './unsupported-limits.ts';
@@ -150,6 +155,8 @@ export class Creator {
       const possible = { ...body, HostConfig: { ...host, LogConfig: log.LogConfig } };
       const { record, rootfs } = await this.#prepare({ ...wanted, body: possible, image }, undo);
       await table.add(new ContainerEntry(record, { freshRootfs: rootfs }));
+      if (!options.task)
+        for (const name of volumesOf(record)) await this.#parts.volumes.stamps.use({ name });
       events.container('create', record);
       const isLocal = (network: string) => this.#parts.sandboxes.findLocal(network) !== undefined;
       warnings.push(...ignoredOptionWarnings(possible, isLocal));
@@ -187,7 +194,10 @@ export class Creator {
     validate(config, hostConfig, { cpus: this.#cpus, cpuset: runtime.features.cpuset });
     const { apparmorProfile = '' } = containerSecurity(hostConfig, runtime.features);
     await runtime.apparmor.check(apparmorProfile);
-    const requests = mountRequests(config, hostConfig, this.#inherited(hostConfig));
+    const requests = withSlotVolumes(
+      mountRequests(config, hostConfig, this.#inherited(hostConfig)),
+      options.task?.slotVolumes,
+    );
     const task = options.task;
     // A task with endpoints joins a local network only if its network mode asks for one.
     const isOnNode = !task?.endpoints.length || Boolean(hostConfig.NetworkMode);

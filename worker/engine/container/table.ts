@@ -2,7 +2,7 @@ import { candidatesHint } from '../../../common/candidates.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { EngineDatabase } from '../database.ts';
-import type { ContainerState } from '../types.ts';
+import type { ContainerState, VolumeInfo } from '../types.ts';
 import type { ContainerEntry } from './container.ts';
 import { type ContainerRecord, volumesOf } from './record.ts';
 
@@ -27,6 +27,22 @@ export class ContainerTable {
   }
 
   readonly recordOf = (id: string): ContainerRecord | undefined => this.#byId.get(id)?.record;
+
+  /** Durably updates the containers that mount a renamed volume. */
+  async repointVolume(from: VolumeInfo, { name, mountpoint }: VolumeInfo): Promise<void> {
+    const users = this.all().filter(({ record }) => volumesOf(record).includes(from.name));
+    for (const entry of users) {
+      const mounts = entry.record.mounts.map((mount) => {
+        if (mount.name !== from.name) return mount;
+        const source = mountpoint + mount.source.slice(from.mountpoint.length);
+        return { ...mount, name, source, anonymous: false };
+      });
+      entry.record = { ...entry.record, mounts };
+    }
+    await Promise.all(
+      users.map(({ record }) => this.#database.putContainer(record, { sync: true })),
+    );
+  }
 
   /** The ids of the containers that mount a volume. */
   usersOfVolume(name: string): string[] {

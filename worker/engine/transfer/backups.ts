@@ -76,7 +76,7 @@ export class VolumeBackups {
       await volumes.whileUnused(volume, async () => {
         await this.#checkReplaceable(ref);
         const { labels } = volumes.has(volume) ? volumes.inspect(volume) : staged;
-        await volumes.exchange(volume, staging, labels);
+        await volumes.stamps.restore(volume, await volumes.prepareSwap(volume, staging, labels));
       });
       await this.#staging.discard(key);
     });
@@ -89,7 +89,7 @@ export class VolumeBackups {
   }
 
   async #checkReplaceable({ force, volume }: RestoreRef): Promise<void> {
-    if (!this.#volumes.has(volume)) return;
+    if (!(await this.#volumes.stamps.verify(volume))) return;
     const dir = HeldFile.at(this.#volumes.inspectPlain(volume).mountpoint);
     if ((await dir.isEmpty().finally(() => dir.close())) || force) return;
     throw new SwarmError('SWM_CONFLICT', `volume ${volume} is not empty`, {

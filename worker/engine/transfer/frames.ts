@@ -1,7 +1,9 @@
 // The stream of changes from a volume to its staged copy. Nodes of different releases exchange it.
+
 import { SwarmError } from '../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { ByteReader } from '../archive/byte-reader.ts';
 import type { Extent } from '../archive/sparse-file.ts';
 import type { Reply } from '../fs-helper/reply.ts';
@@ -10,6 +12,8 @@ import type { TreeSize } from './walk.ts';
 
 /** What a copy takes along from its source, beside the files. */
 export interface Origin {
+  /** The source's sealed stamp, in the final pass of a stamped move. */
+  readonly stamp?: VolumeStamp | undefined;
   readonly labels: Readonly<Record<string, string>>;
   /** The transfers that led to this copy, oldest first. */
   readonly transfers: readonly string[];

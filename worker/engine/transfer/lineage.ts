@@ -3,6 +3,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { machineFiles } from '../../../common/storage/files.ts';
 import { listOf, mapOf, object, optional, string } from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
+import { STAMP_SHAPE } from '../volume/stamp-files.ts';
 import type { Origin } from './frames.ts';
 
 /** Where a copy of a volume came from and went to. It tells a superseded copy from unrelated data. */
@@ -14,6 +15,7 @@ export interface Lineage extends Origin {
 const FORMAT = new StoredFormat<Lineage>({
   shape: object<Lineage>({
     labels: mapOf(string),
+    stamp: optional(STAMP_SHAPE),
     transfers: listOf(string),
     sent: optional(object({ transfer: string, fingerprint: string })),
   }),

@@ -5,6 +5,9 @@ import { unlessAborted } from '../../../common/async/abort.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import { machineFiles } from '../../../common/storage/files.ts';
+import { isStale } from '../../../common/volume-stamp.ts';
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { checkReplaceable, checkSendable, type TargetContent } from '../volume/stamp-rules.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { VolumeBackups } from './backups.ts';
 import { interrupted } from './frames.ts';
@@ -25,11 +28,14 @@ export interface TransferRef {
   readonly volume: string;
   /** A fencing token: it grows with each leader that takes the move over. */
   readonly epoch: number;
+  /** The copy continues the source's stamp. Leaders before 0.3.0 never ask for that. */
+  readonly isStamped?: boolean;
 }
 
 /** What the target must know of the source to accept it. */
 export interface VolumeOffer extends TreeSize {
   readonly transfers: readonly string[];
+  readonly stamp?: VolumeStamp | undefined;
 }
 
 type Streaming = Required<OperationIo>;
@@ -49,10 +55,11 @@ export class VolumeTransfers {
   }
 
   /** On the source. */
-  async offer({ volume }: TransferRef, signal: AbortSignal): Promise<VolumeOffer> {
-    const { mountpoint } = this.#volumes.inspectPlain(volume);
+  async offer(ref: TransferRef, signal: AbortSignal): Promise<VolumeOffer> {
+    const { mountpoint } = this.#volumes.inspectPlain(ref.volume);
+    const stamp = this.#stampToSend(ref);
     const { bytes, files } = await runOperation('summarize', { dir: mountpoint }, { signal });
-    return { bytes, files, transfers: (await readLineage(dirname(mountpoint))).transfers };
+    return { bytes, files, stamp, transfers: (await readLineage(dirname(mountpoint))).transfers };
   }
 
   /** On the source: reads the target's index, and writes the changes. */
@@ -61,9 +68,15 @@ export class VolumeTransfers {
     this.#fence(ref);
     const pass = async (signal: AbortSignal) => {
       const { labels, mountpoint: dir } = this.#volumes.inspectPlain(volume);
+      if (isFinal && ref.isStamped) {
+        await this.#volumes.stamps.ensure(volume);
+        signal.throwIfAborted();
+        await this.#volumes.stamps.seal(volume, id);
+      }
+      const stamp = this.#stampToSend(ref);
       const lineage = await readLineage(dirname(dir));
       const transfers = [...lineage.transfers, id].slice(-TRANSFER_LIMITS.lineage.max);
-      const options = { dir, isFinal, origin: { labels, transfers } };
+      const options = { dir, isFinal, origin: { labels, stamp, transfers } };
       const summary = await runOperation('send', options, { ...io, signal });
       if (!isFinal || !summary) return;
       const sent = { transfer: id, fingerprint: summary.fingerprint };
@@ -78,7 +91,10 @@ export class VolumeTransfers {
   /** On the target: rejects if the volume would not fit, or would overwrite other data. */
   async admit(ref: TransferRef, offer: VolumeOffer, signal: AbortSignal): Promise<void> {
     this.#volumes.checkUnused(ref.volume);
-    await this.#checkReplaceable(ref, offer.transfers, signal);
+    if (!(await this.#isInstalled(ref))) {
+      const content = await this.#contentOf(ref.volume, offer.transfers, signal);
+      checkReplaceable(ref.volume, this.#volumes.stamps.get(ref.volume), offer.stamp, content);
+    }
     const dir = dataPath(this.#staging.pathOf(transferKey(ref.id)));
     const staged = (await machineFiles.exists(dir))
       ? await runOperation('summarize', { dir }, { signal })
@@ -128,37 +144,55 @@ export class VolumeTransfers {
     });
   }
 
-  /** On the target: removes the staged copy, or an installed one that is unmodified. */
+  /** On the target: removes the staged copy, or an installed one that was never used. */
   async discard(ref: TransferRef, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
     await this.#withStaging(ref, signal, async (staging, stop) => {
       await this.#staging.discard(transferKey(id));
+      if (ref.isStamped) return this.#discardIncoming(ref);
       if (!(await this.#isInstalled(ref))) return;
       await this.#checkUnmodified(volume, stop);
       if (this.#volumes.users(volume).length === 0) return this.#volumes.remove(volume, true);
       // Stopped containers keep the volume from being removed, so it is emptied.
       await this.#staging.create(transferKey(id));
       const { labels } = this.#volumes.inspect(volume);
-      await this.#volumes.whileUnused(volume, () =>
-        this.#volumes.exchange(volume, staging, labels),
+      await this.#volumes.whileUnused(volume, async () =>
+        this.#volumes.stamps.restore(
+          volume,
+          await this.#volumes.prepareSwap(volume, staging, labels),
+        ),
       );
       await this.#staging.discard(transferKey(id));
     });
   }
 
+  async #discardIncoming({ id, volume }: TransferRef): Promise<void> {
+    if (!(await this.#volumes.stamps.abandon(volume, id))) return;
+    if (this.#volumes.users(volume).length === 0) await this.#volumes.remove(volume, true);
+  }
+
+  /** Throws for a stale copy, and for one that belongs to another move. */
+  #stampToSend({ id, isStamped, volume }: TransferRef): VolumeStamp | undefined {
+    const stamp = this.#volumes.stamps.get(volume);
+    checkSendable(volume, stamp, id);
+    return isStamped ? stamp : undefined;
+  }
+
   async #swapIn(ref: TransferRef, staging: string, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
-    const { labels, transfers } = await readLineage(staging);
-    if (transfers.at(-1) !== id || !(await machineFiles.exists(indexPath(staging)))) {
+    const { labels, stamp, transfers } = await readLineage(staging);
+    const isFinal = transfers.at(-1) === id && (!ref.isStamped || stamp?.transfer === id);
+    if (!isFinal || !(await machineFiles.exists(indexPath(staging)))) {
       const message = `no complete copy of volume ${volume} is staged`;
       throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
     }
     const dir = this.#volumes.directoryOf(volume);
     await this.#volumes.whileUnused(volume, async () => {
-      await this.#checkReplaceable(ref, transfers, signal);
+      const content = await this.#contentOf(volume, transfers, signal);
       // Without an index, the replaced directory cannot pass for a staged copy after a crash.
       await rm(indexPath(dir), { force: true });
-      await this.#volumes.exchange(volume, staging, labels);
+      const swap = await this.#volumes.prepareSwap(volume, staging, labels);
+      await this.#volumes.stamps.install(volume, stamp, content, swap);
       await rm(indexPath(dir), { force: true });
     });
   }
@@ -192,26 +226,24 @@ export class VolumeTransfers {
   }
 
   async #isInstalled({ id, volume }: TransferRef): Promise<boolean> {
-    if (!this.#volumes.has(volume)) return false;
+    const stamp = this.#volumes.stamps.get(volume);
+    if (!this.#volumes.has(volume) || (stamp && isStale(stamp))) return false;
     return (await readLineage(this.#volumes.directoryOf(volume))).transfers.at(-1) === id;
   }
 
-  /** An existing volume must be empty, or an unchanged ancestor of the incoming copy. */
-  async #checkReplaceable(
-    ref: TransferRef,
+  /** `incoming` is the lineage of the copy that would replace the volume. */
+  async #contentOf(
+    volume: string,
     incoming: readonly string[],
     signal: AbortSignal,
-  ): Promise<void> {
-    const { volume } = ref;
-    if (!this.#volumes.has(volume) || (await this.#isInstalled(ref))) return;
+  ): Promise<TargetContent> {
+    if (!this.#volumes.has(volume)) return 'empty';
     const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
     const { files, fingerprint } = await runOperation('summarize', { dir }, { signal });
     const { sent } = await readLineage(dirname(dir));
-    if (files === 0 || (sent?.fingerprint === fingerprint && incoming.includes(sent.transfer)))
-      return;
-    throw new SwarmError('SWM_CONFLICT', `volume ${volume} already exists, with data of its own`, {
-      hint: 'Back that copy up if you need it, remove it, and repeat the move.',
-    });
+    if (files === 0) return 'empty';
+    const isAncestor = sent?.fingerprint === fingerprint && incoming.includes(sent.transfer);
+    return isAncestor ? 'unchanged-ancestor' : 'other';
   }
 }
 

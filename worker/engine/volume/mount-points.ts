@@ -48,7 +48,7 @@ export async function makeMountPoints(
       remotes ??= new RemoteMounts();
       await checkBindSource(request, context, remotes);
     }
-    if (request.type === 'volume') points.push(await volumePoint(request, context.volumes, undo));
+    if (request.type === 'volume') points.push(await volumePoint(request, context, undo));
     else points.push(pointOf(request, { source: request.source }));
   }
   return points;
@@ -99,18 +99,22 @@ async function populate(
 
 async function volumePoint(
   request: MountRequest,
-  volumes: Volumes,
+  { signal, volumes }: MountContext,
   undo: UndoStack,
 ): Promise<MountPoint> {
-  const existed = volumes.list().some(({ name }) => name === request.source);
+  const existed = volumes.has(request.source);
   const volume = await volumes.create({
     ...(request.source ? { name: request.source } : {}),
     ...(request.driver ? { driver: request.driver } : {}),
     labels: { ...request.labels },
     options: { ...request.driverOptions },
+    isProvisional: true,
   });
   if (existed) requireSameOptions(request, volume);
-  else undo.push(() => volumes.remove(volume.name, true));
+  // A reported volume has data: another container used it, or its directory outlived the database.
+  else
+    undo.push(() => (volumes.stampOf(volume.name) ? undefined : volumes.remove(volume.name, true)));
+  await volumes.checkMountable(volume.name, signal);
   return pointOf(request, {
     name: volume.name,
     source: join(volume.mountpoint, request.subpath),

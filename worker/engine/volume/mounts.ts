@@ -3,10 +3,17 @@ import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { cleanPath } from '../../../common/volume-stamp.ts';
 import { checkPath } from '../container/check-limits.ts';
 import type { ContainerRecord } from '../container/record.ts';
 import { checkVolumeName } from '../names.ts';
-import type { ContainerConfig, HostConfig, MountConfig, MountPoint } from '../types.ts';
+import type {
+  ContainerConfig,
+  HostConfig,
+  MountConfig,
+  MountPoint,
+  SlotVolumes,
+} from '../types.ts';
 
 /** A requested mount. An anonymous volume gets its name when it is created. */
 export interface MountRequest {
@@ -66,7 +73,7 @@ export function mountRequests(
   }
   const requests = [...own, ...inherited.filter(({ target }) => !targets.has(target))];
   for (const { target } of requests) targets.add(target);
-  const volumes = Object.keys(config.Volumes ?? {}).map((path) => posix.normalize(path));
+  const volumes = [...new Set(Object.keys(config.Volumes ?? {}).map(cleanPath))];
   const missing = volumes.filter((target) => !targets.has(target));
   checkLimit(ENGINE_LIMITS.mounts, 'Mounts', requests.length + missing.length);
   return [...requests, ...missing.map((target) => request({ type: 'volume', target }))];
@@ -78,7 +85,18 @@ export function shownMounts({ hostConfig, mounts }: ContainerRecord): MountPoint
   return mounts.filter(({ destination, type }) => type !== 'tmpfs' || !named.has(destination));
 }
 
-const cleanPath = (path: string) => posix.normalize(path).replace(/(.)\/$/, '$1');
+export function withSlotVolumes(
+  requests: MountRequest[],
+  slots: SlotVolumes | undefined,
+): MountRequest[] {
+  const anonymous = requests.filter(({ source, type }) => type === 'volume' && source === '');
+  if (!slots || anonymous.length === 0) return requests;
+  const names = slots.namesFor(anonymous.map(({ target }) => target));
+  return requests.map((one) => {
+    const source = anonymous.includes(one) && names.get(one.target);
+    return source ? { ...one, source, labels: { ...one.labels, ...slots.labels } } : one;
+  });
+}
 
 /** The mounts that `--volumes-from` inherits from another container. */
 export function inheritedMounts(

@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs';
-import { mkdir, opendir } from 'node:fs/promises';
+import { mkdir, opendir, rename } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
@@ -7,8 +7,11 @@ import { Mutex } from '../../../common/async/semaphore.ts';
 import { checkConfigSize } from '../../../common/docker/config-size.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
+import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import { syncDirectory } from '../../../common/storage/atomic-file.ts';
+import { errorCode } from '../../../common/system-errors.ts';
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { exchangePaths } from '../../runtime/file-syscalls.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
@@ -22,26 +25,36 @@ import { removeTree } from '../remove-tree.ts';
 import type { MountPoint, VolumeInfo, VolumesApi } from '../types.ts';
 import { DeviceMounts } from './device-mounts.ts';
 import type { Source } from './source.ts';
+import { StampFiles } from './stamp-files.ts';
+import { checkActive } from './stamp-rules.ts';
+import { StampTable, type Swap } from './stamp-table.ts';
 import { volumeMount } from './volume-mount.ts';
 
 /** Set on anonymous volumes; by default, prune removes only these. */
 const ANONYMOUS_LABEL = 'com.docker.volume.anonymous';
+const GENERATED_NAME = /^[0-9a-f]{64}$/;
+const LOAD_CONCURRENCY = 32;
 
 export interface VolumesComponents {
   readonly clock: Clock;
   readonly random: Random;
+  readonly logger: Logger;
   readonly database: EngineDatabase;
   readonly events: EventBus;
   readonly reserve: DiskReserve;
   readonly fsHelper: FsHelper;
   /** Ids of the containers that mount a volume. */
   readonly users: (name: string) => readonly string[];
+  /** Updates the containers that mount a renamed volume. */
+  readonly repoint: (from: VolumeInfo, to: VolumeInfo) => Promise<void>;
 }
 
 /**
  * The local driver: each volume is a directory, with a device mounted on it if its options say so.
  */
 export class Volumes implements VolumesApi {
+  readonly stamps: StampTable;
+  readonly #stampFiles: StampFiles;
   readonly #components: VolumesComponents;
   readonly #dir: string;
   readonly #volumes = new Map<string, VolumeInfo>();
@@ -51,10 +64,15 @@ export class Volumes implements VolumesApi {
   readonly #mountedBy = new Map<string, Set<string>>();
   /** By volume: the end of its `whileUnused`. */
   readonly #locks = new Map<string, Promise<unknown>>();
+  /** A new volume of the same name waits for these, which would delete its stamp and files. */
+  readonly #removals = new Map<string, Promise<unknown>>();
 
   constructor(components: VolumesComponents, init: { dir: string }) {
     this.#components = components;
     this.#dir = init.dir;
+    const optionsOf = (name: string) => this.#volumes.get(name)?.options;
+    this.#stampFiles = new StampFiles({ ...components, optionsOf }, init);
+    this.stamps = new StampTable({ ...components, storage: this.#stampFiles });
     this.#devices = new DeviceMounts({ ...components, locate: (path) => this.#locate(path) });
   }
 
@@ -63,6 +81,19 @@ export class Volumes implements VolumesApi {
     for (const volume of await this.#components.database.volumes()) {
       this.#volumes.set(volume.name, volume);
     }
+    const pending = this.#volumes.values();
+    const loadStamps = async () => {
+      for (const volume of pending) {
+        if (!isAnonymous(volume) || (await this.#stampFiles.has(volume.name)))
+          await this.stamps.load(volume.name);
+      }
+    };
+    await Promise.all(Array.from({ length: LOAD_CONCURRENCY }, loadStamps));
+    for await (const path of this.#stampFiles.binds()) await this.stamps.load(path);
+  }
+
+  stampOf(name: string): VolumeStamp | undefined {
+    return this.stamps.reported(name);
   }
 
   async create(spec: Parameters<VolumesApi['create']>[0]): Promise<VolumeInfo> {
@@ -71,7 +102,9 @@ export class Volumes implements VolumesApi {
     const driver = spec.driver || 'local';
     checkConfigSize('volume', { Driver: driver, Labels: spec.labels, DriverOpts: spec.options });
     checkSpec(name, driver, spec.options ?? {});
+    while (this.#removals.has(name)) await this.#removals.get(name);
     const existing = this.#volumes.get(name);
+    if (existing && !isAnonymous(existing)) await this.stamps.ensure(name, spec);
     if (existing) return existing;
     checkVolumeName(name);
     const mountpoint = join(this.#dir, name, '_data');
@@ -88,11 +121,13 @@ export class Volumes implements VolumesApi {
     mkdirSync(mountpoint, { recursive: true, mode: 0o755 });
     this.#volumes.set(name, volume);
     try {
+      if (!isAnonymous(volume)) await this.stamps.ensure(name, { isProvisional: true });
       await database.putVolume(volume);
     } catch (error) {
       this.#volumes.delete(name);
       throw error;
     }
+    if (!spec.isProvisional) await this.stamps.use({ name });
     events.emit('volume', 'create', name, { driver });
     return volume;
   }
@@ -156,31 +191,72 @@ export class Volumes implements VolumesApi {
     return result;
   }
 
-  /** Within `whileUnused`: atomically swaps a volume's directory with `dir`, creating the volume first. */
-  async exchange(name: string, dir: string, labels: VolumeInfo['labels']): Promise<void> {
-    const volume = { ...(await this.create({ name, labels })), labels };
-    await this.#components.database.putVolume(volume);
-    this.#volumes.set(name, volume);
-    exchangePaths(dir, this.directoryOf(name));
-    await Promise.all([syncDirectory(this.#dir), syncDirectory(dirname(dir))]);
+  /**
+   * Within `whileUnused`: creates the volume if necessary, and returns the function that atomically
+   * swaps its directory with `dir`.
+   */
+  async prepareSwap(name: string, dir: string, labels: VolumeInfo['labels']): Promise<Swap> {
+    const volume = { ...(await this.create({ name, labels, isProvisional: true })), labels };
+    return async (entry) => {
+      await this.#stampFiles.stage(dir, name, entry);
+      await this.#components.database.putVolume(volume);
+      this.#volumes.set(name, volume);
+      await mkdir(this.directoryOf(name), { recursive: true });
+      exchangePaths(dir, this.directoryOf(name));
+      await Promise.all([syncDirectory(this.#dir), syncDirectory(dirname(dir))]);
+    };
+  }
+
+  /** A bind mount follows its renamed source. rename(2) refuses a target that has files. */
+  async rename(from: string, to: Pick<VolumeInfo, 'name' | 'labels'>): Promise<void> {
+    const source = this.inspectPlain(from);
+    const { [ANONYMOUS_LABEL]: _, ...labels } = { ...source.labels, ...to.labels };
+    const target = await this.create({ name: to.name, labels, isProvisional: true });
+    await this.whileUnused(to.name, async () => {
+      await rename(source.mountpoint, target.mountpoint).catch((error: unknown) => {
+        // An earlier attempt was interrupted after this step.
+        if (errorCode(error) !== 'ENOENT') throw error;
+      });
+      await syncDirectory(this.directoryOf(to.name));
+      for (const user of this.#mountedBy.get(from) ?? []) this.#addMount(to.name, user);
+      this.#mountedBy.delete(from);
+      await this.#components.repoint(source, target);
+    });
+    await this.remove(from, true);
+  }
+
+  /** Throws unless the copy is active, after waiting briefly for a move to end. */
+  async checkMountable(name: string, signal: AbortSignal): Promise<void> {
+    await this.stamps.settle(name, this.#components.clock, signal);
+    checkActive(name, this.stamps.get(name));
   }
 
   async remove(name: string, force: boolean): Promise<void> {
     await this.#components.reserve.freeSpace({ spared: 0 });
     if (force && !this.#volumes.has(name)) return;
     const volume = this.inspect(name);
-    const { driver } = volume;
     const users = this.users(name);
     if (users.length > 0) {
       const message = `remove ${name}: volume is in use - [${users.join(', ')}]`;
       throw new SwarmError('SWM_CONFLICT', message);
     }
+    const removal = this.#delete(volume).finally(() => this.#removals.delete(name));
+    this.#removals.set(
+      name,
+      removal.catch(() => undefined),
+    );
+    await removal;
+  }
+
+  async #delete(volume: VolumeInfo): Promise<void> {
+    const { driver, name } = volume;
     this.#volumes.delete(name);
     this.#filling.delete(name);
     await this.#components.database.deleteVolume(name).catch((error: unknown) => {
       if (!this.#volumes.has(name)) this.#volumes.set(name, volume);
       throw error;
     });
+    await this.stamps.remove(name);
     // Otherwise the removal would delete the mounted filesystem's contents.
     await this.#devices.clear(volume);
     const volumes = HeldFile.at(this.#dir);
@@ -216,10 +292,11 @@ export class Volumes implements VolumesApi {
     for (const volume of this.list()) {
       const { labels, name } = volume;
       if (!all && !(ANONYMOUS_LABEL in labels)) continue;
-      if (!selects(volume) || this.users(name).length > 0) continue;
+      const isNeeded = () => !this.stamps.isPrunable(name, labels) || this.users(name).length > 0;
+      if (!selects(volume) || isNeeded()) continue;
       const size = isPlainDirectory(volume) ? await diskUsage(volume.mountpoint) : 0;
       // A container may have started using it in the meantime.
-      if (this.users(name).length > 0) continue;
+      if (isNeeded()) continue;
       await this.remove(name, true);
       reclaimed += size;
       deleted.push(name);
@@ -234,9 +311,10 @@ export class Volumes implements VolumesApi {
   async acquire(names: readonly string[], user: string, signal: AbortSignal): Promise<void> {
     try {
       for (const name of names) {
-        for (let lock = this.#locks.get(name); lock; lock = this.#locks.get(name)) {
-          await unlessAborted(lock, signal);
-        }
+        do {
+          await unlessAborted(Promise.resolve(this.#locks.get(name)), signal);
+          await this.checkMountable(name, signal);
+        } while (this.#locks.has(name));
         this.#addMount(name, user);
         await this.#devices.acquire(this.inspect(name), user, signal);
       }
@@ -284,9 +362,16 @@ export class Volumes implements VolumesApi {
   /** Confines a host path to the volume that it lies in: containers can modify its components. */
   #locate(path: string): Source {
     const clean = resolve(path);
-    const volume = this.list().find(({ mountpoint }) => clean.startsWith(`${mountpoint}/`));
-    return volume ? { path, base: volume.mountpoint } : { path };
+    const base = clean
+      .split('/')
+      .map((name) => this.#volumes.get(name)?.mountpoint)
+      .find((mountpoint) => mountpoint && clean.startsWith(`${mountpoint}/`));
+    return base ? { path, base } : { path };
   }
+}
+
+function isAnonymous({ labels, name }: VolumeInfo): boolean {
+  return ANONYMOUS_LABEL in labels && GENERATED_NAME.test(name);
 }
 
 /** Whether all of the volume's files are on the node's own disk, and so safe to walk. */

@@ -4,6 +4,7 @@ import { duplexPair } from 'node:stream';
 import type { TestContext } from 'node:test';
 import { pino } from 'pino';
 import { type Clock, systemClock } from '../../../../common/async/clock.ts';
+import { systemRandom } from '../../../../common/random.ts';
 import { serveTransfer } from '../../../../swarmd/node-rpc/serve-transfer.ts';
 import { NodeVolumeCopier } from '../../../../swarmd/node-rpc/volume-copier.ts';
 import { Staging } from '../../../../worker/engine/transfer/staging.ts';
@@ -19,7 +20,10 @@ export async function volumeNode(t: TestContext, clock: Clock = systemClock) {
   t.after(() => staging.stop());
   const dir = scratch(t);
   const nothing = async () => {};
+  const logger = pino({ level: 'silent' });
   const components = {
+    logger,
+    random: systemRandom,
     clock,
     database: { putVolume: nothing, deleteVolume: nothing },
     events: { emit: nothing },
@@ -27,10 +31,15 @@ export async function volumeNode(t: TestContext, clock: Clock = systemClock) {
     users: () => [],
   };
   const volumes = new Volumes(components as unknown as VolumesComponents, { dir });
-  const logger = pino({ level: 'silent' });
   const staging: Staging = new Staging({ clock, logger }, { dir: join(dir, '.staging') });
   await staging.start();
-  return { volumes, staging, logger, transfers: new VolumeTransfers({ volumes, staging }) };
+  return {
+    volumes,
+    staging,
+    logger,
+    flushVolumes: nothing,
+    transfers: new VolumeTransfers({ volumes, staging }),
+  };
 }
 
 /** A copier that reaches `nodes` by their keys, over in-process HTTP. */

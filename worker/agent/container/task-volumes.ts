@@ -1,0 +1,237 @@
+import { unlessAborted } from '../../../common/async/abort.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { deadline } from '../../../common/async/deadline.ts';
+import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import { isBindName, isSameSlot } from '../../../common/volume-stamp.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
+import type { Container, EngineApi, SlotVolumes } from '../../engine/types.ts';
+import { checkActive } from '../../engine/volume/stamp-rules.ts';
+import {
+  ownerOf,
+  predatesSlotVolumes,
+  slotVolumesFor,
+  stackLabels,
+  usesOf,
+  writtenBy,
+} from './slot-volumes.ts';
+import type { TaskNode } from './task-context.ts';
+
+/** A container's task may still be on its way to this node's worker. */
+const WRITER_RECHECK_MS = 1_000;
+
+export interface TaskVolumesComponents {
+  readonly engine: EngineApi;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly node: () => TaskNode;
+  /** Undefined for a task that is no longer assigned to this node. */
+  readonly assignedTask: (id: string) => Task | undefined;
+  /** Resolves once the managers know the stamps as they are now. */
+  readonly reported: (signal: AbortSignal) => Promise<void>;
+}
+
+/** Lets tasks start only with the data that they were placed at, and records their use of it. */
+export class TaskVolumes {
+  readonly #components: TaskVolumesComponents;
+  /** By container: the end of a start in progress. */
+  readonly #starting = new Map<string, Promise<unknown>>();
+
+  constructor(components: TaskVolumesComponents) {
+    this.#components = components;
+  }
+
+  get #stamps() {
+    return this.#components.engine.volumes.stamps;
+  }
+
+  /** Throws unless the node has the task's data: the engine would silently create it empty. */
+  async check({ volumePlacement }: Task, signal: AbortSignal): Promise<void> {
+    const { required = [], volumes = [] } = volumePlacement ?? {};
+    const stamps = this.#stamps;
+    for (const name of new Set([...required, ...volumes.map((use) => use.name)])) {
+      const { id = '', generation = 0 } = volumes.find((use) => use.name === name) ?? {};
+      await stamps.settle(name, this.#components.clock, signal);
+      if (!(await stamps.verify(name))) {
+        if (id || required.includes(name)) throw this.#missing(name);
+        if (isBindName(name)) await stamps.remove(name);
+      }
+      const stamp = stamps.get(name);
+      checkActive(name, stamp);
+      if (!id || (stamp?.id === id && stamp.generation >= generation)) continue;
+      const host = this.#host();
+      throw new SwarmError(
+        'SWM_FAILED_PRECONDITION',
+        `volume ${name} on ${host} has ${stamp?.id === id ? 'older' : 'other'} data than the task last used: restore the data, or accept this copy with "swarmctl volume adopt ${host}/${name}"`,
+      );
+    }
+  }
+
+  /** For the creation of the task's container. */
+  slotVolumes(task: Task): SlotVolumes {
+    return {
+      labels: stackLabels(task),
+      namesFor: (targets) => {
+        const names = slotVolumesFor(task, targets);
+        if (!predatesSlotVolumes(task)) return names;
+        // Older managers do not know these volumes, and may overlap a task with its predecessor.
+        return new Map([...names].filter(([, name]) => this.#isVacant(name)));
+      },
+    };
+  }
+
+  /** Calls `start` once the task may use its data. */
+  async start(
+    task: Task,
+    container: Container,
+    signal: AbortSignal,
+    start: () => Promise<unknown>,
+  ): Promise<void> {
+    const uses = usesOf(task, container);
+    if (uses.length === 0 && container.mounts.length === 0) return void (await start());
+    await this.check(task, signal);
+    await this.#stampAll(task, container);
+    const { volumes = [], keepsImageVolumes } = task.volumePlacement ?? {};
+    const unlisted = uses.filter(
+      ({ name, target }) => target && !volumes.some((use) => use.name === name),
+    );
+    if (keepsImageVolumes && unlisted.length > 0) {
+      // If the node failed before its report, the slot would start empty elsewhere.
+      for (const use of unlisted) await this.#stamps.use(use);
+      await this.#components.reported(signal);
+    }
+    if (await this.#awaitWriters(container, signal)) await this.check(task, signal);
+    signal.throwIfAborted();
+    const started = this.#stamps.whileStarting(uses, start);
+    const ended = () => this.#starting.delete(container.id);
+    this.#starting.set(container.id, started.then(ended, ended));
+    await started;
+    await this.#keepAnonymous(task, container);
+  }
+
+  /** At the agent's start: catches up with containers that an earlier release or run started. */
+  async recover(tasks: readonly Task[]): Promise<void> {
+    const byId = new Map(tasks.map((task) => [task.id, task]));
+    const newestFirst = this.#components.engine
+      .list()
+      .toSorted((a, b) => b.createdAt - a.createdAt);
+    for (const container of newestFirst) {
+      const task = byId.get(container.taskId);
+      if (!task || container.state.status === 'created') continue;
+      await this.record(task, container);
+      if (isWanted(task) || hasProcess(container)) await this.#keepAnonymous(task, container);
+    }
+  }
+
+  /** Adds the slot of a container that has run to the stamps that lack it. */
+  async record(task: Task, container: Container): Promise<void> {
+    if (container.state.status === 'created') return;
+    const stamps = this.#stamps;
+    for (const use of usesOf(task, container)) {
+      const { name } = use;
+      const isCurrent = hasProcess(container) || isWanted(task);
+      if (isBindName(name) && isCurrent) await stamps.ensure(name, { isProvisional: true });
+      const stamp = stamps.get(name);
+      if (!stamp || stamp.users.some((user) => isSameSlot(user, ownerOf(task)))) continue;
+      // The data may have been replaced since the container stopped.
+      const usedId = task.volumePlacement?.volumes.find((one) => one.name === name)?.id;
+      if (hasProcess(container) || !usedId || usedId === stamp.id) await stamps.use(use);
+    }
+  }
+
+  /** Stamps bind sources, and creates the slot volumes that the image no longer declares. */
+  async #stampAll(task: Task, container: Container): Promise<void> {
+    const { volumes } = this.#components.engine;
+    for (const { name, target } of usesOf(task, container)) {
+      if (target) await volumes.create({ name, labels: stackLabels(task), isProvisional: true });
+      else await volumes.stamps.ensure(name, { isProvisional: true });
+    }
+  }
+
+  /** Turns the anonymous volumes of an older stack task into slot volumes, while it runs. */
+  async #keepAnonymous(task: Task, { id, mounts }: Container): Promise<void> {
+    if (!predatesSlotVolumes(task)) return;
+    const { engine, logger } = this.#components;
+    const anonymous = mounts.filter((mount) => mount.anonymous);
+    const names = slotVolumesFor(
+      task,
+      anonymous.map(({ destination }) => destination),
+    );
+    for (const mount of anonymous) {
+      const name = names.get(mount.destination);
+      if (!name || this.#stamps.reported(name)) continue;
+      try {
+        await engine.volumes.rename(mount.name, { name, labels: stackLabels(task) });
+        await this.record(task, engine.get(id));
+      } catch (error) {
+        logger.warn(
+          { taskId: task.id, volume: mount.name, err: errorMessage(error) },
+          "failed to keep an anonymous volume for the task's successor",
+        );
+      }
+    }
+  }
+
+  /**
+   * Waits for unwanted tasks that write to the same data, and returns whether there were any. A
+   * wanted one shares it on purpose, or is the predecessor in a start-first update.
+   */
+  async #awaitWriters(container: Container, signal: AbortSignal): Promise<boolean> {
+    const { assignedTask, clock, engine } = this.#components;
+    const names = writtenBy(container).filter(
+      (name) => !(isBindName(name) && this.#stamps.get(name)?.isRemote),
+    );
+    if (names.length === 0) return false;
+    const isRival = (other: Container) =>
+      other.taskId !== '' &&
+      other.id !== container.id &&
+      (hasProcess(other) || this.#starting.has(other.id)) &&
+      !isWanted(assignedTask(other.taskId)) &&
+      writtenBy(other).some((name) => names.includes(name));
+    for (let hasWaited = false; ; hasWaited = true) {
+      const rival = engine.list().find(isRival);
+      if (!rival) return hasWaited;
+      const limit = deadline(clock, WRITER_RECHECK_MS, signal);
+      const changed =
+        this.#starting.get(rival.id) ?? engine.wait(rival.id, 'not-running', limit.signal);
+      // The wait also fails when the container is removed.
+      await unlessAborted(changed, limit.signal).catch(() => undefined);
+      limit.cancel();
+      signal.throwIfAborted();
+    }
+  }
+
+  #isVacant(name: string): boolean {
+    const { assignedTask, engine } = this.#components;
+    if (this.#stamps.reported(name)?.state !== State.ACTIVE) return false;
+    return !engine
+      .list()
+      .some((other) => writtenBy(other).includes(name) && isWanted(assignedTask(other.taskId)));
+  }
+
+  #missing(name: string): SwarmError {
+    const host = this.#host();
+    const problem = isBindName(name)
+      ? `bind source ${name} is missing on ${host}: restore it`
+      : `volume ${name} is missing on ${host}: restore it with "swarmctl volume restore ${host}/${name}"`;
+    return new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `${problem}, or give up the data with "swarmctl volume release ${host}/${name}"`,
+    );
+  }
+
+  #host(): string {
+    const { description, id } = this.#components.node();
+    return description?.hostname || id;
+  }
+}
+
+function isWanted(task: Task | undefined): boolean {
+  return task !== undefined && task.desiredState <= TaskState.COMPLETE;
+}
+
+function hasProcess({ state }: Container): boolean {
+  return state.status === 'running' || state.status === 'paused';
+}

@@ -1,0 +1,374 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import { endsWithin } from '../../../common/async/deadline.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import { newId } from '../../../common/ids.ts';
+import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { Random } from '../../../common/random.ts';
+import { changedStamp, isBindName, withUser } from '../../../common/volume-stamp.ts';
+import {
+  type StampChange,
+  type StampedVolume,
+  VolumeStamp_State as State,
+  VolumeStamp,
+  type VolumeUser,
+} from '../../../proto/gen/swarm/volumes.ts';
+import {
+  checkReplaceable,
+  checkSendable,
+  hasPinnedUser,
+  isMoving,
+  isPrunable,
+  type StampEntry,
+  type TargetContent,
+} from './stamp-rules.ts';
+
+const SETTLE_TIMEOUT_MS = 5_000;
+
+export type Presence = 'local' | 'remote' | 'missing';
+
+/** Names are those of volumes, or the paths of bind sources. */
+export interface StampStorage {
+  /** Rejects if the stamp is unreadable. */
+  read(name: string): Promise<StampEntry | undefined>;
+  /** Atomic and durable. */
+  write(name: string, entry: StampEntry): Promise<void>;
+  remove(name: string): Promise<void>;
+  /** Looks for the data. Never waits for a server. */
+  probe(name: string): Promise<Presence>;
+}
+
+export interface StampTableComponents {
+  readonly storage: StampStorage;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** A slot's use of a volume or bind source. */
+export interface StampUse {
+  readonly name: string;
+  /** Absent for a volume that is named after one task, which no successor needs. */
+  readonly user?: VolumeUser | undefined;
+  /** Set for a slot volume. */
+  readonly target?: string | undefined;
+}
+
+/** Atomically replaces a volume's files and its stored stamp. */
+export type Swap = (entry: StampEntry) => Promise<void>;
+
+type Listener = (name: string, isRemoved: boolean) => void;
+
+/** The stamps of a node's volumes and bind sources. Operations on one name run in order. */
+export class StampTable {
+  readonly #components: StampTableComponents;
+  readonly #storage: StampStorage;
+  readonly #entries = new Map<string, StampEntry>();
+  /** The bind sources among the entries, least recently used first. */
+  readonly #binds = new Set<string>();
+  readonly #missing = new Set<string>();
+  /** Entries that differ from what is stored. */
+  readonly #unsaved = new Set<string>();
+  readonly #queues = new Map<string, Promise<unknown>>();
+  readonly #listeners = new Set<Listener>();
+
+  constructor(components: StampTableComponents) {
+    this.#components = components;
+    this.#storage = components.storage;
+  }
+
+  get(name: string): VolumeStamp | undefined {
+    return this.#entries.get(name)?.stamp;
+  }
+
+  isProvisional(name: string): boolean {
+    return this.#entries.get(name)?.isProvisional === true;
+  }
+
+  isPrunable(name: string, labels: Readonly<Record<string, string>>): boolean {
+    return !this.#missing.has(name) && isPrunable(this.#entries.get(name), labels);
+  }
+
+  /** The stamp that the managers are to know. */
+  reported(name: string): VolumeStamp | undefined {
+    return this.isProvisional(name) || this.#missing.has(name) ? undefined : this.get(name);
+  }
+
+  inventory(): StampedVolume[] {
+    return Array.from(this.#entries.keys(), (name) => ({
+      name,
+      stamp: this.reported(name),
+    })).filter(({ stamp }) => stamp);
+  }
+
+  /** The names whose data has vanished. It may return, for example when a disk is mounted. */
+  get missing(): ReadonlySet<string> {
+    return this.#missing;
+  }
+
+  /** Calls `listener` when `reported(name)` changes, and when a volume is removed. */
+  onChange(listener: Listener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Loads or creates a stamp. Without `isProvisional`, an existing one stops being provisional. */
+  ensure(name: string, { isProvisional = false } = {}): Promise<void> {
+    return this.#inOrder(name, async () => {
+      if (!this.#entries.has(name)) await this.#open(name, isProvisional);
+      if (!isProvisional) await this.#use({ name });
+    });
+  }
+
+  /** At the daemon's start. A volume of an earlier release gets its first stamp. */
+  load(name: string): Promise<void> {
+    return this.#inOrder(name, () => this.#open(name, false));
+  }
+
+  /** Whether the data exists. Notes data that has vanished, returned or become remote. */
+  verify(name: string): Promise<boolean> {
+    return this.#inOrder(name, async () => {
+      const presence = await this.#storage.probe(name);
+      const entry = this.#entries.get(name);
+      const isRemote = presence === 'remote';
+      if (presence === 'missing') {
+        if (entry) await this.#noteMissing(name, entry);
+        return false;
+      }
+      if (this.#missing.has(name)) await this.#open(name, false);
+      else if (entry && entry.stamp.isRemote !== isRemote)
+        await this.#saveOrKeep(name, { ...entry, stamp: { ...entry.stamp, isRemote } });
+      return true;
+    });
+  }
+
+  /** Records a use that has happened. Never fails, since the container runs either way. */
+  use(use: StampUse): Promise<void> {
+    return this.#inOrder(use.name, () => this.#use(use));
+  }
+
+  /**
+   * Records the uses if `start` succeeds. They are written ahead: a container can write data and
+   * lose power before its start is on disk.
+   */
+  async whileStarting(uses: readonly StampUse[], start: () => Promise<unknown>): Promise<void> {
+    const each = (step: (use: StampUse, entry: StampEntry) => Promise<void>) =>
+      Promise.all(
+        uses.map((use) =>
+          this.#inOrder(use.name, async () => {
+            const entry = this.#entries.get(use.name);
+            if (entry) await step(use, entry);
+          }),
+        ),
+      );
+    await each(async (use, entry) => {
+      const next = withUse(entry, use);
+      if (next === entry) return;
+      this.#unsaved.add(use.name);
+      await this.#storage.write(use.name, next).catch((error) => this.#warn(use.name, error));
+    });
+    try {
+      await start();
+    } catch (error) {
+      await each(({ name }, entry) => this.#saveOrKeep(name, entry));
+      throw error;
+    }
+    await each((use) => this.#use(use));
+  }
+
+  /** Applies a manager's compare-and-swap. */
+  async change(change: StampChange): Promise<void> {
+    await this.#update(change.name, (stamp) => changedStamp(stamp, change));
+  }
+
+  /** Gives a move that is being committed time to end. */
+  async settle(name: string, clock: Pick<Clock, 'setTimer'>, signal?: AbortSignal): Promise<void> {
+    if (!isMoving(this.get(name))) return;
+    let unsubscribe = () => {};
+    const settled = new Promise<void>((resolve) => {
+      unsubscribe = this.onChange(() => isMoving(this.get(name)) || resolve());
+    });
+    await endsWithin(clock, SETTLE_TIMEOUT_MS, settled, signal).finally(unsubscribe);
+    signal?.throwIfAborted();
+  }
+
+  /** Before the final pass of a move: from then on nothing mounts the source. */
+  async seal(name: string, transfer: string): Promise<void> {
+    await this.#update(name, (stamp) => {
+      checkSendable(name, stamp, transfer);
+      return isMoving(stamp) ? stamp : { ...stamp, state: State.OUTGOING, transfer };
+    });
+  }
+
+  /** On a move's target. `source` is the sealed stamp; without it the copy gets an ID of its own. */
+  install(
+    name: string,
+    source: VolumeStamp | undefined,
+    content: TargetContent,
+    swap: Swap,
+  ): Promise<void> {
+    return this.#replace(name, swap, (own) => {
+      checkReplaceable(name, own, source, content);
+      if (!source) return this.#newStamp();
+      return { ...source, generation: source.generation + 1, state: State.INCOMING };
+    });
+  }
+
+  /**
+   * Makes the incoming copy of a failed move stale, and returns whether there was one. Stopped
+   * containers may keep it from being removed, and must not start with it.
+   */
+  abandon(name: string, transfer: string): Promise<boolean> {
+    return this.#update(name, (stamp) =>
+      stamp.state === State.INCOMING && stamp.transfer === transfer
+        ? { ...stamp, generation: stamp.generation - 1, state: State.MOVED, transfer: '' }
+        : stamp,
+    );
+  }
+
+  restore(name: string, swap: Swap): Promise<void> {
+    return this.#replace(name, swap, (own) =>
+      own?.state === State.ACTIVE && !this.isProvisional(name)
+        ? { ...own, generation: own.generation + 1 }
+        : this.#newStamp(),
+    );
+  }
+
+  /** For a removed volume, or a bind source that is about to be created again. */
+  remove(name: string): Promise<void> {
+    return this.#inOrder(name, () => this.#remove(name));
+  }
+
+  async #open(name: string, isProvisional: boolean): Promise<void> {
+    const presence = await this.#storage.probe(name);
+    const fresh = () => ({ ...this.#newStamp(), isRemote: presence === 'remote' });
+    const stored = await this.#storage.read(name).catch((error): StampEntry => {
+      this.#warn(name, error, 'unreadable volume stamp, treating the data as unknown');
+      // The file stays until the volume is used, in case the error is transient.
+      this.#unsaved.add(name);
+      return { stamp: fresh(), isRebuilt: true };
+    });
+    const entry = stored ?? { stamp: fresh(), isProvisional };
+    if (presence === 'missing') await this.#noteMissing(name, entry);
+    else if (stored) this.#publish(name, stored);
+    else if (!isBindName(name) || this.#reserveBind(name)) await this.#saveOrKeep(name, entry);
+  }
+
+  async #noteMissing(name: string, entry: StampEntry): Promise<void> {
+    const isAwaited = entry.stamp.state === State.ACTIVE && hasPinnedUser(entry.stamp);
+    if (isBindName(name) && !isAwaited) await this.#remove(name);
+    else this.#publish(name, entry, { isMissing: true });
+  }
+
+  /** At the limit, evicts the least recently used bind source that no slot is pinned to. */
+  #reserveBind(name: string): boolean {
+    if (this.#binds.size < VOLUME_RECORD_LIMITS.binds.max) return true;
+    for (const other of this.#binds) {
+      const stamp = this.reported(other);
+      if (stamp && hasPinnedUser(stamp)) continue;
+      this.#binds.delete(other);
+      void this.remove(other);
+      return true;
+    }
+    this.#components.logger.warn({ path: name }, 'too many bind sources, not recording this one');
+    return false;
+  }
+
+  async #use(use: StampUse): Promise<void> {
+    const { name } = use;
+    const entry = this.#entries.get(name);
+    if (!entry || this.#missing.has(name)) return;
+    this.#binds.delete(name);
+    await this.#saveOrKeep(name, withUse(entry, use));
+  }
+
+  async #remove(name: string): Promise<void> {
+    if (!this.#entries.has(name) && !isBindName(name)) return;
+    const wasKnown = this.#entries.has(name) && !this.isProvisional(name);
+    for (const names of [this.#entries, this.#binds, this.#missing, this.#unsaved])
+      names.delete(name);
+    if (wasKnown) for (const listener of this.#listeners) listener(name, !isBindName(name));
+    await this.#storage.remove(name).catch((error) => this.#warn(name, error));
+  }
+
+  /** Returns whether the stamp changed. */
+  #update(name: string, next: (stamp: VolumeStamp) => VolumeStamp): Promise<boolean> {
+    return this.#inOrder(name, async () => {
+      const entry = this.#entries.get(name);
+      if (!entry || this.#missing.has(name)) return false;
+      const stamp = next(entry.stamp);
+      if (stamp === entry.stamp) return false;
+      await this.#save(name, { ...entry, stamp, isProvisional: false });
+      return true;
+    });
+  }
+
+  #replace(
+    name: string,
+    swap: Swap,
+    next: (own: VolumeStamp | undefined) => VolumeStamp,
+  ): Promise<void> {
+    return this.#inOrder(name, async () => {
+      const entry = { stamp: next(this.get(name)) };
+      try {
+        await swap(entry);
+      } catch (error) {
+        // The swap may have failed after its rename.
+        await this.#open(name, true);
+        throw error;
+      }
+      this.#unsaved.delete(name);
+      this.#publish(name, entry);
+    });
+  }
+
+  async #save(name: string, entry: StampEntry): Promise<void> {
+    if (entry !== this.#entries.get(name) || this.#unsaved.has(name))
+      await this.#storage.write(name, entry);
+    this.#unsaved.delete(name);
+    this.#publish(name, entry);
+  }
+
+  /** On a full disk the entry stays in memory, and its next use writes it. */
+  async #saveOrKeep(name: string, entry: StampEntry): Promise<void> {
+    await this.#save(name, entry).catch((error) => {
+      this.#warn(name, error);
+      this.#unsaved.add(name);
+      this.#publish(name, entry);
+    });
+  }
+
+  #publish(name: string, entry: StampEntry, { isMissing = false } = {}): void {
+    const before = this.reported(name);
+    this.#entries.set(name, entry);
+    if (isBindName(name)) this.#binds.add(name);
+    if (isMissing) this.#missing.add(name);
+    else this.#missing.delete(name);
+    if (this.reported(name) !== before)
+      for (const listener of this.#listeners) listener(name, false);
+  }
+
+  #newStamp(): VolumeStamp {
+    return VolumeStamp.fromPartial({ id: newId(this.#components.random), generation: 1 });
+  }
+
+  #warn(volume: string, error: unknown, message = 'failed to store a volume stamp'): void {
+    this.#components.logger.warn({ volume, err: errorMessage(error) }, message);
+  }
+
+  #inOrder<T>(name: string, action: () => Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.#queues.get(name)).then(action);
+    const release = () => this.#queues.get(name) === ended && this.#queues.delete(name);
+    const ended: Promise<unknown> = result.then(release, release);
+    this.#queues.set(name, ended);
+    return result;
+  }
+}
+
+/** The same object if nothing changes. */
+function withUse(entry: StampEntry, { user, target }: StampUse): StampEntry {
+  if (entry.stamp.state !== State.ACTIVE) return entry;
+  const used = user ? withUser(entry.stamp, user) : entry.stamp;
+  const stamp = target && target !== used.target ? { ...used, target } : used;
+  if (stamp === entry.stamp && !entry.isProvisional) return entry;
+  return { ...entry, stamp, isProvisional: false };
+}

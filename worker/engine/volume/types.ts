@@ -1,0 +1,48 @@
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import type { StampTable } from './stamp-table.ts';
+
+/** Named volumes in place of a container's anonymous and image volumes. */
+export interface SlotVolumes {
+  readonly labels: Readonly<Record<string, string>>;
+  /** By target. The other targets stay anonymous. */
+  namesFor(targets: readonly string[]): ReadonlyMap<string, string>;
+}
+
+export interface VolumeInfo {
+  readonly name: string;
+  readonly driver: string;
+  readonly mountpoint: string;
+  readonly createdAt: number;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly options: Readonly<Record<string, string>>;
+}
+
+export interface VolumesApi {
+  readonly stamps: StampTable;
+  /** Undefined for an anonymous or provisional volume. */
+  stampOf(name: string): VolumeStamp | undefined;
+  create(spec: {
+    name?: string;
+    driver?: string;
+    labels?: Record<string, string>;
+    options?: Record<string, string>;
+    /** See `StampEntry`. */
+    isProvisional?: boolean;
+  }): Promise<VolumeInfo>;
+  /** Gives an anonymous volume a name, also while containers run with it. It becomes provisional. */
+  rename(from: string, to: Pick<VolumeInfo, 'name' | 'labels'>): Promise<void>;
+  list(): readonly VolumeInfo[];
+  inspect(name: string): VolumeInfo;
+  remove(name: string, force: boolean): Promise<void>;
+  /** Ids of the containers that mount it. */
+  users(name: string): readonly string[];
+  /** Bytes of its files, found by walking over them; -1 for what is mounted from somewhere else. */
+  size(name: string): Promise<number>;
+  /** Whether it is a folder with nothing in it, and no container has it: it could as well be made anew. */
+  isBlank(name: string): Promise<boolean>;
+  /** Removes those that no container mounts: without `all` only those that were made without a name. */
+  prune(options: {
+    all: boolean;
+    selects: (volume: VolumeInfo) => boolean;
+  }): Promise<{ deleted: string[]; reclaimed: number }>;
+}
