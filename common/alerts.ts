@@ -7,6 +7,8 @@ export type AlertKind =
   | 'update-failed'
   | 'deploy-failed'
   | 'job-failed'
+  | 'job-blocked'
+  | 'data-left-behind'
   | 'node-down'
   | 'disk-nearly-full';
 

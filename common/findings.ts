@@ -50,6 +50,16 @@ export type FindingKind =
   | 'manager-unreachable'
   | 'quorum-lost';
 
+/** The kinds that keep a task from starting. */
+export const START_BLOCKERS: readonly FindingKind[] = [
+  'unschedulable',
+  'unallocated',
+  'slow-start',
+  'task-rejected',
+  'volume-unavailable',
+  'volume-held',
+];
+
 /** Most severe first. An error does not end by itself; a warning may; info is intended or transient. */
 export const SEVERITIES = ['error', 'warning', 'info'] as const;
 export type Severity = (typeof SEVERITIES)[number];

@@ -11,6 +11,7 @@ import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Alert } from '../../proto/gen/swarm/alerts.ts';
+import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, Store, StoreChange, WriteTx } from '../store/types.ts';
 import { allTargets, type Condition, conditionsOf, type Target } from './conditions.ts';
@@ -88,6 +89,7 @@ export class AlertEvaluator implements Startable {
     if (kind === 'task') return object.serviceId ? [{ type: 'service', id: object.serviceId }] : [];
     if (kind === 'service' || kind === 'node') return [{ type: kind, id: object.id }];
     if (kind === 'alert') return [{ type: subjectOf(object).type, id: object.objectId }];
+    if (kind === 'claim') return this.#usersOf(object);
     if (kind !== 'stack') return [];
     const stack = object.spec?.annotations?.name ?? '';
     const services = this.#components.store.view((tx) => tx.find('service', { stack }));
@@ -95,6 +97,14 @@ export class AlertEvaluator implements Startable {
       { type: kind, id: object.id },
       ...services.map(({ id }) => ({ type: 'service' as const, id })),
     ];
+  }
+
+  #usersOf({ owners, formerOwners, stamp }: VolumeClaim): Target[] {
+    const slots = [...owners, ...formerOwners, ...(stamp?.users ?? [])];
+    const names = [...new Set(slots.map(({ service }) => service))];
+    return this.#components.store
+      .view((tx) => names.flatMap((name) => tx.find('service', { name })))
+      .map(({ id }) => ({ type: 'service', id }));
   }
 
   #mark(targets: readonly Target[]): void {

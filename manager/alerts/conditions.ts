@@ -1,7 +1,11 @@
 // Which alert conditions hold for an object right now. Hold-down times are applied by `HoldDown`.
 import type { AlertKind, AlertSubject, Problem } from '../../common/alerts.ts';
 import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
-import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
+import {
+  type Node,
+  JobRun_State as RunState,
+  type Service,
+} from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { type Stack, Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
 import {
@@ -9,12 +13,15 @@ import {
   NodeState,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
+import { runsOf } from '../cron/advance.ts';
 import type { Context } from '../findings/context.ts';
 import { cronFindings } from '../findings/cron-findings.ts';
 import { nodeRef, serviceRef, slotName } from '../findings/describe.ts';
+import { leftDataProblems } from '../findings/left-data.ts';
 import type { SlotProblem } from '../findings/slot-problem.ts';
 import { slotProblem, slotsOf } from '../findings/slot-problems.ts';
 import { updateFinding } from '../findings/update-findings.ts';
+import { waitingRun } from '../findings/waiting-runs.ts';
 import { isDown, isJob, isRunnable, isRunning, slotKey } from '../orchestrator/facts.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -39,6 +46,8 @@ type Found = Omit<Condition, 'object' | 'advice'> & { readonly advice?: string }
 const NODE_DOWN_MS = 30_000;
 const DISK_MS = 60_000;
 const CRASH_LOOP_MS = 60_000;
+/** Covers the reports of both nodes after a move or a recovery. */
+const DATA_LEFT_MS = 10_000;
 const SLOT_FAILED_MS = 2 * 60_000;
 /** Covers an image pull, a health check's start period or a predecessor's grace period. */
 const SLOT_STARTING_MS = 10 * 60_000;
@@ -52,6 +61,8 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'update-failed': 0,
   'deploy-failed': 0,
   'job-failed': 0,
+  'job-blocked': 0,
+  'data-left-behind': 0,
   'node-down': 30_000,
   'disk-nearly-full': 60_000,
 };
@@ -88,10 +99,10 @@ export function conditionsOf(
   // Only the explanations of `swarmctl why` need the nodes' load and the Raft members.
   const context: Context = { tx, now, nodes: new Map(), raft: { hasLeader: true, members: [] } };
   const found = isJob(service)
-    ? [jobFailed(context, service, isFiring)]
+    ? [jobFailed(context, service, isFiring), jobBlocked(context, service)]
     : [updateFailed(context, service, isFiring), ...slotConditions(context, service, isFiring)];
   const { name } = serviceRef(service);
-  return about(name, why(name), found);
+  return about(name, why(name), [...found, dataLeftBehind(context, service)]);
 }
 
 function after(ms: number): ReadonlyMap<string, number> {
@@ -172,6 +183,48 @@ function jobFailed(context: Context, service: Service, isFiring: IsFiring): Foun
   return holds ? { ...base, summary: `the job failed: ${error}` } : undefined;
 }
 
+function jobBlocked(context: Context, service: Service): Found | undefined {
+  const kind = 'job-blocked';
+  const schedule = cronFindings(context, service).find(
+    (finding) => finding.kind === 'cron-unreadable' || finding.kind === 'cron-clock-ahead',
+  );
+  if (schedule) {
+    const { summary, advice } = schedule;
+    return { kind, summary, advice, causes: after(SLOT_FAILED_MS), expires: true };
+  }
+  const run = waitingRun(context, service);
+  if (!run) return undefined;
+  const { number, completed, problem } = run;
+  const reason = problem ? describe(context, problem) : 'no task was created';
+  const hasError = !problem || problem.severity === 'error';
+  // Only progress restarts the hold-down time, and a run that replaces a waiting one is none.
+  const succeeded = runsOf(service).findLast(({ state }) => state === RunState.SUCCEEDED);
+  const progress = `${succeeded?.number}/${completed}`;
+  return {
+    kind,
+    summary: `${service.cronStatus ? `run ${number}` : 'the job'} has not started: ${reason}`,
+    causes: new Map([[progress, hasError ? SLOT_FAILED_MS : SLOT_STARTING_MS]]),
+    ...remedyOf(problem),
+  };
+}
+
+function dataLeftBehind(context: Context, service: Service): Found | undefined {
+  const problem = leftDataProblems(context, service).find(({ severity }) => severity === 'error');
+  if (!problem) return undefined;
+  const [summary, advice] = [describe(context, problem), problem.advice];
+  // It also ends with the removal of the other copy's node, which does not touch the service.
+  return { kind: 'data-left-behind', summary, advice, causes: after(DATA_LEFT_MS), expires: true };
+}
+
+function describe({ tx }: Context, { task, text }: SlotProblem): string {
+  return `${slotName(tx, task)} ${text}`;
+}
+
+/** A wait for data has a remedy that needs no further diagnosis. */
+function remedyOf(problem: SlotProblem | undefined): Pick<Found, 'advice'> {
+  return problem?.kind === 'volume-unavailable' && problem.advice ? { advice: problem.advice } : {};
+}
+
 function slotConditions(context: Context, service: Service, isFiring: IsFiring): Found[] {
   const missing = new Map<string, number>();
   let loop: SlotProblem | undefined;
@@ -197,15 +250,14 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
   const mode = service.spec?.mode;
   const desired = mode?.$case === 'replicated' ? mode.replicated.replicas : slots;
   if (slots < desired) missing.set('uncreated', SLOT_FAILED_MS);
-  const describe = ({ task, text }: SlotProblem) => `${slotName(context.tx, task)} ${text}`;
   const found: Found[] = [];
   if (loop) {
-    const summary = `${describe(loop)}, and keeps restarting`;
+    const summary = `${describe(context, loop)}, and keeps restarting`;
     found.push({ kind: 'crash-loop', summary, causes: after(CRASH_LOOP_MS), expires: true });
   }
   if (running < desired && missing.size > 0) {
-    const summary = `${running}/${desired} tasks running${cause ? `: ${describe(cause)}` : ''}`;
-    found.push({ kind: 'below-replicas', summary, causes: missing });
+    const summary = `${running}/${desired} tasks running${cause ? `: ${describe(context, cause)}` : ''}`;
+    found.push({ kind: 'below-replicas', summary, causes: missing, ...remedyOf(cause) });
   }
   return found;
 }

@@ -11,9 +11,10 @@ export function cronFindings(context: Context, service: Service): Finding[] {
   return [failedRunFinding(context, service) ?? [], scheduleFinding(context, service) ?? []].flat();
 }
 
-export function cronStatusOf(service: Service): string {
+export function cronStatusOf(service: Service, waitingRun: number | undefined): string {
   const run = runsOf(service).findLast(({ state }) => state !== State.SKIPPED);
-  const last = run ? `run ${run.number} ${stateName(run)}` : 'no run yet';
+  const state = run && run.number !== waitingRun ? stateName(run) : 'waiting';
+  const last = run ? `run ${run.number} ${state}` : 'no run yet';
   const next = nextRunOf(service);
   return Number.isFinite(next) ? `${last}, next at ${timestamp(next)?.replace('.000', '')}` : last;
 }

@@ -10,6 +10,7 @@ import type { ReadTx } from '../store/types.ts';
 import type { Context, RaftView } from './context.ts';
 import { plural, SWARM, serviceRef } from './describe.ts';
 import { ingressFindings } from './ingress-findings.ts';
+import { leftDataProblems } from './left-data.ts';
 import { quorumFinding } from './manager-findings.ts';
 import { diagnoseNode } from './node-findings.ts';
 import type { Target } from './resolve-target.ts';
@@ -90,6 +91,7 @@ function findingsOnNode(context: Context, serviceId: string, node: Node): Findin
   if (!service) return [];
   const problems = slotsOf(context, service)
     .flatMap((slot) => slotProblem(context, service, slot) ?? [])
+    .concat(leftDataProblems(context, service))
     .filter(({ task }) => task.nodeId === node.id);
   return taskFindings(context, serviceRef(service), problems);
 }

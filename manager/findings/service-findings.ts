@@ -8,11 +8,13 @@ import type { ReadTx } from '../store/types.ts';
 import type { Context } from './context.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { plural, serviceRef, timestamp } from './describe.ts';
+import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
 import { taskFindings } from './task-findings.ts';
 import { updateFinding } from './update-findings.ts';
 import { moveFindings } from './volume-findings.ts';
+import { nextRunFinding, waitingRun } from './waiting-runs.ts';
 
 type Slots = readonly (readonly Task[])[];
 
@@ -24,10 +26,12 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     updateFinding(context, service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
     taskFindings(context, object, problems),
+    taskFindings(context, object, leftDataProblems(context, service)),
+    nextRunFinding(context, service) ?? [],
     moveFindings(context, service),
     cronFindings(context, service),
   ].flat();
-  return { object, status: statusOf(service, slots), findings };
+  return { object, status: statusOf(context, service, slots), findings };
 }
 
 /** Whether `diagnoseService` may read `Context.nodes`. */
@@ -36,8 +40,8 @@ export function needsNodes(tx: ReadTx, service: Service): boolean {
   return isGlobal(service) || tasks.some((task) => stateOf(task) === TaskState.PENDING);
 }
 
-function statusOf(service: Service, slots: Slots): string {
-  if (service.cronStatus) return cronStatusOf(service);
+function statusOf(context: Context, service: Service, slots: Slots): string {
+  if (service.cronStatus) return cronStatusOf(service, waitingRun(context, service)?.number);
   const count = (state: TaskState) =>
     slots.filter((slot) => slot.some((task) => isRunnable(task) && stateOf(task) === state)).length;
   const running = count(TaskState.RUNNING);

@@ -56,7 +56,6 @@ export function slotProblem(
   return (
     silentNodeProblem(context, current) ??
     failureProblem(context, service, slot, current) ??
-    dataLeftBehind(current) ??
     (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current))
   );
 }
@@ -126,22 +125,6 @@ function consecutiveFailures(slot: readonly Task[], current: Task): Task[] {
 
 function lifetime(task: Task): number {
   return stateSince(task) - createdAt(task);
-}
-
-/** The task was placed away from a volume that it prefers. */
-function dataLeftBehind(task: Task): SlotProblem | undefined {
-  const [first, ...details] = task.volumePlacement?.warnings ?? [];
-  if (!first) return undefined;
-  return {
-    kind: 'data-left-behind',
-    severity: 'warning',
-    task,
-    since: createdAt(task),
-    text: first,
-    details,
-    advice:
-      '"swarmctl volume ls --cluster" shows the copies. The volume label swarm.volume.policy=pin makes tasks wait for their data instead.',
-  };
 }
 
 /** The OOM killer chose a child process, and the container kept running. */

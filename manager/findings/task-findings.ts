@@ -14,6 +14,7 @@ import {
   taskRef,
   timestamp,
 } from './describe.ts';
+import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { endedProblem, slotProblem, slotsOf } from './slot-problems.ts';
@@ -76,6 +77,8 @@ function taskProblem(context: Context, task: Task): SlotProblem | undefined {
   const current = slot?.findLast(isRunnable) ?? slot?.at(-1);
   const problem = slot && current?.id === task.id && slotProblem(context, service, slot);
   if (problem) return problem;
+  const leftData = leftDataProblems(context, service).find((one) => one.task.id === task.id);
+  if (leftData) return leftData;
   if (isJob(service) && stateOf(task) === TaskState.COMPLETE) return undefined;
   if (endedByItself(task)) return endedProblem(service, task);
   if (isRunnable(task)) return undefined;

@@ -21,7 +21,8 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
       advice: 'Free addresses on the network, or use one with a larger subnet.',
     };
   }
-  const [pin] = volumeAffinity(tx, task).pins;
+  const { obstacle, pins } = volumeAffinity(tx, task);
+  const [pin] = pins;
   const hold = holdAgainst(tx, task, pin?.nodeId ?? task.nodeId);
   if (hold) {
     return {
@@ -32,8 +33,8 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
       advice: 'The wait ends by itself when that is over.',
     };
   }
-  if (pin && !error.startsWith('no suitable node')) {
-    const { problem, advice } = splitRemedy(error);
+  if (obstacle || (pin && !error.startsWith('no suitable node'))) {
+    const { problem, advice } = splitRemedy(obstacle ?? error);
     return { ...base, kind: 'volume-unavailable', text: `must wait: ${problem}`, advice };
   }
   // The details and the advice are computed once for all such tasks of a service.

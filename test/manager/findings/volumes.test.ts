@@ -8,6 +8,7 @@ import {
 } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { volumeRecord } from './volume-record.ts';
 import { type World, webWorld } from './world.ts';
 
 const mounts = [{ type: MountType.VOLUME, source: 'data', target: '/data' }];
@@ -62,10 +63,15 @@ test('a failed move is reported until it is repeated', async () => {
   ]);
 });
 
-test('a task that left its data behind is not healthy', async () => {
-  const world = await pinnedWorld();
-  await world.task('web', { spec, nodeId: 'b', volumePlacement: { warnings: ['starts empty'] } });
-  assert.deepEqual(await world.summaries('web'), [
-    'warning data-left-behind: web.1 on b starts empty',
-  ]);
+test('a task among several copies is told to adopt one', async () => {
+  const world = await webWorld({ pinsByDefault: true, spec: { task: spec } });
+  await world.store.batch(['a', 'b'], (tx, node) => tx.create('claim', volumeRecord(node, 'data')));
+  await world.task('web', {
+    spec,
+    nodeId: '',
+    status: { state: TaskState.PENDING, err: 'outdated' },
+  });
+  const [finding] = (await world.why('web')).findings;
+  assert.equal(finding?.kind, 'volume-unavailable');
+  assert.match(finding.advice, /volume adopt NODE\/data/);
 });

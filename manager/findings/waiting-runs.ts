@@ -1,0 +1,67 @@
+import { type Finding, START_BLOCKERS } from '../../common/findings.ts';
+import { groupBy } from '../../common/group-by.ts';
+import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { isRunnable, isRunning } from '../orchestrator/facts.ts';
+import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { isComplete, iterationOf } from '../orchestrator/jobs.ts';
+import { filterContext } from '../scheduler/context.ts';
+import { volumeClaimFilter } from '../scheduler/filters/volume-claim.ts';
+import { holdAgainst } from '../store/holds.ts';
+import { firstTask } from '../store/local-volumes.ts';
+import type { Context } from './context.ts';
+import { activeRuns } from './cron-findings.ts';
+import { serviceRef, splitRemedy } from './describe.ts';
+import type { SlotProblem } from './slot-problem.ts';
+import { slotProblem, slotsOf } from './slot-problems.ts';
+
+/** An unfinished run of a job without a running task. */
+export interface WaitingRun {
+  readonly number: number;
+  /** The number of its tasks that have completed. */
+  readonly completed: number;
+  /** Undefined if no task was created for it. */
+  readonly problem: SlotProblem | undefined;
+}
+
+/** The oldest one. Tasks that queue behind running tasks of their own run are no problem. */
+export function waitingRun(context: Context, service: Service): WaitingRun | undefined {
+  const byRun = groupBy(slotsOf(context, service), ([task]) => (task ? iterationOf(task) : 0));
+  for (const number of unfinishedRuns(context, service)) {
+    const slots = byRun.get(number) ?? [];
+    const open = slots.filter((slot) => !isComplete(slot) && slot.some(isRunnable));
+    if (open.flat().some((task) => isRunnable(task) && isRunning(task))) continue;
+    const problems = open
+      .flatMap((slot) => slotProblem(context, service, slot) ?? [])
+      .filter(precedesStart);
+    if (open.length > 0 && problems.length === 0) continue;
+    const problem = problems.find(({ severity }) => severity === 'error') ?? problems[0];
+    return { number, completed: slots.filter(isComplete).length, problem };
+  }
+  return undefined;
+}
+
+/** Between runs a cron job has no task that could report unavailable data. */
+export function nextRunFinding({ tx }: Context, service: Service): Finding | undefined {
+  if (!service.cronStatus || activeRuns(service).length > 0) return undefined;
+  const task = { ...Task.fromPartial({}), ...firstTask(service) };
+  const filters = filterContext((read) => read(tx));
+  const reason = volumeClaimFilter.prepare(task, filters)?.explain?.(() => undefined);
+  const isHeld = filters
+    .volumeAffinity(task)
+    .pins.some(({ nodeId }) => holdAgainst(tx, task, nodeId));
+  if (!reason || isHeld) return undefined;
+  const { problem, advice } = splitRemedy(reason);
+  const summary = `the next run would wait: ${problem}`;
+  const object = serviceRef(service);
+  return { kind: 'volume-unavailable', severity: 'warning', object, summary, details: [], advice };
+}
+
+function unfinishedRuns({ tx }: Context, service: Service): number[] {
+  if (service.cronStatus) return activeRuns(service);
+  const latest = service.jobStatus?.jobIteration?.index ?? 0;
+  return jobOutcome(tx, service).state === 'running' ? [latest] : [];
+}
+
+function precedesStart({ kind }: SlotProblem): boolean {
+  return kind === 'starting' || kind === 'task-state-unknown' || START_BLOCKERS.includes(kind);
+}
