@@ -11,6 +11,7 @@ import { naturalCompare } from '../output/human.ts';
 import { JOB_COLUMNS, lastRunOf, runColumns } from '../output/job-list.ts';
 import { type ListOptions, printList } from '../output/list.ts';
 import { fetchJob } from '../service/jobs.ts';
+import { StartWatch } from '../service/start-watch.ts';
 import { type LogsFlags, logs } from './service/logs.ts';
 
 const POLL_MS = 200;
@@ -75,6 +76,8 @@ async function run(context: Context, name: string, flags: { detach?: boolean }):
   if (flags.detach) return print(context, `${number}`);
   const subject = `run ${number} of ${name}`;
   print(context, `${subject} started`);
+  const watch = new StartWatch(context.api, ID, performance.now());
+  let shown: string | undefined;
   for (;;) {
     await delay(POLL_MS);
     const job = await fetchJob(context, ID).catch((error) => {
@@ -86,9 +89,13 @@ async function run(context: Context, name: string, flags: { detach?: boolean }):
     const found = job.Runs.find((each) => each.Number === number);
     if (!found) throw new CliError(`${subject} is no longer in the history`);
     if (found.State === 'succeeded') return print(context, `${subject} succeeded`);
-    if (found.State === 'running') continue;
-    const hint = `Its output: swarmctl job logs ${name} ${number}`;
-    throw new CliError(`${subject} ${found.State}: ${found.Message}\n${hint}`);
+    if (found.State !== 'running') {
+      const hint = `Its output: swarmctl job logs ${name} ${number}`;
+      throw new CliError(`${subject} ${found.State}: ${found.Message}\n${hint}`);
+    }
+    const reason = (await watch.check(performance.now())) ?? shown;
+    if (reason !== shown) context.err.write(`${reason}\n`);
+    shown = reason;
   }
 }
 

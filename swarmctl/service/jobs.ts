@@ -3,6 +3,7 @@ import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';
+import { volumeWait } from './volume-notes.ts';
 
 export function fetchJob(context: Context, name: string): Promise<JobObject> {
   return context.api.get<JobObject>(`/jobs/${encodeURIComponent(name)}`);
@@ -27,7 +28,7 @@ export async function jobProgress(
   if (current.some(({ DesiredState }) => DesiredState === 'shutdown')) {
     await throwIfFailed(context, service.ID);
   }
-  const error = current.findLast(({ Status }) => Status.Err)?.Status.Err;
+  const error = current.findLast((task) => task.Status.Err && !volumeWait(task))?.Status.Err;
   return { line: error ? `${line} (${error})` : line, done: false };
 }
 

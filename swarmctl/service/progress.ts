@@ -8,6 +8,7 @@ import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
+import { StartWatch } from './start-watch.ts';
 import { verifyPeriodMs } from './verify-period.ts';
 import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
 
@@ -24,7 +25,7 @@ interface Count {
 
 /**
  * Follows a service until it has what its spec asks for and kept it for `verifyPeriodMs`.
- * Throws when its update is paused, or when it is a job that has failed for good.
+ * Throws when its update is paused, a task's data stays unavailable, or a job has failed for good.
  */
 export async function waitUntilConverged(
   context: Context,
@@ -33,6 +34,7 @@ export async function waitUntilConverged(
 ): Promise<void> {
   const screen = new Lines(context, options);
   const arrivals = new PreparingLines(context);
+  const watch = new StartWatch(context.api, serviceId, performance.now());
   let convergedAt: number | undefined;
   for (;;) {
     const began = performance.now();
@@ -44,14 +46,15 @@ export async function waitUntilConverged(
     const nodes = await context.api.get<NodeObject[]>('/nodes');
     const listedMs = performance.now() - began;
     throwIfPaused(service);
+    if (service.Spec.TaskTemplate?.ContainerSpec?.Mounts?.length) await watch.check(began);
+    const volumeLines = volumeWaitLines(tasks);
     const preparing = arrivals.next(service, tasks, nodes);
     if (isJob(service)) {
       const { line, done } = await jobProgress(context, service, tasks);
-      screen.show([line, ...preparing, ...(done ? ['job complete'] : [])]);
-      if (done) return;
+      screen.show([line, ...volumeLines, ...preparing, ...(done ? ['job complete'] : [])]);
+      if (done) return printNotes(context, service, tasks);
     } else {
       const count = countRunning(service, tasks, nodes);
-      const volumeLines = volumeWaitLines(tasks);
       const overall = overallLine(
         service,
         count,
@@ -66,8 +69,7 @@ export async function waitUntilConverged(
         const left = convergedAt + verifyPeriodMs(service, tasks) - performance.now();
         if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
           screen.show([overall, `verify: Service ${serviceId} converged`]);
-          const named = tasks.map((task) => ({ task, name: `${service.Spec.Name}.${task.Slot}` }));
-          return printVolumeNotes(context, named);
+          return printNotes(context, service, tasks);
         }
         const seconds = Math.ceil(left / 1000);
         const waiting = `verify: Waiting ${seconds} seconds to verify that tasks are stable...`;
@@ -77,6 +79,11 @@ export async function waitUntilConverged(
     // The tasks of a large service take the manager long to list: leave it time for other work.
     await delay(Math.max(POLL_MS, POLL_PAUSE_FACTOR * listedMs));
   }
+}
+
+function printNotes(context: Context, { Spec }: ServiceObject, tasks: readonly TaskObject[]): void {
+  const named = tasks.map((task) => ({ task, name: `${Spec.Name}.${task.Slot}` }));
+  printVolumeNotes(context, named);
 }
 
 function upToDateTasks(context: Context, serviceId: string): Promise<TaskObject[]> {

@@ -11,8 +11,10 @@ interface NamedTask {
 }
 
 /** The reason why a task waits for a volume. It ends with commands, so it must be shown in full. */
-function volumeWait({ DesiredState, Status }: TaskObject): string | undefined {
-  return WANTED.has(DesiredState) && Status.Err?.startsWith('volume ') ? Status.Err : undefined;
+export function volumeWait({ DesiredState, Status }: TaskObject): string | undefined {
+  return WANTED.has(DesiredState) && /^(volume|bind source) /.test(Status.Err ?? '')
+    ? Status.Err
+    : undefined;
 }
 
 /** For a progress display, which cuts long lines. */
