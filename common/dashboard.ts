@@ -1,5 +1,7 @@
 // The protocol between the dashboard's page and the daemon. Times are RFC 3339.
+
 import type { Caller } from './access.ts';
+import type { VolumeCopyState } from './docker/api-cluster-volumes.ts';
 import type { JobObject } from './docker/api-jobs.ts';
 import type { StackObject } from './docker/api-stack.ts';
 import type { EndpointPort } from './docker/api-types.ts';
@@ -125,6 +127,9 @@ export interface ClaimRow {
   readonly nodeId: string;
   readonly owners: readonly string[];
   readonly formerOwners: readonly string[];
+  readonly state: VolumeCopyState;
+  readonly generation: number | undefined;
+  readonly users: readonly string[];
 }
 
 /** The tables of the state stream. Stacks are keyed by name, all others by ID. */

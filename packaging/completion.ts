@@ -6,6 +6,7 @@ import { programs } from './programs.ts';
 const LISTS: Readonly<Record<string, string>> = {
   config: "config ls --format '{{.Name}}'",
   container: "ps --all --format '{{.Names}}'",
+  copy: 'volume ls --cluster --quiet',
   image: "images --format '{{.Repository}}:{{.Tag}}'",
   network: "network ls --format '{{.Name}}'",
   node: "node ls --format '{{.Hostname}}'",

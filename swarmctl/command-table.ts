@@ -124,6 +124,7 @@ const PROGRAM: Table = {
     description: 'Manage volumes',
     commands: {
       'create ls list inspect rm remove prune': () => import('./commands/volume/volume.ts'),
+      adopt: () => import('./commands/volume/adopt.ts'),
       release: () => import('./commands/volume/release.ts'),
       'backup restore': () => import('./commands/volume/backup.ts'),
       'move moves': () => import('./commands/volume/move.ts'),

@@ -43,17 +43,22 @@ export function Volumes() {
         noun="volumes"
         rows={value?.Volumes ?? claimedVolumes(swarm)}
         keyOf={({ Node, Name }) => `${Node.ID}/${Name}`}
-        textOf={({ Name, Node, State, Owners }) => [Name, Node.Name, State, ...Owners].join(' ')}
+        textOf={({ Name, Node, State, Owners, Users = [] }) =>
+          [Name, Node.Name, State, ...Owners, ...Users].join(' ')
+        }
         columns={[
           { title: 'Volume', cell: ({ Name }) => <span class="wrap">{Name}</span> },
           { title: 'Node', cell: ({ Node }) => <NodeLink id={Node.ID} /> },
-          { title: 'State', cell: ({ State }) => <Badge {...stateStatus(State)} /> },
+          { title: 'State', cell: stateOf },
+          { title: 'Home', isWideOnly: true, cell: ({ Home }) => Home ?? '–' },
+          { title: 'Generation', isWideOnly: true, cell: ({ Generation }) => Generation ?? '–' },
           {
             title: 'Data of',
             isWideOnly: true,
             cell: ({ Owners, Current }) =>
               Current ? `${Current.Owner} now uses the copy on ${Current.Node}` : Owners.join(', '),
           },
+          { title: 'Users', isWideOnly: true, cell: ({ Users = [] }) => Users.join(', ') },
           {
             title: 'Size',
             cell: ({ Size }) => (
@@ -75,14 +80,27 @@ export function Volumes() {
   );
 }
 
+function stateOf({ State, MayHaveUniqueWrites }: VolumeCopyObject) {
+  return (
+    <>
+      <Badge {...stateStatus(State)} />
+      {MayHaveUniqueWrites && <div class="muted">may have unique writes</div>}
+    </>
+  );
+}
+
 /** What the managers know, shown until the nodes have responded. */
 function claimedVolumes(swarm: Swarm): VolumeCopyObject[] {
-  return swarm.tables.claims.sorted().map(({ volume, nodeId, owners }) => ({
-    Name: volume,
-    Node: { ID: nodeId, Name: swarm.nodeName(nodeId) },
-    Owners: owners,
-    State: owners.length > 0 ? 'owned' : 'released',
-  }));
+  return swarm.tables.claims
+    .sorted()
+    .map(({ volume, nodeId, owners, state, generation, users }) => ({
+      Name: volume,
+      Node: { ID: nodeId, Name: swarm.nodeName(nodeId) },
+      Owners: owners,
+      State: state,
+      Users: users,
+      ...(generation && { Generation: generation }),
+    }));
 }
 
 function Moves({ moves }: { moves: readonly VolumeMoveObject[] }) {

@@ -61,11 +61,18 @@ function clean(value: unknown, surroundings: Surroundings): unknown {
   if (Array.isArray(value)) return byName(value.map((item) => clean(item, surroundings)));
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([key, field]) => [
-      withPlaceholders(key, surroundings),
-      isChanging(key, field) ? `<${typeof field}>` : clean(field, surroundings),
-    ]),
+    Object.entries(value)
+      .filter(([key, field]) => !isVolumeStatus(key, field))
+      .map(([key, field]) => [
+        withPlaceholders(key, surroundings),
+        isChanging(key, field) ? `<${typeof field}>` : clean(field, surroundings),
+      ]),
   );
+}
+
+/** The status of a volume is an extension that every named volume has. */
+function isVolumeStatus(key: string, value: unknown): boolean {
+  return key === 'Status' && typeof value === 'object' && value !== null && 'DataID' in value;
 }
 
 function isChanging(key: string, value: unknown): boolean {

@@ -77,7 +77,7 @@ function consequences({ membership, nodeId }: BackupManifest, flags: RecoverFlag
       (member) => `manager ${member.nodeId} (${member.addr}) is removed from the Raft cluster`,
     ),
     'changes made after the backup are lost; tasks still running on other nodes are reconciled',
-    'the backup holds no volumes, and does not know of volumes moved since it was taken',
+    'the backup holds no volumes; tasks with local data start once the nodes have reported theirs',
     'workers reconnect automatically if a manager is at an address they know; other workers must rejoin',
   ];
 }

@@ -4,13 +4,13 @@ import {
   type VolumeCopyObject,
 } from '../../../common/docker/api-cluster-volumes.ts';
 import { humanSize } from '../../../common/docker/units.ts';
+import { CliError } from '../../cli-error.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { queryEveryNode } from '../../every-node.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { type Column, type ListOptions, printList } from '../../output/list.ts';
-
-const OWNERS_SHOWN = 3;
+import { slotsText, stateText, statusColumns } from './status.ts';
 
 const COLUMNS: readonly Column<VolumeCopyObject>[] = [
   { key: 'Name', header: 'VOLUME NAME', value: ({ Name }) => Name },
@@ -19,7 +19,7 @@ const COLUMNS: readonly Column<VolumeCopyObject>[] = [
     key: 'Owner',
     header: 'OWNER',
     value: ({ Owners }) => Owners.join(','),
-    cell: ({ Owners }) => ownersText(Owners),
+    cell: ({ Owners }) => slotsText(Owners),
   },
   {
     key: 'Size',
@@ -30,9 +30,9 @@ const COLUMNS: readonly Column<VolumeCopyObject>[] = [
     key: 'State',
     header: 'STATE',
     value: ({ State }) => State,
-    cell: ({ State, Current }) =>
-      Current ? `${State} (${Current.Owner} uses the copy on ${Current.Node})` : State,
+    cell: stateCell,
   },
+  ...statusColumns((copy: VolumeCopyObject) => copy),
 ];
 
 /** `volume ls --cluster`. */
@@ -51,7 +51,22 @@ export async function listClusterVolumes(
   for (const warning of answer.Warnings) context.err.write(`WARNING: ${warning}\n`);
 }
 
-export function ownersText(owners: readonly string[]): string {
-  const shown = owners.toSorted(naturalCompare).slice(0, OWNERS_SHOWN).join(', ');
-  return owners.length > OWNERS_SHOWN ? `${shown} and ${owners.length - OWNERS_SHOWN} more` : shown;
+/** `volume inspect --cluster`: it also finds bind sources, and copies on nodes that are down. */
+export async function inspectCopies(context: Context, reference: string) {
+  const { answer } = await queryEveryNode(context.api, (api) =>
+    api.get<ClusterVolumes>(CLUSTER_VOLUMES_PATH),
+  );
+  const Copies = answer.Volumes.filter(({ Name, Node }) =>
+    [Name, `${Node.Name}/${Name}`, `${Node.ID}/${Name}`].includes(reference),
+  ).sort((a, b) => naturalCompare(a.Node.Name, b.Node.Name));
+  for (const warning of answer.Warnings) context.err.write(`WARNING: ${warning}\n`);
+  if (!Copies[0])
+    throw new CliError(`no node has volume ${reference}: see "swarmctl volume ls --cluster"`);
+  return { Name: Copies[0].Name, Copies };
+}
+
+function stateCell(copy: VolumeCopyObject): string {
+  const { State, Current, MayHaveUniqueWrites } = copy;
+  if (!Current || MayHaveUniqueWrites) return stateText(State, copy);
+  return `${State} (${Current.Owner} uses the copy on ${Current.Node})`;
 }

@@ -1,8 +1,9 @@
+import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
 import type { VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 
-/** The managers know where claimed volumes are. For any other volume, the nodes have to be asked. */
+/** The managers have no records of anonymous volumes, or of older nodes' unclaimed ones: ask the nodes. */
 
 export function listMoves(context: Context): Promise<VolumeMoveObject[]> {
   return context.api.get('/volume-moves');
@@ -42,6 +43,11 @@ async function lastMoveOf(context: Context, name: string): Promise<VolumeMoveObj
 
 async function copiesOf(context: Context, name: string): Promise<string[]> {
   const cluster = await context.api.ofCluster();
-  const { Volumes } = await cluster.get<{ Volumes: { Name: string }[] | null }>('/volumes');
-  return (Volumes ?? []).map(({ Name }) => Name).filter((copy) => copy.endsWith(`/${name}`));
+  const { Volumes } = await cluster.get<{
+    Volumes: { Name: string; Status?: VolumeStatus }[] | null;
+  }>('/volumes');
+  return (Volumes ?? [])
+    .filter(({ Status }) => Status?.State !== 'stale')
+    .map(({ Name }) => Name)
+    .filter((copy) => copy.endsWith(`/${name}`));
 }

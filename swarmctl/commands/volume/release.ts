@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { type Context, forEachName, print } from '../../context.ts';
-import { ownersText } from './list-cluster.ts';
+import { slotsText } from './status.ts';
 
 interface Released {
   readonly Volume: string;
@@ -13,7 +13,7 @@ export function register(volume: Command, context: Context): void {
     .description(
       "Give up a volume's data, so that its tasks can start elsewhere with an empty volume",
     )
-    .argument('<volume...>', 'NAME, or NODE/NAME')
+    .argument('<volume...>', 'NAME, NODE/NAME, or NODE//PATH for a bind source')
     .action((names: string[]) => forEachName(context, names, (name) => release(context, name)));
 }
 
@@ -24,7 +24,7 @@ async function release(context: Context, name: string): Promise<void> {
   print(context, Volume);
   context.err.write(
     FormerOwners.length > 0
-      ? `${ownersText(FormerOwners)} can now start on any node, with an empty volume. No files were removed.\n`
-      : 'The volume had no owner.\n',
+      ? `${slotsText(FormerOwners)} can now start without this copy: on another one, or with an empty volume. No files were removed.\n`
+      : 'The copy had no owner, and no task will wait for it. No files were removed.\n',
   );
 }

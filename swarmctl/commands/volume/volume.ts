@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
+import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
 import { CliError } from '../../cli-error.ts';
-import { filtersQuery } from '../../client.ts';
+import { ApiError, filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { collect, toMap } from '../../options/parse.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, printList } from '../../output/list.ts';
 import { addPrune, reclaimed } from '../../prune.ts';
-import { listClusterVolumes } from './list-cluster.ts';
+import { inspectCopies, listClusterVolumes } from './list-cluster.ts';
+import { stateText, statusColumns } from './status.ts';
 
 interface VolumeObject {
   readonly Name: string;
@@ -15,6 +17,8 @@ interface VolumeObject {
   readonly Mountpoint: string;
   readonly Scope: string;
   readonly Labels: Readonly<Record<string, string>> | null;
+  /** Docker has none, or that of a volume plugin. */
+  readonly Status?: Partial<VolumeStatus>;
 }
 
 interface CreateFlags {
@@ -40,6 +44,16 @@ const COLUMNS: readonly Column<VolumeObject>[] = [
   },
 ];
 
+const STATUS_COLUMNS: readonly Column<VolumeObject>[] = [
+  {
+    key: 'State',
+    header: 'STATE',
+    value: ({ Status }) => Status?.State ?? '',
+    cell: ({ Status = {} }) => stateText(Status.State ?? '', Status),
+  },
+  ...statusColumns(({ Status = {} }: VolumeObject) => Status),
+];
+
 export function register(volume: Command, context: Context): void {
   volume
     .command('create')
@@ -54,7 +68,7 @@ export function register(volume: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List volumes')
-    .option('--cluster', 'list the volumes of all nodes, with their owners and sizes')
+    .option('--cluster', 'list the volumes and bind sources of all nodes, with owners and sizes')
     .option(
       '-f, --filter <key=value>',
       'filter by name, label, driver or dangling; with --cluster, by name, node or service',
@@ -66,9 +80,9 @@ export function register(volume: Command, context: Context): void {
     .action((flags) => (flags.cluster ? listClusterVolumes : list)(context, flags));
   addInspect(volume, context, {
     kind: 'volume',
-    fetch: (name) => context.api.get(volumePath(name)),
+    fetch: (name, flags) => (flags['cluster'] ? inspectCopies : inspect)(context, name),
     missing: (name) => `Error response from daemon: get ${name}: no such volume`,
-  });
+  }).option('--cluster', 'show the copies of a volume or bind source on all nodes');
   volume
     .command('rm')
     .alias('remove')
@@ -87,7 +101,7 @@ export function register(volume: Command, context: Context): void {
 function addVolumePrune(volume: Command, context: Context): void {
   addPrune(volume, context, {
     path: '/volumes/prune',
-    description: 'Remove unused volumes',
+    description: 'Remove unused volumes, except the data of services and stacks',
     all: 'remove all unused volumes, not only anonymous ones',
     warning: ({ all }) =>
       `This will remove ${all ? 'all' : 'anonymous'} local volumes not used by at least one container.`,
@@ -132,7 +146,26 @@ async function list(
     filtersQuery(flags.filter),
   );
   const volumes = [...(Volumes ?? [])].sort((a, b) => naturalCompare(a.Name, b.Name));
-  printList(context, volumes, COLUMNS, flags, ({ Name }) => Name);
+  const hidden = !volumes.some(({ Status }) => Status?.DataID);
+  const columns = [...COLUMNS, ...STATUS_COLUMNS.map((column) => ({ ...column, hidden }))];
+  printList(context, volumes, columns, flags, ({ Name }) => Name);
+}
+
+/** This node's volume or else, on a manager, another node's. */
+async function inspect({ api }: Context, name: string): Promise<VolumeObject> {
+  try {
+    return await api.get(volumePath(name));
+  } catch (missing) {
+    if (!(missing instanceof ApiError) || missing.status !== 404) throw missing;
+    try {
+      const cluster = await api.ofCluster();
+      if (cluster !== api) return await cluster.get(volumePath(name));
+    } catch (error) {
+      // An ambiguous name is worth reporting. A daemon without the cluster API is not.
+      if (error instanceof ApiError && error.status === 409) throw error;
+    }
+    throw missing;
+  }
 }
 
 function volumePath(name: string): string {

@@ -126,6 +126,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /volumes/{id}': ['admin', 'volume.remove'],
   'GET /volume-archive': ['admin', 'volume.backup'],
   'PUT /volume-archive': ['admin', 'volume.restore'],
+  'POST /volume-claims/adopt': ['admin', 'volume.adopt'],
   'POST /volume-claims/release': ['admin', 'volume.release'],
   'GET /volume-moves': ['read', 'volume-move.list'],
   'GET /volume-moves/{id}': ['read', 'volume-move.inspect'],

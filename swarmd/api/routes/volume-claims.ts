@@ -1,3 +1,4 @@
+import type { AdoptedVolume } from '../../../common/docker/api-cluster-volumes.ts';
 import { claimName, ownerName, resolveClaim } from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
@@ -14,5 +15,20 @@ export const volumeClaimRoutes: RouteGroup = (app, { node }) => {
     const Volume = manager.readLocal((tx) => claimName(tx, claim));
     await manager.control.releaseVolume({ volume: claim.volume, nodeId: claim.nodeId });
     return { Volume, FormerOwners: claim.owners.map(ownerName) };
+  });
+
+  app.post('/volume-claims/adopt', async (request): Promise<AdoptedVolume> => {
+    const manager = requireManager(node);
+    const reference = (await readJson(request)).string('Volume');
+    // A bare name would leave the choice among the copies to the manager.
+    if (reference.indexOf('/') < 1) {
+      throw badRequest(
+        'specify the copy to adopt as NODE/NAME: "swarmctl volume ls --cluster" lists the copies',
+      );
+    }
+    const { volume, nodeId } = await manager.read((tx) => resolveClaim(tx, reference));
+    const { owners, superseded } = await manager.control.adoptVolume({ volume, nodeId });
+    const Volume = manager.readLocal((tx) => claimName(tx, { volume, nodeId }));
+    return { Volume, Owners: owners.map(ownerName), Superseded: superseded };
   });
 };

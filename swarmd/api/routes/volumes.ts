@@ -1,6 +1,8 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import type { VolumeInfo } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
+import { homeOf, volumeStatusToApi } from '../convert/volume-status.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
@@ -8,6 +10,7 @@ import { readOptionalJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { rfc3339 } from '../http/time.ts';
 import { keepsLabels } from '../networks/prune.ts';
+import type { SwarmNodeApi } from '../node-api.ts';
 
 export const VOLUME_FILTERS = ['dangling', 'driver', 'label', 'name'];
 
@@ -25,11 +28,12 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
     const chosen = filters.select(volumes.list(), (volume) =>
       matches(filters, volume, isDangling(volume)),
     );
-    return { Volumes: chosen.map(volumeToApi), Warnings: null };
+    return { Volumes: withStatus(node, chosen), Warnings: null };
   });
 
-  app.get<ByName>('/volumes/:name', async ({ params }) =>
-    volumeToApi(volumes.inspect(params.name)),
+  app.get<ByName>(
+    '/volumes/:name',
+    async ({ params }) => withStatus(node, [volumes.inspect(params.name)])[0],
   );
 
   app.post('/volumes/create', async (request, reply) => {
@@ -69,6 +73,20 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
     return reply.code(204).send();
   });
 };
+
+function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[]) {
+  const { hostname } = node.systemInfo();
+  const { nodeId } = node.state();
+  return volumes.map((volume) => {
+    const stamp = node.engine.volumes.stampOf(volume.name);
+    if (!stamp) return volumeToApi(volume);
+    const home =
+      stamp.state === State.ACTIVE
+        ? hostname
+        : node.manager?.readLocal((tx) => homeOf(tx, nodeId, volume.name));
+    return { ...volumeToApi(volume), Status: volumeStatusToApi(stamp, home) };
+  });
+}
 
 function claimsUnknown(error: unknown): never {
   const message = `cannot prune named volumes, since services may own them: ${errorMessage(error)}`;

@@ -10,6 +10,8 @@ export interface Candidate {
   readonly facts?: NodeFacts | undefined;
   /** Why `facts` is missing. */
   readonly error?: string | undefined;
+  /** A requested volume of which the node has a stale copy. */
+  readonly staleVolume?: string | undefined;
 }
 
 /** All nodes, with the facts of those that respond. */

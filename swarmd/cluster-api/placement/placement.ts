@@ -36,8 +36,11 @@ export function place(request: PlacementRequest, candidates: readonly Candidate[
   const taken = volumeNodes(request, candidates);
   const reasons: { node: string; reason: string }[] = [];
   const fitting: { node: ClusterNode; facts: NodeFacts }[] = [];
-  for (const { node, facts, error } of candidates) {
-    const reason = facts ? rejectionReason(request, node, facts, taken) : (error ?? 'unreachable');
+  for (const { node, facts, error, staleVolume } of candidates) {
+    const stale = staleVolume && `its copy of volume ${staleVolume} is stale`;
+    const reason = facts
+      ? (stale ?? rejectionReason(request, node, facts, taken))
+      : (error ?? 'unreachable');
     if (facts && reason === undefined) fitting.push({ node, facts });
     else if (reason) reasons.push({ node: node.name, reason });
   }

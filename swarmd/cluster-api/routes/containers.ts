@@ -33,6 +33,7 @@ import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { readCreateRequest } from '../placement/create-request.ts';
 import { refuseIngressPorts } from '../placement/ingress-ports.ts';
 import { placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';
+import { withVolumeRecords } from '../placement/volume-records.ts';
 import { swarmNetwork } from './networks.ts';
 import { ensureVolumes } from './volumes.ts';
 
@@ -220,10 +221,13 @@ async function create(
   });
   refuseTaken(name, candidates);
   call.manager.readLocal((tx) => refuseIngressPorts(tx, placement.ports));
-  refuseAmbiguous(placement, candidates);
-  const node = withinPatternLimit('placement rules', () => placeWithVolumes(placement, candidates));
+  const recorded = call.manager.readLocal((tx) =>
+    withVolumeRecords(tx, placement.volumes, candidates),
+  );
+  refuseAmbiguous(placement, recorded);
+  const node = withinPatternLimit('placement rules', () => placeWithVolumes(placement, recorded));
   await ensureImage(call, { reference: placement.image, node, candidates });
-  await ensureVolumes(call, { names: placement.volumes, node, candidates });
+  await ensureVolumes(call, { names: placement.volumes, node, candidates: recorded });
   if (name) annotate(request, { Object: `${node.name}/${name}` });
   const asked = new URLSearchParams({ name, platform: query.string('platform') });
   await proxyRequest(call, request, reply, { node, path: `/containers/create?${asked}`, body });

@@ -6,7 +6,16 @@ import type { RestoredVolume } from '../../../common/docker/api-volume-restore.t
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { systemRandom } from '../../../common/random.ts';
-import { holdVolume, ownerName, requireIdle, resolveClaim } from '../../../manager/index.ts';
+import {
+  claimName,
+  copyState,
+  holdVolume,
+  ownerName,
+  type ReadTx,
+  requireIdle,
+  resolveClaim,
+} from '../../../manager/index.ts';
+import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { badRequest, conflict } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
@@ -175,7 +184,7 @@ class ArchiveCall {
   }
 }
 
-/** A bare name means the claimed copy, or else the only one. */
+/** A bare name means the current copy by the records, or else the only one that a node lists. */
 async function locate(call: ClusterCall, reference: string, mayBeNew: boolean): Promise<Target> {
   if (reference === '') throw badRequest('volume is required: NAME, or NODE/NAME');
   if (reference.includes('/')) {
@@ -186,11 +195,7 @@ async function locate(call: ClusterCall, reference: string, mayBeNew: boolean): 
     throw conflict(`several nodes match ${reference}: specify the node by its ID`);
   }
   const hint = 'To restore it onto a node, specify NODE/NAME.';
-  const claim = call.manager.readLocal((tx) =>
-    tx.find('claim', { volume: reference }).some(({ owners }) => owners.length > 0)
-      ? resolveClaim(tx, reference)
-      : undefined,
-  );
+  const claim = call.manager.readLocal((tx) => currentRecord(tx, reference));
   if (claim) {
     const node = call.nodes.find(({ id }) => id === claim.nodeId);
     if (node) return { node, volume: reference };
@@ -204,4 +209,14 @@ async function locate(call: ClusterCall, reference: string, mayBeNew: boolean): 
     if (!mayBeNew || !isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
     throw new SwarmError('SWM_NOT_FOUND', `no node has volume ${reference}`, { hint });
   }
+}
+
+/** Undefined if the volume has no record. */
+function currentRecord(tx: ReadTx, volume: string): VolumeClaim | undefined {
+  if (tx.find('claim', { volume }).length === 0) return undefined;
+  const claim = resolveClaim(tx, volume);
+  if (copyState(claim) !== 'stale') return claim;
+  throw conflict(
+    `volume ${volume} has only a stale copy: to use it, specify ${claimName(tx, claim)}`,
+  );
 }

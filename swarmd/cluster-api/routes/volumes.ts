@@ -1,5 +1,7 @@
 import type { FastifyInstance } from 'fastify';
+import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { homeOf } from '../../api/convert/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
 import { VOLUME_FILTERS } from '../../api/routes/volumes.ts';
@@ -19,6 +21,7 @@ import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { withFields } from '../placement/create-request.ts';
 import { placeVolume } from '../placement/placement.ts';
 import { parseRules, rulesOfLabels } from '../placement/rules.ts';
+import { isStaleOn, withVolumeRecords } from '../placement/volume-records.ts';
 
 interface ByWildcard {
   Params: { '*': string };
@@ -26,6 +29,7 @@ interface ByWildcard {
 
 interface Volume {
   readonly Name: string;
+  readonly Status?: VolumeStatus;
 }
 
 /** Volume routes. Each volume is on one node, and its containers are placed there. */
@@ -39,7 +43,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     markUnreachable(reply, unreachable);
     const all = answers.flatMap((answer) =>
       contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
-        ...volume,
+        ...withHome(call, answer.node, volume),
         Name: `${answer.node.name}/${volume.Name}`,
       })),
     );
@@ -53,7 +57,8 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const json = await readOptionalJson(request);
     const { name, nodes } = readReference(json?.string('Name') ?? '', call.nodes);
     const labels = json?.stringMap('Labels') ?? {};
-    const candidates = (await candidatesOf(call)).filter(({ node }) => nodes.includes(node));
+    const named = (await candidatesOf(call)).filter(({ node }) => nodes.includes(node));
+    const candidates = call.manager.readLocal((tx) => withVolumeRecords(tx, [name], named));
     const constraints = parseRules('constraints', rulesOfLabels(labels).constraints);
     const placement = { name, project: labels[PROJECT] ?? '', constraints };
     const node = withinPatternLimit('placement rules', () => placeVolume(placement, candidates));
@@ -61,13 +66,11 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     return proxyRequest(call, request, reply, { node, path: '/volumes/create', body });
   });
 
-  app.get<ByWildcard>('/volumes/*', async (request, reply) => {
+  app.get<ByWildcard>('/volumes/*', async (request) => {
     const call = new ClusterCall(components, request);
-    const { name, node } = await findVolume(call, request.params['*']);
-    return proxyRequest(call, request, reply, {
-      node,
-      path: `/volumes/${encodeURIComponent(name)}`,
-    });
+    const { name, node } = await findVolume(call, request.params['*'], { prefersCurrent: true });
+    const answer = await call.ask(node, { path: `/volumes/${encodeURIComponent(name)}` });
+    return withHome(call, node, contentOf<Volume>(answer));
   });
 
   app.delete<ByWildcard>('/volumes/*', async (request, reply) => {
@@ -102,7 +105,20 @@ export async function ensureVolumes(
   }
 }
 
-export async function findVolume(call: ClusterCall, text: string): Promise<Found> {
+/** A worker does not know where the current copy of its stale one is. */
+function withHome(call: ClusterCall, node: ClusterNode, volume: Volume): Volume {
+  const { Name, Status } = volume;
+  if (!Status || Status.Home) return volume;
+  const Home = call.manager.readLocal((tx) => homeOf(tx, node.id, Name));
+  return { ...volume, Status: { ...Status, Home } };
+}
+
+/** With `prefersCurrent`, stale copies do not make a name ambiguous. A removal must not use it. */
+export async function findVolume(
+  call: ClusterCall,
+  text: string,
+  { prefersCurrent = false } = {},
+): Promise<Found> {
   const { name, nodes } = readReference(text, call.nodes);
   const { answers, unreachable } = await call.askAll(
     { path: `/volumes/${encodeURIComponent(name)}` },
@@ -111,7 +127,10 @@ export async function findVolume(call: ClusterCall, text: string): Promise<Found
   const found = answers
     .filter(({ status }) => status === 200)
     .map(({ node }) => ({ node, name, id: name }));
-  const one = choose('volume', name, found);
+  const current = call.manager.readLocal((tx) =>
+    found.filter(({ node }) => !isStaleOn(tx, node.id, name)),
+  );
+  const one = choose('volume', name, prefersCurrent && current.length > 0 ? current : found);
   if (one) return one;
   throw notFoundOnNodes(call, `get ${text}: no such volume`, { answers, unreachable });
 }

@@ -29,6 +29,7 @@ import { nodeWords } from '../../api/convert/node.ts';
 import { portToApi } from '../../api/convert/published-port.ts';
 import { updateStateOf } from '../../api/convert/service.ts';
 import { taskStates } from '../../api/convert/task.ts';
+import { isListedCopy, volumeCopyToApi } from '../../api/convert/volume-status.ts';
 import { rfc3339 } from '../../api/http/time.ts';
 import { countTasks } from '../../api/service-counts.ts';
 
@@ -136,13 +137,19 @@ export function networkRow(tx: ReadTx, network: Network): NetworkRow {
   };
 }
 
-export function claimRow({ id, volume, nodeId, owners, formerOwners }: VolumeClaim): ClaimRow {
+export function claimRow(tx: ReadTx, claim: VolumeClaim): ClaimRow | undefined {
+  if (!isListedCopy(tx, claim)) return undefined;
+  const { id, volume, nodeId, formerOwners } = claim;
+  const { Owners, State, Generation, Users = [] } = volumeCopyToApi(tx, claim);
   return {
     id,
     volume,
     nodeId,
-    owners: owners.map(ownerName),
+    owners: Owners,
     formerOwners: formerOwners.map(ownerName),
+    state: State,
+    generation: Generation,
+    users: Users,
   };
 }
 

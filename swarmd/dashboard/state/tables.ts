@@ -53,7 +53,7 @@ export const TABLES: { readonly [T in Table]: TableSource<Rows[T]> } = {
     keys: (tx) => [...tx.all('service')].flatMap(({ id, jobStatus }) => (jobStatus ? [id] : [])),
   },
   networks: ofKind('network', networkRow),
-  claims: ofKind('claim', (_tx, claim) => claimRow(claim)),
+  claims: ofKind('claim', claimRow),
   moves: ofKind('move', volumeMoveToApi),
   tasks: ofKind('task', (_tx, task) => taskRow(task)),
 };

@@ -101,6 +101,9 @@ async function moveVolume(node: RecordingClient, cluster: RecordingClient): Prom
   await cluster.must('GET /volume-archive?volume=worker-1/moved&stop=true');
   await node.must('POST /services/create', workload.PINNED_SERVICE);
   await waitFor(cluster.api, CLUSTER_VOLUMES_PATH, /"State":"owned"/);
+  if (node.hasRoute('POST /volume-claims/adopt')) {
+    await node.must('POST /volume-claims/adopt', { Volume: 'manager/moved' });
+  }
   await cluster.must(`GET ${CLUSTER_VOLUMES_PATH}`);
 }
 

@@ -1,0 +1,35 @@
+// The parts that the volume lists of one node and of the cluster share.
+import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
+import { naturalCompare } from '../../output/human.ts';
+import type { Column } from '../../output/list.ts';
+
+const SLOTS_SHOWN = 3;
+
+type ShownStatus = Partial<Omit<VolumeStatus, 'State'>>;
+
+export function statusColumns<T>(statusOf: (row: T) => ShownStatus): Column<T>[] {
+  const users = (row: T) => statusOf(row).Users ?? [];
+  return [
+    { key: 'Home', header: 'HOME', value: (row) => statusOf(row).Home ?? '' },
+    {
+      key: 'Generation',
+      header: 'GENERATION',
+      value: (row) => `${statusOf(row).Generation ?? ''}`,
+    },
+    {
+      key: 'Users',
+      header: 'USERS',
+      value: (row) => users(row).join(','),
+      cell: (row) => slotsText(users(row)),
+    },
+  ];
+}
+
+export function stateText(state: string, status: ShownStatus): string {
+  return status.MayHaveUniqueWrites ? `${state} (may have unique writes)` : state;
+}
+
+export function slotsText(slots: readonly string[]): string {
+  const shown = slots.toSorted(naturalCompare).slice(0, SLOTS_SHOWN).join(', ');
+  return slots.length > SLOTS_SHOWN ? `${shown} and ${slots.length - SLOTS_SHOWN} more` : shown;
+}
