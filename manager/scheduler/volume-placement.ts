@@ -6,6 +6,7 @@ import { isConfirmed } from '../store/claim-lifecycle.ts';
 import { claimId } from '../store/claims.ts';
 import { raiseRequiredLevel } from '../store/cluster-level.ts';
 import { copyState, hasStamps, stampOf } from '../store/copy-state.ts';
+import { stackOf } from '../store/index-keys.ts';
 import { ownerOf, slotVolumePolicy, slotVolumesOf } from '../store/local-volumes.ts';
 import { nodeName } from '../store/node-name.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -30,7 +31,8 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
   // A job often borrows a database's image for its client, and would be pinned to an empty volume.
   const keepsImageVolumes =
     (mode === 'replicated' || mode === 'global') && slotVolumePolicy(service) !== 'any';
-  if ((volumes.length > 0 || keepsImageVolumes) && hasStamps(tx, nodeId)) {
+  // A node takes a stack's task without an owner for one from before the upgrade.
+  if ((volumes.length > 0 || stackOf('task', task)) && hasStamps(tx, nodeId)) {
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
     return { required, warnings, owner: ownerOf(service, task), volumes, keepsImageVolumes };
   }
