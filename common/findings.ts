@@ -26,6 +26,7 @@ export type FindingKind =
   | 'volume-moving'
   | 'volume-move-failed'
   | 'data-left-behind'
+  | 'seed-conflict'
   // Cron jobs.
   | 'cron-clock-ahead'
   | 'cron-run-failed'

@@ -5,6 +5,8 @@ import { binarySize } from './units.ts';
 
 const OOM_KILL = 'OOM kill';
 const UNHEALTHY = 'unhealthy container';
+const SEED_CONFLICT = 'seed conflict';
+const SEED_PATHS_MAX = 500;
 const CHECK_OUTPUT_MAX = 500;
 const CHECK_OUTPUT = new RegExp(
   `(${UNHEALTHY}(?:: health check exited with \\d+)?)(?:: | and ).*`,
@@ -37,4 +39,15 @@ export function isUnhealthy(text: string): boolean {
 /** Any text that quotes `unhealthyText`, without the health check's output. */
 export function withoutCheckOutput(text: string): string {
   return text.replace(CHECK_OUTPUT, '$1');
+}
+
+export const SEED_CONFLICT_ADVICE =
+  "The volume keeps the container's version, and has the project's beside it as .NAME.swarm-new. Move that file into place or delete it, then restart the service.";
+
+export function seedConflictText(paths: readonly string[]): string {
+  return `${SEED_CONFLICT}: both the project and a container changed ${abbreviate(paths.join(', '), SEED_PATHS_MAX)}`;
+}
+
+export function isSeedConflict(text: string): boolean {
+  return text.startsWith(SEED_CONFLICT);
 }

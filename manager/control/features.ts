@@ -6,8 +6,11 @@ import {
   type ServiceOptionName,
 } from '../../common/docker/service-options.ts';
 import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
+import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
+import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
+import { volumeMounts } from '../store/local-volumes.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasNewLogOption, isNewLogDriver } from './validate-log-driver.ts';
 import { networksOf } from './validate-service.ts';
@@ -61,6 +64,7 @@ export const FEATURES: readonly Feature[] = [
   ),
   feature(3, 'managers', 'move', 'a move of stamped volumes', ({ isStamped }) => isStamped),
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
+  feature(SEED_FEATURE_LEVEL, 'nodes', 'service', 'a seeded volume', hasSeededVolume),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -114,6 +118,12 @@ function hasTmpfsOptions({ spec }: Service): boolean {
   const runtime = spec?.task?.runtime;
   if (runtime?.$case !== 'container') return false;
   return runtime.container.mounts.some(({ tmpfsOptions }) => tmpfsOptions?.options);
+}
+
+function hasSeededVolume({ spec }: Service): boolean {
+  return volumeMounts(spec?.task).some(
+    ({ volumeOptions }) => volumeOptions?.labels[SEED_LABEL] !== undefined,
+  );
 }
 
 function listsUnreadyTasks({ spec }: Service): boolean {

@@ -1,5 +1,9 @@
 import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
-import { isOomKill } from '../../common/docker/task-errors.ts';
+import {
+  isOomKill,
+  isSeedConflict,
+  SEED_CONFLICT_ADVICE,
+} from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
@@ -56,7 +60,8 @@ export function slotProblem(
   return (
     silentNodeProblem(context, current) ??
     failureProblem(context, service, slot, current) ??
-    (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current))
+    (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current)) ??
+    seedConflict(current)
   );
 }
 
@@ -125,6 +130,20 @@ function consecutiveFailures(slot: readonly Task[], current: Task): Task[] {
 
 function lifetime(task: Task): number {
   return stateSince(task) - createdAt(task);
+}
+
+function seedConflict(task: Task): SlotProblem | undefined {
+  const message = task.status?.message ?? '';
+  if (!isSeedConflict(message)) return undefined;
+  return {
+    kind: 'seed-conflict',
+    severity: 'warning',
+    task,
+    since: stateSince(task),
+    text: "started without a change to the project's files",
+    details: [message],
+    advice: SEED_CONFLICT_ADVICE,
+  };
 }
 
 /** The OOM killer chose a child process, and the container kept running. */

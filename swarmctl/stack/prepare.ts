@@ -1,5 +1,5 @@
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
-import type { StackService, StackSpec } from '../../common/docker/api-stack.ts';
+import type { StackPlan, StackService, StackSpec } from '../../common/docker/api-stack.ts';
 import type { LoadedProject } from '../compose/project.ts';
 import { type Context, print } from '../context.ts';
 import type { PinnedImage } from '../service/pin-image.ts';
@@ -13,6 +13,7 @@ import {
 import { convertProject, diskFiles } from './convert/index.ts';
 import { serviceName } from './convert/scope.ts';
 import { ImagePins, imageName, imageOf, type PinOptions } from './image-pins.ts';
+import { seedingOptions, withDeferredVolumes } from './seeding.ts';
 
 export interface PrepareOptions extends PinOptions {
   /** Rebuild images whose inputs are unchanged. */
@@ -38,13 +39,12 @@ export async function prepareStack(
   loaded: LoadedProject,
   deployed: ReadonlyMap<string, ServiceSpec>,
   options: PrepareOptions,
-  validate: (draft: PreparedStack) => Promise<unknown>,
+  validate: (draft: PreparedStack) => Promise<StackPlan>,
 ): Promise<PreparedStack> {
-  const { spec, builds, warnings } = convertProject(loaded, { files: diskFiles, deployed });
-  for (const warning of [...loaded.warnings, ...warnings])
-    context.err.write(`WARNING: ${warning}\n`);
+  const inputs = { files: diskFiles, deployed, ...(await seedingOptions(context, loaded)) };
+  const first = convertProject(loaded, inputs);
+  const { spec, builds } = first;
   const keys = selectedKeys(spec.Services, options.service, deployed);
-  const selected = spec.Services.filter(({ Key }) => keys.has(Key));
   const names = new Map(spec.Services.map(({ Key, Spec }) => [Key, Spec.Name]));
   // As in Compose, the services of inactive profiles are not orphans.
   const Keep = Object.keys(loaded.disabledServices)
@@ -63,7 +63,8 @@ export async function prepareStack(
       upToDateImage(one) ?? { image: one.tag, platforms: one.deployed?.platforms },
     ]),
   );
-  const assemble = async (): Promise<PreparedStack> => {
+  const assemble = async (stack: StackSpec): Promise<PreparedStack> => {
+    const selected = stack.Services.filter(({ Key }) => keys.has(Key));
     // A service without `build` may name the image of one that has it.
     const shared = new Map(
       [...images].map(([{ build }, image]) => [imageName(build.image), image]),
@@ -79,15 +80,22 @@ export async function prepareStack(
         return pins.pin(service, built);
       }),
     );
-    const Services = [...pinned, ...spec.Services.filter(({ Key }) => !keys.has(Key))];
+    const Services = [...pinned, ...stack.Services.filter(({ Key }) => !keys.has(Key))];
     return {
-      Spec: { ...spec, Services },
+      Spec: { ...stack, Services },
       Keep,
       ...(options.service.length > 0 && { Only: [...keys] }),
     };
   };
 
-  const draft = await assemble();
+  const final = await withDeferredVolumes(
+    first,
+    (replaced) => convertProject(loaded, { ...inputs, replaced }),
+    async (stack) => validate(await assemble(stack)),
+  );
+  for (const warning of [...loaded.warnings, ...final.warnings])
+    context.err.write(`WARNING: ${warning}\n`);
+  const draft = await assemble(final.spec);
   const pending = planned.filter(needsBuild);
   if (options.dryRun) {
     for (const { build, tag } of pending) print(context, `Would build ${build.key} as ${tag}`);
@@ -95,7 +103,7 @@ export async function prepareStack(
   if (options.dryRun || pending.length === 0) return draft;
   await validate(draft);
   for (const one of pending) images.set(one, await runBuild(context, one, options));
-  return assemble();
+  return assemble(final.spec);
 }
 
 /** The named services, and those of their dependencies that do not exist yet. */

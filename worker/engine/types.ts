@@ -143,6 +143,8 @@ export interface Container {
   readonly networks: Readonly<Record<string, NetworkEndpoint>>;
   readonly ports: readonly PortBinding[];
   readonly taskId: string; // '' for standalone containers
+  /** The project files that its start could not update in a seeded volume. */
+  readonly seedConflicts?: readonly string[];
 }
 
 /** The container's side of an attach: what it prints, and where its input goes. */

@@ -7,6 +7,7 @@ import { collect } from '../../options/parse.ts';
 import { findStack, stackPath, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
+import { warnOfSeedConflicts } from '../../stack/seeding.ts';
 
 interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly force?: boolean;
@@ -71,4 +72,5 @@ async function deploy(
     send(draft, applyOptions({ ...flags, dryRun: true })),
   );
   await followPlan(context, name, await send(prepared), flags);
+  if (!flags.dryRun && !flags.detach) await warnOfSeedConflicts(context, name, prepared.Spec);
 }

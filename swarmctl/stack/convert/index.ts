@@ -27,6 +27,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     report,
     secrets: new Map(),
     configs: new Map(),
+    deferred: new Set(),
   };
   checkKeys(project, report);
   addDeclaredFiles(stack, 'secrets');
@@ -49,7 +50,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   const builds = scopes.flatMap((scope) =>
     scope.service.build ? [convertBuild(scope, scope.service.build)] : [],
   );
-  return { spec, builds, warnings: report.finish() };
+  return { spec, builds, deferred: stack.deferred, warnings: report.finish() };
 }
 
 function checkNames(scopes: readonly ServiceScope[]): void {

@@ -1,9 +1,9 @@
-import { posix } from 'node:path';
 import type { ContainerSpec, Mount } from '../../../common/docker/api-service-spec.ts';
 import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
 import { VOLUME_POLICIES, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import type * as Compose from '../../compose/project.ts';
 import { BIND_RECURSION } from '../../options/mount.ts';
+import { type BindLayout, bindLayout, isBoundAlready, mountTargets } from './bind-layout.ts';
 import { EXTENSION, optionsOf } from './extensions.ts';
 import { declaredFileMounts, type FileMount } from './files.ts';
 import { convertLocalBind, type Mounted } from './local-binds.ts';
@@ -21,12 +21,14 @@ interface Entry {
 /** Converts `volumes`, `volumes_from`, `tmpfs`, `secrets` and `configs`. */
 export class Mounts {
   readonly #stack: StackScope;
+  readonly #layout: BindLayout;
   readonly #entries = new Map<string, readonly Entry[]>();
   /** Services that others name in `volumes_from`. */
   readonly #lenders: ReadonlySet<string | undefined>;
 
   constructor(stack: StackScope) {
     this.#stack = stack;
+    this.#layout = bindLayout(stack);
     const references = definedServices(stack).flatMap((one) => one.volumes_from ?? []);
     this.#lenders = new Set(references.map((text) => text.split(':')[0]));
   }
@@ -40,20 +42,17 @@ export class Mounts {
       ...declaredFileMounts(scope, 'secrets'),
       ...declaredFileMounts(scope, 'configs'),
     ];
-    const targets = [
-      ...entries.map(({ volume }) => volume.target),
-      ...tmpfs.map(({ Target = '' }) => Target),
-      ...files.map(({ kind, file }) =>
-        posix.resolve(kind === 'secrets' ? '/run/secrets' : '/', file.Name),
-      ),
-    ];
-    const mounts: Mount[] = [];
-    for (const entry of entries) {
-      const { mount, copies = [] } =
-        entry.report.attempt(() => this.#convert(scope, entry, targets)) ?? {};
-      if (mount) mounts.push(mount);
-      files.push(...copies);
-    }
+    const targets = mountTargets(
+      scope,
+      entries.map(({ volume }) => volume),
+    );
+    const converted = entries.map((entry) =>
+      entry.report.attempt(() => this.#convert(scope, entry, targets)),
+    );
+    const mounts = converted.flatMap((one) => one?.mounts ?? []);
+    // Two mounts of one seeded volume have the same files.
+    const copies = converted.flatMap((one) => one?.copies ?? []);
+    files.push(...new Map(copies.map((copy) => [copy.file.Name, copy])).values());
     const sorted = (kind: FileMount['kind']) =>
       sortedBy(
         files.filter((one) => one.kind === kind),
@@ -84,9 +83,7 @@ export class Mounts {
           at.refuse('only a service of this stack can share volumes: use a named volume') ?? []
         );
       }
-      at.warn(
-        `shares the \`volumes\` of ${lender}, not those of its image, and only on the same node`,
-      );
+      at.warn(`shares the \`volumes\` of ${lender}, but not those of its image`);
       return this.#entriesOf(lender)
         .filter(({ volume }) => volume.type !== 'tmpfs')
         .map((one) =>
@@ -114,20 +111,23 @@ export class Mounts {
     };
     switch (volume.type) {
       case 'volume':
-        return { mount: compact({ ...common, ...this.#volumeSource(entry) }) };
+        return { mounts: [compact({ ...common, ...this.#volumeSource(entry) })] };
       case 'tmpfs': {
         const TmpfsOptions =
           volume.tmpfs && compact({ SizeBytes: volume.tmpfs.size, Mode: volume.tmpfs.mode });
-        return { mount: compact({ ...common, TmpfsOptions }) };
+        return { mounts: [compact({ ...common, TmpfsOptions })] };
       }
       case 'bind':
         if (volume.relative) {
           if (!isBoundAlready(scope, volume))
-            return convertLocalBind(scope, volume, targets, report);
+            return convertLocalBind(
+              { ...scope, report, layout: this.#layout, bind: volume },
+              targets,
+            );
           report.warn(`stays a bind mount of ${volume.source} on the task's node, as deployed`);
         }
         return {
-          mount: compact({ ...common, Source: volume.source, BindOptions: bindOptions(volume) }),
+          mounts: [compact({ ...common, Source: volume.source, BindOptions: bindOptions(volume) })],
         };
       default:
         return report
@@ -147,7 +147,7 @@ export class Mounts {
       Labels: nonEmpty(volume?.labels),
     });
     if (!source) {
-      // An anonymous volume belongs to one task, so sharing it requires a name.
+      // An anonymous volume belongs to one slot, so sharing it requires a name.
       if (!this.#lenders.has(owner)) return { VolumeOptions: nonEmpty(options) };
       const VolumeOptions = { ...options, Labels: stackLabels(stack, options.Labels) };
       return { Source: nameForPath(stack.project.name, `${owner}:${target}`), VolumeOptions };
@@ -165,13 +165,6 @@ export class Mounts {
     });
     return { Source: declared.name, VolumeOptions };
   }
-}
-
-/** `docker stack deploy` mounts the client's path on the nodes, and data may be there by now. */
-function isBoundAlready({ deployed }: ServiceScope, { source = '' }: Compose.Mount): boolean {
-  return (deployed?.TaskTemplate.ContainerSpec?.Mounts ?? []).some(
-    ({ Type, Source = '' }) => Type === 'bind' && posix.resolve(Source) === posix.resolve(source),
-  );
 }
 
 function bindOptions({ bind }: Compose.Mount): Mount['BindOptions'] {

@@ -118,7 +118,7 @@ function mayOverlap(
   );
 }
 
-/** A tmpfs and an anonymous volume have no source, and belong to one task. */
+/** Anonymous and image volumes are left to the managers, which stop the old task first if a slot keeps any. */
 function isSharedAndWritable({ Source, ReadOnly }: Mount): boolean {
   return Boolean(Source) && !ReadOnly;
 }

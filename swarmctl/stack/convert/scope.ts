@@ -12,6 +12,8 @@ export interface StackScope extends ConvertOptions {
   /** The secrets and configs to create, by name. Bind mounts add their copies. */
   readonly secrets: Map<string, StackFile>;
   readonly configs: Map<string, StackFile>;
+  /** Collects `Conversion.deferred`. */
+  readonly deferred: Set<string>;
 }
 
 export interface ServiceScope {

@@ -5,11 +5,19 @@ export interface ConvertOptions {
   readonly files: FileAccess;
   /** The stack's current services by name, so that equivalent settings restart no task. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec>;
+  /** The names of the cluster's volumes, which outlive a stack. */
+  readonly volumes?: ReadonlySet<string>;
+  /** Some node cannot seed volumes. */
+  readonly hasOlderNodes?: boolean;
+  /** The names of the services whose tasks this deploy replaces in any case. */
+  readonly replaced?: ReadonlySet<string>;
 }
 
 export interface Conversion {
   readonly spec: StackSpec;
   readonly builds: readonly ServiceBuild[];
+  /** The names of the services that get a volume for a relative bind only once they are `replaced`. */
+  readonly deferred: ReadonlySet<string>;
   /** Each starts with `file:line:column: `. */
   readonly warnings: readonly string[];
 }

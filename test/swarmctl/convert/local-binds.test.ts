@@ -24,14 +24,18 @@ test('a file becomes a config that services share', () => {
   );
 });
 
-test('a directory becomes configs on a tmpfs, except below deeper mounts', () => {
+test('a read-only directory becomes configs on a tmpfs, except below deeper mounts', () => {
   const tree = { 'src/a': 'a', 'src/lib/empty': '', 'src/cache/x': 'x', 'src/.git/HEAD': 'x' };
-  const { container, spec } = convertWeb('volumes: [./src:/srv, /srv/cache]', { tree });
+  const { container, spec } = convertWeb('volumes: [./src:/srv:ro, /srv/cache]', { tree });
   assert.deepEqual(
     container.Configs?.map(({ File }) => File?.Name),
     ['/srv/a', '/srv/lib/empty'],
   );
-  assert.deepEqual(container.Mounts?.[0], { Type: 'tmpfs', Target: '/srv' });
+  assert.deepEqual(container.Mounts?.[0], {
+    Type: 'tmpfs',
+    Target: '/srv',
+    TmpfsOptions: { Mode: 0o755 },
+  });
   assert.deepEqual(
     spec.Configs.map(({ Name }) => Name),
     container.Configs?.map(({ ConfigName }) => ConfigName),
@@ -43,7 +47,7 @@ test('a directory becomes configs on a tmpfs, except below deeper mounts', () =>
   );
 });
 
-test('a missing or empty directory becomes a volume, and stays one when it fills', () => {
+test('a missing or empty directory becomes a volume', () => {
   const keys = 'volumes: [./data:/data]';
   const { container, warnings, web } = convertWeb(keys);
   assert.match(
@@ -53,12 +57,10 @@ test('a missing or empty directory becomes a volume, and stays one when it fills
   assert.match(`${warnings}`, /\.\/data does not exist, so the volume app_data-/);
   assert.equal(web.UpdateConfig?.Order, 'stop-first');
   assert.deepEqual(convertWeb(keys, { tree: { 'data/.gitkeep': '' } }).web, web);
-  const deployed = new Map([['app_web', web]]);
-  assert.deepEqual(convertWeb(keys, { tree: { 'data/db': 'x' }, deployed }).web, web);
 });
 
 test('the build context is not mounted over an image that copies it', () => {
-  const keys = 'build: ., volumes: [".:/code"]';
+  const keys = 'build: ., volumes: [".:/code:ro"]';
   const built = convertWeb(keys, { tree: { Dockerfile: 'FROM a\nCOPY --chown=a . /code' } });
   assert.deepEqual([built.container.Mounts, built.spec.Configs], [undefined, []]);
   assert.match(`${built.warnings}`, /not mounted: the image is built from/);
@@ -71,7 +73,6 @@ test('what cannot be copied is refused with a remedy', () => {
   const large = 'a'.repeat(1_000_000);
   const cases: [string, Record<string, string>, RegExp][] = [
     ['x.conf', {}, /x\.conf does not exist\. Create it/],
-    ['x.json', { 'x.json': '' }, /empty and writable.*named volume/],
     ['x', Object.fromEntries(many), /257 is over the limit of 256.*into the image/],
     ['x', { 'x/a': large + large }, /x\/a: 2000000 bytes is over the limit.*into the image/],
     ['x', { 'x/a': large, 'x/b': large, 'x/c': large }, /\.\/x: 3000000 bytes is over the limit/],
@@ -87,7 +88,7 @@ function onDisk(t: TestContext) {
   mkdirSync(join(root, 'x'));
   return {
     path: (name: string) => join(root, 'x', name),
-    run: () => convertWeb(`volumes: [..${root}/x:/x]`, { files: diskFiles }),
+    run: () => convertWeb(`volumes: [..${root}/x:/x:ro]`, { files: diskFiles }),
   };
 }
 

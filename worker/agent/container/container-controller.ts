@@ -1,7 +1,7 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { pullProgressText } from '../../../common/docker/pull-progress.ts';
 import { activeOptions } from '../../../common/docker/service-option-labels.ts';
-import { oomKillText } from '../../../common/docker/task-errors.ts';
+import { oomKillText, seedConflictText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -109,6 +109,7 @@ export class ContainerController implements Controller {
     const container = this.#require();
     const done = new AbortController();
     const ended = AbortSignal.any([done.signal, signal]);
+    if (container.seedConflicts) report(seedConflictText(container.seedConflicts));
     const oomKill = oomKillText(this.#task.spec?.resources?.limits?.memoryBytes ?? 0);
     // The victim may be a child process, which the container survives.
     const unsubscribe = engine.onEvent(({ id, action }) => {

@@ -54,6 +54,7 @@ export class ContainerEntry {
   restartDelayMs = 0;
   /** An "oom" event was emitted during this run. */
   oomReported = false;
+  seedConflicts: readonly string[] = [];
   removed = false;
   /** The mounts of its new snapshot. Set until the first start attempt, which has no leftovers to clean up. */
   freshRootfs: readonly Mount[] | undefined;
@@ -147,6 +148,7 @@ export class ContainerEntry {
       networks: networksOf(record, networkIdOf),
       ports: record.sandbox?.info.ports ?? [],
       taskId: record.taskId,
+      ...(this.seedConflicts.length > 0 && { seedConflicts: this.seedConflicts }),
     };
   }
 }

@@ -23,6 +23,7 @@ import { resolveLogConfig } from '../logs/settings.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import { splitSeeds } from '../seed/seeds.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig } from '../types.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import { makeMountPoints, populateVolumes } from '../volume/mount-points.ts';
@@ -218,7 +219,8 @@ export class Creator {
     const mounts = await makeMountPoints(requests, context, undo);
     await populateVolumes(requests, mounts, { ...context, rootfs });
     undo.push(() => files.remove(id));
-    const injected = await files.write(id, task?.files ?? []);
+    const written = await files.write(id, task?.files ?? []);
+    const { injected, seeds } = splitSeeds(requests, task?.files ?? [], written);
     if (task?.hasApiSocket) injected.push(this.#parts.apiSockets.mountOf(id));
     const record: ContainerRecord = {
       id,
@@ -231,6 +233,7 @@ export class Creator {
       imageManifest: platformManifest(image),
       mounts: task?.hasApiSocket ? mounts.map(keepingApiSocketLink) : mounts,
       injected,
+      ...(seeds.length > 0 && { seeds }),
       taskId: task?.taskId ?? '',
       taskEndpoints: task?.endpoints ?? [],
       state: newState,

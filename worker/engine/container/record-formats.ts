@@ -1,6 +1,7 @@
 import * as is from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { endpointShape, sandboxShape } from '../../../netdriver/index.ts';
+import { seedShape } from '../seed/seeds.ts';
 import type { ContainerState, HealthResult, MountPoint, VolumeInfo } from '../types.ts';
 import type { ContainerRecord, InjectedPath, SwarmAttachment } from './record.ts';
 import { migrateFirstRelease } from './record-migrations.ts';
@@ -64,6 +65,7 @@ export const CONTAINER_FORMAT = new StoredFormat({
     imageManifest: is.optional(is.opaque()),
     mounts: is.listOf(mount),
     injected: is.listOf(is.object<InjectedPath>({ source: is.string, target: is.string })),
+    seeds: is.optional(is.listOf(seedShape)),
     taskId: is.string,
     taskEndpoints: is.listOf(endpointShape),
     state,

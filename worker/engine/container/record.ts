@@ -1,5 +1,6 @@
 import type { EndpointConfig, SandboxState } from '../../../netdriver/index.ts';
 import type { Descriptor } from '../../runtime/image/types.ts';
+import type { Seed } from '../seed/seeds.ts';
 import type {
   ContainerConfig,
   ContainerState,
@@ -39,6 +40,7 @@ export interface ContainerRecord {
   readonly imageManifest?: Descriptor;
   readonly mounts: readonly MountPoint[];
   readonly injected: readonly InjectedPath[];
+  readonly seeds?: readonly Seed[];
   readonly taskId: string;
   readonly taskEndpoints: readonly EndpointConfig[];
   readonly state: ContainerState;

@@ -16,6 +16,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import { seedVolumes } from '../seed/seed-volumes.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import { withImagesMounted } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
@@ -130,6 +131,8 @@ export class Starter {
       undo.push(() => volumes.release(volumesOf(record), record.id));
       await volumes.acquire(volumesOf(record), record.id, signal);
       const filesDir = join(this.#init.containersDir, record.id);
+      const accounts = await this.#accounts.read(rootfs, join(filesDir, 'rootfs'));
+      entry.seedConflicts = await seedVolumes(this.#parts, record, accounts, signal);
       const sources = new HeldSources(this.#parts, { dir: filesDir });
       undo.push(() => sources.release());
       const mounts = await withImagesMounted(runtime, record.mounts, () =>
@@ -142,7 +145,7 @@ export class Starter {
       const input = await specInput(
         { ...record, config: { ...record.config, Env }, mounts },
         {
-          accounts: await this.#accounts.read(rootfs, join(filesDir, 'rootfs')),
+          accounts,
           hostname: sandboxes.hostnameOf(record),
           netnsPath: sandbox.netnsPath,
           pidnsPath: sharedNamespace(record, 'PidMode', recordOf),

@@ -3,6 +3,7 @@ import { accountFiles } from '../../runtime/rootfs.ts';
 import { bindSources } from '../archive/bind-sources.ts';
 import { readTree, statPath } from '../archive/read.ts';
 import { type WriteTreeOptions, writeTree } from '../archive/write.ts';
+import { mergeSeed } from '../seed/merge-seed.ts';
 import { createSource, fillSource, pinSource, probeSource } from '../volume/source.ts';
 import { mountVolume, unmountPath } from '../volume/volume-mount.ts';
 
@@ -22,6 +23,7 @@ export const OPERATIONS = {
   probeSource,
   createSource,
   fillSource,
+  mergeSeed,
   pinSource,
   bindSources,
   readAccounts: (args: { root: string }) => inRoot(args.root, accountFiles),
