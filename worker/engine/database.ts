@@ -48,6 +48,8 @@ export class EngineDatabase {
   readonly #mark: WriteMark;
   /** The checksum of each record that is stored, by key. */
   readonly #sums = new Map<string, number>();
+  /** Their exclusive or. */
+  #sum = 0;
   /** Writes count, so they are made one after the other. */
   readonly #writing = new Mutex();
   /** The write that has not begun yet. */
@@ -128,16 +130,11 @@ export class EngineDatabase {
 
   async #checkSum(stored: number): Promise<void> {
     this.#sums.clear();
+    this.#sum = 0;
     for await (const [key, record] of this.#level.iterator({ gt: COUNT_KEY })) {
-      this.#sums.set(key, checksumOfRecord(record));
+      this.#setSum(key, checksumOfRecord(record));
     }
-    if (this.#sum() !== stored) throw new Error('records are missing or out of date');
-  }
-
-  #sum(): number {
-    let sum = 0;
-    for (const each of this.#sums.values()) sum ^= each;
-    return sum >>> 0;
+    if (this.#sum !== stored) throw new Error('records are missing or out of date');
   }
 
   #put(key: string, value: object, durability: Durability): Promise<void> {
@@ -174,7 +171,7 @@ export class EngineDatabase {
     const count = this.#mark.next();
     for (const op of ops)
       this.#setSum(op.key, op.type === 'put' ? checksumOfRecord(op.value) : undefined);
-    const value = join(count, this.#sum());
+    const value = join(count, this.#sum);
     try {
       await this.#level.batch([...ops, { type: 'put', key: COUNT_KEY, value }], { sync });
     } catch (error) {
@@ -186,6 +183,7 @@ export class EngineDatabase {
   }
 
   #setSum(key: string, sum: number | undefined): void {
+    this.#sum = (this.#sum ^ (this.#sums.get(key) ?? 0) ^ (sum ?? 0)) >>> 0;
     if (sum === undefined) this.#sums.delete(key);
     else this.#sums.set(key, sum);
   }
