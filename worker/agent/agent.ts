@@ -11,16 +11,14 @@ import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
 import type { EngineApi } from '../engine/types.ts';
 import { Attacher } from './attacher.ts';
-import { AttachmentController } from './attachment-controller.ts';
 import { Backoff } from './backoff.ts';
 import { claimedVolumes } from './claimed-volumes.ts';
 import type { Dial, ManagerConnection } from './connection.ts';
-import { ContainerController } from './container/container-controller.ts';
 import { ReservedDevices } from './container/devices.ts';
 import { ImagePuller } from './container/image-puller.ts';
 import { sweepContainers } from './container/sweep.ts';
 import { TaskVolumes } from './container/task-volumes.ts';
-import type { Controller } from './controller.ts';
+import { controllerFor } from './controller-for.ts';
 import { GrantRenewal } from './grant-renewal.ts';
 import { grantKeyOfAll, grantOn, lacksGrant } from './grants.ts';
 import { KnownPeers } from './known-peers.ts';
@@ -129,7 +127,7 @@ export class Agent implements AgentApi {
       db,
       clock,
       logger,
-      controllerFor: (task) => this.#controllerFor(task),
+      controllerFor: (task) => controllerFor(this.#containerComponents(), task),
       report: (taskId, status) => this.#reporter.add(taskId, status),
       recover: (tasks) => this.#volumes.recover(tasks),
       sweep: (keep) => sweepContainers({ engine, logger }, keep),
@@ -380,21 +378,6 @@ export class Agent implements AgentApi {
     }).catch((error: unknown) => {
       logger.warn({ err: errorMessage(error) }, 'failed to notify the managers of the shutdown');
     });
-  }
-
-  #controllerFor(task: Task): Controller {
-    const runtime = task.spec?.runtime;
-    if (runtime?.$case === 'attachment') return new AttachmentController();
-    if (runtime?.$case === 'container') {
-      return new ContainerController(this.#containerComponents(), {
-        task,
-        spec: runtime.container,
-      });
-    }
-    throw new SwarmError(
-      'SWM_NOT_IMPLEMENTED',
-      `task ${task.id} has runtime ${runtime?.$case ?? 'none'}; this node only runs containers`,
-    );
   }
 
   #containerComponents() {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { cleanPath } from '../../../common/volume-stamp.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import { MountFlag } from '../../runtime/libc.ts';
@@ -160,7 +161,13 @@ async function checkBindSource(
 ): Promise<void> {
   const source = volumes.sourceOf(request);
   const options = { remote: remoteMountOf(source, remotes), signal };
-  if (request.createSource) return fsHelper.run('createSource', source, options);
+  if (request.createSource) {
+    const { stamps } = volumes;
+    const name = cleanPath(request.source);
+    // An empty directory must not inherit the stamp of the data that was there.
+    if (stamps.get(name) && !(await stamps.verify(name))) await stamps.remove(name);
+    return fsHelper.run('createSource', source, options);
+  }
   if (await fsHelper.run('probeSource', source, options)) return;
   throw invalidMount(`bind source path does not exist: ${source.path}`, ' for type "bind"');
 }
