@@ -105,8 +105,11 @@ function exitCause({ status }: Task, service: string): FailureCause {
   };
 }
 
+/** The node found other data than the managers expected. Such an error ends with its remedy. */
+const DATA_ERROR = /^(volume|bind source) .*: .*"swarmctl volume (adopt|release) /;
+
 function startCause(error: string): FailureCause {
-  if (/^volume \S+ is missing on /.test(error)) {
+  if (DATA_ERROR.test(error)) {
     const { problem, advice } = splitRemedy(error);
     return { kind: 'volume-unavailable', text: `could not start: ${problem}`, details: [], advice };
   }

@@ -75,3 +75,13 @@ test('a task among several copies is told to adopt one', async () => {
   assert.equal(finding?.kind, 'volume-unavailable');
   assert.match(finding.advice, /volume adopt NODE\/data/);
 });
+
+test("a node's refusal of a bind source is a wait for data, with its remedy", async () => {
+  const world = await webWorld();
+  const err = 'bind source /db is missing on a: run "swarmctl volume release a//db"';
+  await world.failed('web', err, { status: { state: TaskState.REJECTED, err } });
+  await world.task('web', { status: { state: TaskState.ASSIGNED } });
+  const [finding] = (await world.why('web')).findings;
+  assert.equal(finding?.kind, 'volume-unavailable');
+  assert.equal(finding.advice, 'Run "swarmctl volume release a//db".');
+});
