@@ -51,7 +51,7 @@ after(() => lab?.down());
 
 test('an update keeps a task with its data, although another node is idle', { skip }, async () => {
   await swarmctl('service', 'update', '--env-add', 'V=2', 'db');
-  await copiesAre('data', ['worker-1 db.1 16B owned']);
+  await copiesAre('data', ['worker-1 db.1 16B owned worker-1 1 db.1']);
 });
 
 test('on a drain, pin waits with the remedies and prefer warns', { skip }, async () => {
@@ -66,17 +66,17 @@ test('on a drain, pin waits with the remedies and prefer warns', { skip }, async
 test('a release starts the task empty, and the old copy is flagged', { skip }, async () => {
   assert.equal(await swarmctl('volume', 'release', 'data'), 'worker-1/data');
   await copiesAre('data', [
-    'manager db.1 8B owned',
-    'worker-1 16B stale (db.1 uses the copy on manager)',
+    'manager db.1 8B owned manager 1 db.1',
+    'worker-1 16B released (db.1 uses the copy on manager) worker-1 1 db.1',
   ]);
   await assert.rejects(swarmctl('volume', 'release', 'data'), /in use by task db\.1/);
-  await assert.rejects(swarmctl('volume', 'release', 'nothing'), /no service has a claim/);
+  await assert.rejects(swarmctl('volume', 'release', 'nothing'), /no record of volume/);
 });
 
 test('a claim outlives its service, and ends with the volume', { skip }, async () => {
   await swarmctl('service', 'rm', 'db');
   await converges(() => lab.swarmctl('worker-1', 'volume', 'rm', 'data'));
-  await copiesAre('data', ['manager db.1 8B owned']);
+  await copiesAre('data', ['manager db.1 8B owned manager 1 db.1']);
   await converges(() => swarmctl('volume', 'rm', 'data'));
   await copiesAre('data', []);
 });
@@ -116,5 +116,5 @@ test('a pinned task does not start once the directory of its volume is gone', {
   await swarmctl('service', 'scale', 'wiped=0');
   await rm(lab.stateFile(lab.manager, 'volumes/wiped'), { recursive: true });
   await swarmctl('service', 'scale', '-d', 'wiped=1');
-  await psShows('wiped', /Failed.*volume wiped has lost its directory/, '--no-trunc');
+  await psShows('wiped', /volume wiped is missing on manager/, '--no-trunc');
 });
