@@ -42,6 +42,7 @@ function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | unde
     const [there, here] = [claimName(tx, other), claimName(tx, claim)];
     const keep =
       copies.length > 1 || other.owners.length > 0 ? `adopt ${here}` : `release ${there}`;
+    const first = mayRunAt(tx, task, other) ? '' : ", change the service's constraints and run";
     const nodes = listOf(copies, ({ nodeId }) => nodeName(tx, nodeId));
     return {
       kind: 'data-left-behind',
@@ -53,7 +54,7 @@ function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | unde
         policy === 'pin'
           ? []
           : ['with the label swarm.volume.policy=pin, tasks wait for their data instead'],
-      advice: `To use that copy instead: "swarmctl volume adopt ${there}". To go on without it: "swarmctl volume ${keep}".`,
+      advice: `To use that copy instead${first}: "swarmctl volume adopt ${there}". To go on without it: "swarmctl volume ${keep}".`,
     };
   }
   return undefined;

@@ -132,7 +132,7 @@ test('a task waits among several copies until a user adopts one', { skip }, asyn
     /twice worker-2 \S+ stale \(may have unique writes\) worker-1/,
   );
   await shows(t, 'why twice', /is healthy/);
-  await shows(t, 'audit', /volume\.adopt worker-1\/twice/);
+  assert.match(await swarmctl('audit'), /volume\.adopt +worker-1\/twice/);
 });
 
 test('data that a task left behind is reported until a user decides', { skip }, async (t) => {
