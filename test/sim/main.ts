@@ -1,15 +1,16 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { runBatch } from './batch/batch.ts';
+import type { Suite } from './batch/messages.ts';
 import { commandFor, describeFailure, describeOutcome, describeSummary } from './batch/report.ts';
 import { RunnerProcess } from './batch/runner-process.ts';
-import type { FaultChoice } from './cluster/faults.ts';
 
 const USAGE = `usage: npm run sim -- --seed S [--quiet]     one run, a line per event
        npm run sim -- --runs N [--start S]    many runs, a summary
                       [--jobs J]              processes; by default one per CPU
                       [--minutes M]           starts no run after this time
-  --faults drawn|all   each run draws which kinds of faults it has, or has all of them`;
+  --faults drawn|all   each run draws which kinds of faults it has, or has all of them
+  --faults data        the model test of volumes, also as "npm run sim:data"`;
 
 const { values } = parseArgs({
   options: {
@@ -27,16 +28,16 @@ const counts = [values.seed, values.runs, values.start, values.jobs];
 const areIntegers = counts.every((text) => text === undefined || /^\d{1,15}$/.test(text));
 const areInRange = Number(values.jobs) > 0 && Number(values.minutes) >= 0;
 const isTask = values.seed !== undefined || values.runs !== undefined;
-if (!areIntegers || !areInRange || !isTask || !['drawn', 'all'].includes(values.faults)) {
+if (!areIntegers || !areInRange || !isTask || !['drawn', 'all', 'data'].includes(values.faults)) {
   console.error(USAGE);
   process.exitCode = 2;
 } else {
-  const faults = values.faults as FaultChoice;
+  const faults = values.faults as Suite;
   if (values.seed !== undefined) await runOne(Number(values.seed), faults);
   else await runMany(faults);
 }
 
-async function runOne(seed: number, faults: FaultChoice): Promise<void> {
+async function runOne(seed: number, faults: Suite): Promise<void> {
   const order = { seed, faults, trace: !values.quiet };
   // A pager may block the trace for as long as it likes.
   const runner = new RunnerProcess(order.trace ? { timeoutMs: Infinity } : {});
@@ -48,7 +49,7 @@ async function runOne(seed: number, faults: FaultChoice): Promise<void> {
   if (failure) fail(describeFailure(order, failure.stack ?? failure.message));
 }
 
-async function runMany(faults: FaultChoice): Promise<void> {
+async function runMany(faults: Suite): Promise<void> {
   const [start, runs, jobs, minutes] = [values.start, values.runs, values.jobs, values.minutes].map(
     Number,
   ) as [number, number, number, number];

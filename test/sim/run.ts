@@ -81,7 +81,7 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
 }
 
 /** What the story ends with; a rejection that nobody handles ends it too. */
-async function outcomeOf(world: World, story: Promise<void>): Promise<Error | undefined> {
+export async function outcomeOf(world: World, story: Promise<void>): Promise<Error | undefined> {
   const onRejection = (error: unknown) => world.fail(error);
   process.on('unhandledRejection', onRejection);
   try {

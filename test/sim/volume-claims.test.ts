@@ -115,7 +115,7 @@ test('after a partition, the replacement starts only when the old task has stopp
   await plane.run(NODE_DOWN_MS);
   assert.match(place(), /is on n1, which is down/);
   const running: number[] = [];
-  node.volumes.onStart(() => running.push(node.containersOf(stored('db').id)));
+  node.volumes.onAccess(() => running.push(node.containersOf(stored('db').id)));
   node.mendLine();
   await plane.run(NODE_DOWN_MS);
   assert.deepEqual([place(), running], ['n1', [0]]);
@@ -136,7 +136,7 @@ test('the claim precedes the first write, and a task that cannot start leaves no
   plane = await ControlPlane.start(2);
   host('n1').engine.startError = new Error('no such device');
   const atStart: string[][] = [];
-  host('n2').volumes.onStart(() => atStart.push(claims()));
+  host('n2').volumes.onAccess(() => atStart.push(claims()));
   await create();
   await plane.run(4 * SETTLE_MS);
   assert.equal(place(), 'n2');
@@ -233,7 +233,7 @@ test('a start-first update never runs two tasks on a pinned volume', async () =>
   plane = await ControlPlane.start(1);
   await create({ startsFirst: true });
   const running: number[] = [];
-  host('n1').volumes.onStart(() => running.push(host('n1').containersOf(stored('db').id)));
+  host('n1').volumes.onAccess(() => running.push(host('n1').containersOf(stored('db').id)));
   await update({ startsFirst: true, dir: '/v2' });
   assert.deepEqual([place(), running], ['n1', [0]]);
 });

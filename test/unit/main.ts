@@ -13,7 +13,7 @@ const FILE_TIMEOUT_MS = 300_000;
 /** For what does not even come to notice that its time is over. */
 const PROCESS_TIMEOUT_MS = 1_800_000;
 /** They take over or measure the process that they run in, or leave the kernel something to do. */
-const ALONE = /\.kernel\.|hostile|^sim\/|^worker\/engine\//;
+const ALONE = /\.kernel\.|hostile|^sim\/|^data-model\/|^worker\/engine\//;
 /** Many wait, for time or for other programs. */
 const PROCESSES = 3;
 

@@ -1,5 +1,4 @@
-import type { FaultChoice } from '../cluster/faults.ts';
-import type { Outcome } from './messages.ts';
+import type { Outcome, Suite } from './messages.ts';
 import { RunnerProcess, type RunnerProcessInit } from './runner-process.ts';
 
 export interface BatchInit {
@@ -8,7 +7,7 @@ export interface BatchInit {
   readonly runs: number;
   /** Processes that share them. */
   readonly jobs: number;
-  readonly faults: FaultChoice;
+  readonly faults: Suite;
   /** After so many minutes no seed is begun any more. */
   readonly minutes: number;
   readonly runner?: RunnerProcessInit;

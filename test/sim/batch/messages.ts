@@ -1,10 +1,13 @@
 import type { FaultChoice } from '../cluster/faults.ts';
 import type { RunResult } from '../run.ts';
 
+/** A simulation with a choice of faults, or the model test of volumes in `test/data-model`. */
+export type Suite = FaultChoice | 'data';
+
 /** What a process of a batch is told to do. */
 export interface Order {
   readonly seed: number;
-  readonly faults: FaultChoice;
+  readonly faults: Suite;
   /** Prints the trace to standard output. */
   readonly trace?: boolean;
 }

@@ -33,6 +33,12 @@ export class StoreOracle {
     this.#checks.push(check);
   }
 
+  /** After a restore, indexes may be used again. */
+  reset(): void {
+    this.#digests.clear();
+    this.#newest = 0;
+  }
+
   follow(life: ManagerLife): void {
     let digest = 0;
     const { store, process } = life;

@@ -2,7 +2,7 @@ import { ownerName, without } from '../../../manager/store/claims.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import type { VolumeStart } from '../cluster/sim-volumes.ts';
+import type { VolumeAccess } from '../cluster/sim-volumes.ts';
 import { Violation } from '../world/world.ts';
 
 /** What is known of a slot's data since a user last gave it up. */
@@ -47,7 +47,7 @@ export class VolumeOracle {
     }
   }
 
-  onStart(node: string, { volume, taskName, found }: VolumeStart): void {
+  onStart(node: string, { volume, taskName, found }: VolumeAccess): void {
     const [service = '', , taskId = ''] = taskName.split('.');
     const slot = this.#slot(slotOf(taskName));
     if (!this.#isPinned(service) || !slot.tasks.has(taskId)) return;

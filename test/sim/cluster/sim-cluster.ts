@@ -55,7 +55,7 @@ export class SimCluster {
   readonly world: World;
   readonly network: SimNetwork;
   readonly grpc: SimGrpc;
-  readonly raftOracle: RaftOracle;
+  raftOracle: RaftOracle;
   readonly storeOracle: StoreOracle;
   readonly transfers: SimTransfers;
   readonly receiver: WebhookReceiver;
@@ -66,6 +66,7 @@ export class SimCluster {
   readonly #byName = new Map<string, SimManager>();
   /** Those that the cluster ever had, the newest first. */
   readonly #unlockKeys: Uint8Array[] = [];
+  #rejoins = 0;
 
   constructor(components: { readonly world: World }, init: SimClusterInit) {
     const { world } = components;
@@ -120,6 +121,19 @@ export class SimCluster {
     manager.removed = true;
     await store.update((tx) => tx.create('node', newNode(manager.name, NodeRole.MANAGER)));
     manager.start({ type: 'join', remotes: this.addresses() });
+  }
+
+  /** A worker that has left joins as a new node. */
+  async rejoin(worker: SimWorker): Promise<void> {
+    const node = newNode(`${worker.name}-${++this.#rejoins}`, NodeRole.WORKER);
+    await this.leader()!.life!.store.update((tx) => tx.create('node', node));
+    await worker.join(node.id, this.addresses());
+  }
+
+  /** A restored backup starts another log, which need not agree with the lost one. */
+  forgetHistory(): void {
+    this.raftOracle = new RaftOracle(this.world);
+    this.storeOracle.reset();
   }
 
   /** A manager is demoted, which takes it out of the members. */

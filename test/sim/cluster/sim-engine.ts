@@ -1,7 +1,7 @@
 import { sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
-import type { EngineApi } from '../../../worker/engine/types.ts';
+import type { Container, EngineApi } from '../../../worker/engine/types.ts';
 import { FakeEngine } from '../../worker/agent/fake-engine.ts';
 import type { SimProcess } from '../world/sim-process.ts';
 import { SimVolumes } from './sim-volumes.ts';
@@ -49,14 +49,17 @@ export class SimEngine {
   }
 
   exitAllOf(serviceId: string, exitCode: number): void {
-    for (const { state, config, taskId } of [...this.#fake.containers.values()]) {
-      const isOfService = config.Labels?.[SERVICE_LABEL] === serviceId;
-      if (isOfService && state.status === 'running') this.#fake.exit(taskId ?? '', exitCode);
+    this.exitWhere(({ config }) => config.Labels?.[SERVICE_LABEL] === serviceId, exitCode);
+  }
+
+  exitWhere(matches: (container: Container) => boolean, exitCode: number): void {
+    for (const { id, state } of [...this.#fake.containers.values()].filter(matches)) {
+      if (state.status === 'running') this.#fake.exit(id, exitCode);
     }
   }
 
   powerOff(): void {
-    for (const task of this.#runningTasks()) this.#fake.exit(task, 255);
+    this.exitWhere(() => true, 255);
   }
 
   /** As the daemon sees it. */

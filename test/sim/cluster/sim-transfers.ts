@@ -120,7 +120,7 @@ export class SimTransfers {
   }
 
   #read({ volume, fromNodeId, toNodeId }: Transfer, isFinal: boolean): readonly string[] {
-    this.#reach(toNodeId, fromNodeId);
+    this.#reach(this.#worker(toNodeId).name, fromNodeId);
     const { volumes } = this.#worker(fromNodeId).engine;
     const data = volumes.contents.get(volume);
     if (!data) throw new SwarmError('SWM_NOT_FOUND', 'no such volume');
@@ -159,15 +159,16 @@ export class SimTransfers {
     Object.assign(staging, { data: undefined, isInstalled: false });
   }
 
-  #reach(from: string, to: string): void {
+  #reach(from: string, nodeId: string): void {
+    const { name: to, running } = this.#worker(nodeId);
     const isOpen = this.#network.isOpen(from, to) && this.#network.isOpen(to, from);
-    if (isOpen && this.#worker(to).running) return;
+    if (isOpen && running) return;
     throw new SwarmError('SWM_UNAVAILABLE', `${to} is unreachable`);
   }
 
-  #worker(name: string): SimWorker {
-    const worker = this.#workers.find((each) => each.name === name);
+  #worker(nodeId: string): SimWorker {
+    const worker = this.#workers.find((each) => each.isMember && each.nodeId === nodeId);
     if (worker) return worker;
-    throw new Violation(`a transfer names ${name}, which is no worker`);
+    throw new SwarmError('SWM_UNAVAILABLE', `${nodeId} has left`);
   }
 }

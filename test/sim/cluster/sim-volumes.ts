@@ -1,89 +1,76 @@
-import type {
-  Container,
-  ContainerCreateBody,
-  EngineApi,
-  VolumeInfo,
-} from '../../../worker/engine/types.ts';
+import type { Container, EngineApi } from '../../../worker/engine/types.ts';
 import type { FakeEngine } from '../../worker/agent/fake-engine.ts';
+import type { FakeVolumes } from '../../worker/agent/fake-volumes.ts';
 
-/** A container that starts with a volume. */
-export interface VolumeStart {
+/** A container reads a volume, and writes to it if it may. */
+export interface VolumeAccess {
+  /** Its name, or the path of a bind source. */
   readonly volume: string;
   /** `<service>.<slot>.<task id>` */
   readonly taskName: string;
-  /** The volume's contents before the start. */
+  /** The volume's contents before the access. */
   readonly found: readonly string[];
+  readonly isWritable: boolean;
 }
 
-/** The named volumes on a host's disk. They survive a power loss. */
+/** Makes a host's containers use their volumes. The data survives a power loss. */
 export class SimVolumes {
+  /** The volumes, under the product's stamp table. */
+  readonly disk: FakeVolumes;
   /** By volume name, its data: each task that starts with a writable mount appends its name. */
   readonly contents: Map<string, string[]>;
+  /** Containers write once more at the end of their grace period. */
+  writesOnStop = false;
   readonly #engine: FakeEngine;
-  readonly #listeners: ((start: VolumeStart) => void)[] = [];
+  readonly #listeners: ((access: VolumeAccess) => void)[] = [];
 
   constructor(engine: FakeEngine) {
     this.#engine = engine;
+    this.disk = engine.volumes;
     this.contents = engine.volumes.contents;
   }
 
-  /** The engine, with containers that create and write to these volumes. */
+  /** The engine, with containers that write to these volumes. */
   api(): EngineApi {
     const engine = this.#engine.api();
     return {
       ...engine,
-      create: (body, options) => {
-        this.#createFor(body);
-        return engine.create(body, options);
-      },
       startContainer: async (id, signal) => {
-        if (!this.#engine.startError) this.#writeFrom(engine.get(id));
-        return engine.startContainer(id, signal);
+        const hasStarted = await engine.startContainer(id, signal);
+        if (hasStarted) this.#access(engine.get(id));
+        return hasStarted;
+      },
+      stopContainer: async (id, options) => {
+        if (this.writesOnStop && isRunning(engine.get(id))) this.#access(engine.get(id));
+        return engine.stopContainer(id, options);
       },
     };
   }
 
-  list(): VolumeInfo[] {
-    const common = { driver: 'local', mountpoint: '', createdAt: 0, labels: {}, options: {} };
-    return Array.from(this.contents.keys(), (name) => ({ ...common, name }));
+  /** Whether a running container has the volume. */
+  isMounted(volume: string): boolean {
+    return this.disk.users(volume).some((id) => isRunning(this.#engine.containers.get(id)));
   }
 
-  /** The containers that mount a volume, running or not. */
-  users(volume: string): Container[] {
-    return [...this.#engine.containers.values()].filter(({ hostConfig }) =>
-      mountsOf(hostConfig).some(({ name }) => name === volume),
-    );
+  /** Every running container accesses its volumes, as it did when it started. */
+  accessAll(): void {
+    for (const each of this.#engine.containers.values()) if (isRunning(each)) this.#access(each);
   }
 
-  /** `volume rm`. False if the volume is missing or in use. */
-  remove(volume: string): boolean {
-    if (this.users(volume).length > 0 || !this.contents.delete(volume)) return false;
-    void this.#engine.volumes.remove(volume, true);
-    return true;
-  }
-
-  onStart(listener: (start: VolumeStart) => void): void {
+  onAccess(listener: (access: VolumeAccess) => void): void {
     this.#listeners.push(listener);
   }
 
-  #createFor({ HostConfig }: ContainerCreateBody): void {
-    for (const { name } of mountsOf(HostConfig)) {
-      if (!this.contents.has(name)) this.contents.set(name, []);
-    }
-  }
-
-  #writeFrom({ hostConfig, name: taskName, state }: Container): void {
-    if (state.status === 'running') return;
-    for (const { name: volume, isWritable } of mountsOf(hostConfig)) {
+  #access({ mounts, name: taskName }: Container): void {
+    for (const { name, source, readWrite: isWritable } of mounts) {
+      const volume = name || source;
       const found = this.contents.get(volume) ?? [];
-      for (const listener of this.#listeners) listener({ volume, taskName, found });
+      for (const listener of this.#listeners) listener({ volume, taskName, found, isWritable });
       if (isWritable) this.contents.set(volume, [...found, taskName]);
     }
   }
 }
 
-function mountsOf(config: ContainerCreateBody['HostConfig']) {
-  return (config?.Mounts ?? []).flatMap(({ Type, Source, ReadOnly }) =>
-    Type === 'volume' && Source ? [{ name: Source, isWritable: !ReadOnly }] : [],
-  );
+function isRunning(container: Container | undefined): boolean {
+  return container?.state.status === 'running';
 }

@@ -29,7 +29,10 @@ export class SimWorker {
   readonly engine: SimEngine;
   readonly #components: SimWorkerComponents;
   readonly #init: SimWorkerInit;
-  readonly #db = new MemoryTaskDb();
+  /** Its name, until it leaves and joins again. */
+  nodeId: string;
+  isMember = true;
+  #db = new MemoryTaskDb();
   #peers: readonly Peer[];
   process: SimProcess | undefined;
   #agent: Agent | undefined;
@@ -38,8 +41,9 @@ export class SimWorker {
     this.#components = components;
     this.#init = init;
     this.name = init.name;
+    this.nodeId = init.name;
     this.engine = new SimEngine({ random: components.world.random() });
-    this.#peers = init.managers.map((addr) => ({ nodeId: addr.split(':')[0]!, addr }));
+    this.#peers = init.managers.map(peerAt);
   }
 
   get running(): boolean {
@@ -59,6 +63,36 @@ export class SimWorker {
     const process = new SimProcess(world, { name, clockRate });
     this.process = process;
     this.#log('start', '');
+    if (this.isMember) this.#startAgent(process);
+  }
+
+  /** `swarm leave`: the tasks are removed, and the volumes stay. */
+  async leave(): Promise<void> {
+    this.#log('leave', this.nodeId);
+    await this.#agent?.stop({ leave: true });
+    this.#agent = undefined;
+    this.isMember = false;
+    this.#db = new MemoryTaskDb();
+  }
+
+  async join(nodeId: string, managers: readonly string[]): Promise<void> {
+    this.#log('join', nodeId);
+    this.nodeId = nodeId;
+    this.isMember = true;
+    this.#peers = managers.map(peerAt);
+    this.#startAgent(this.process!);
+    await this.#agent?.ready();
+  }
+
+  /** `volume prune --all` */
+  async pruneVolumes(): Promise<void> {
+    const claimed = (await this.#agent?.claimedVolumes()) ?? [];
+    const { volumes } = this.engine;
+    for (const { name } of volumes.list()) if (!claimed.includes(name)) volumes.remove(name);
+  }
+
+  #startAgent(process: SimProcess): void {
+    const { world } = this.#components;
     this.#agent = this.#newAgent(process);
     this.#agent.start().catch((error) => {
       if (!process.ended) world.fail(error);
@@ -106,7 +140,7 @@ export class SimWorker {
         logger: silentLogger,
       },
       {
-        nodeId: this.name,
+        nodeId: this.nodeId,
         description: NodeDescription.fromPartial({
           hostname: this.name,
           platform: { architecture: 'x86_64', os: 'linux' },
@@ -135,10 +169,14 @@ export class SimWorker {
   #identify(metadata: Metadata): void {
     if (claimsForwarding(metadata)) return;
     const role = NodeRole.WORKER;
-    setCaller(metadata, { nodeId: this.name, role, clusterId: CLUSTER_ID, addr: '10.9.0.1' });
+    setCaller(metadata, { nodeId: this.nodeId, role, clusterId: CLUSTER_ID, addr: '10.9.0.1' });
   }
 
   #log(kind: string, details: string): void {
     this.#components.world.log(this.name, kind, details);
   }
+}
+
+function peerAt(addr: string): Peer {
+  return { nodeId: addr.split(':')[0]!, addr };
 }

@@ -36,7 +36,7 @@ export class VolumeClients {
   start(): void {
     this.#cluster.storeOracle.onCommit((tx, changes) => this.#oracle.onCommit(tx, changes));
     for (const { name, engine } of this.#cluster.workers) {
-      engine.volumes.onStart((start) => {
+      engine.volumes.onAccess((start) => {
         try {
           this.#oracle.onStart(name, start);
         } catch (error) {

@@ -1,0 +1,45 @@
+import type { Operation } from './steps.ts';
+
+/** One run of a container. */
+export interface Accessor {
+  readonly id: string;
+  /** Empty for a standalone container. */
+  readonly service: string;
+  readonly slot: number;
+}
+
+/** A volume on one host. It holds a log, to which each write appends the writer's id. */
+export interface Copy {
+  readonly host: string;
+  readonly volume: string;
+  /** The log's first line, which tells unrelated data of one name apart. Empty without a log. */
+  readonly origin: string;
+  readonly length: number;
+}
+
+/** What a container found in a volume, including its own write. Reporting a write acknowledges it. */
+export interface Access extends Copy {
+  readonly by: Accessor;
+  readonly isWrite: boolean;
+}
+
+/** Called before a container touches a volume; the result is called afterwards. */
+export type BeginAccess = () => (access: Access) => void;
+
+export interface ServiceState {
+  readonly name: string;
+  /** 1 for a cron job. */
+  readonly replicas: number;
+  /** What the cluster says about the tasks that do not run. */
+  readonly reasons: string;
+}
+
+/** A cluster whose containers access their volumes when they start, while they run, and as they stop. */
+export interface Driver {
+  /** Resolves once the cluster has accepted the operation, or with the message of its refusal. */
+  perform(operation: Operation): Promise<string | undefined>;
+  pass(ms: number): Promise<void>;
+  /** Read from the disks, also from those of hosts without power. */
+  copies(): Promise<Copy[]>;
+  services(): Promise<ServiceState[]>;
+}

@@ -1,0 +1,211 @@
+import { seededRandom } from '../support/seeded-random.ts';
+import {
+  HOSTS,
+  type HostChoice,
+  type Operation,
+  type Order,
+  type Scenario,
+  type StackFile,
+  type Step,
+  volumeOf,
+  type Workload,
+} from './steps.ts';
+import { DB, OUTSIDE_STACK, PG, REPORT, SOLO, STACK_EXTRAS, TALLY } from './workloads.ts';
+
+type Drawn = Operation<HostChoice>;
+
+const STEPS = 18;
+const ORDERS: readonly Order[] = ['stop-first', 'start-first'];
+/** The longest exceeds the time in which a silent node is marked down. */
+const DELAYS_MS = [0, 50, 300, 1_000, 2_500, 2_500, 4_000, 6_000];
+const PREVIOUS = { isPrevious: true } as const;
+
+/** A short scenario from a subset of the episodes, which makes rare combinations frequent (swarm testing). */
+export function drawScenario(seed: number): Scenario {
+  return new Generator(seed).subset();
+}
+
+/** A scenario with every episode once, for a driver that has time for only one. */
+export function drawTour(seed: number): Scenario {
+  return new Generator(seed).tour();
+}
+
+/** Draws episodes: an operation, or a fault and its repair with other episodes in between. */
+class Generator {
+  readonly #seed: number;
+  readonly #float: () => number;
+  readonly #steps: Step[] = [];
+  readonly #created = new Set<Workload>();
+  #file: StackFile = { services: [DB], version: 1, order: 'stop-first' };
+  #queue: (() => void)[] = [];
+
+  readonly #episodes: readonly (() => void)[] = [
+    () => this.#deploy('deploy', this.#toggled(this.#pick(STACK_EXTRAS))),
+    () => this.#rename(),
+    () => this.#add({ kind: 'rollback' }),
+    () => this.#scale(),
+    () => this.#add({ kind: 'update', service: this.#service(), order: 'stop-first' }),
+    () => this.#add({ kind: 'update', service: this.#service(), order: 'start-first' }),
+    () => this.#redeploy(),
+    () => this.#recreate(),
+    () => this.#cronRun(),
+    () => this.#move(),
+    () => this.#outage({ kind: 'drain', host: this.#host(), movesVolumes: this.#chance(0.7) }),
+    () => this.#add({ kind: 'rebalance' }),
+    () => this.#outage({ kind: 'pause', host: this.#host() }),
+    () => this.#outage({ kind: 'power-off', host: this.#host() }, 'power-on'),
+    () =>
+      this.#outage({ kind: 'leave', host: this.#host(), removesNode: this.#chance(0.5) }, 'join'),
+    () => this.#add({ kind: 'failover' }),
+    () => this.#recover(),
+    () => this.#add({ kind: 'prune', host: this.#host() }),
+    () => this.#add({ kind: 'remove-volume', host: this.#host(), volume: this.#volume() }),
+    () => this.#standalone(),
+  ];
+
+  constructor(seed: number) {
+    const random = seededRandom(Math.imul(seed, 0x9e3779b1));
+    this.#seed = seed;
+    this.#float = () => random.float();
+  }
+
+  subset(): Scenario {
+    const enabled = this.#shuffled().slice(0, this.#pick([4, 8, 20]));
+    this.#queue = Array.from({ length: STEPS }, () => this.#pick(enabled));
+    return this.#draw(this.#chance(0.1) ? 3 : 1, STEPS);
+  }
+
+  tour(): Scenario {
+    this.#queue = this.#shuffled();
+    return this.#draw(1, Infinity);
+  }
+
+  #draw(managers: number, steps: number): Scenario {
+    if (this.#chance(0.15)) this.#add({ kind: 'backup' });
+    if (this.#chance(0.25)) {
+      this.#add({ kind: 'run-container', host: this.#pick(HOSTS), volume: 'ext' });
+      this.#add({ kind: 'remove-containers' });
+      this.#create(SOLO);
+    }
+    this.#deploy('deploy', [DB, ...STACK_EXTRAS.filter(() => this.#chance(0.25))]);
+    while (this.#queue.length > 0 && this.#steps.length < steps) this.#queue.pop()?.();
+    return { seed: this.#seed, managers, steps: this.#steps };
+  }
+
+  #deploy(kind: 'deploy' | 'rename', services: readonly Workload[]): void {
+    const version = this.#file.version + this.#pick([0, 1, 1]);
+    this.#file = { services, version, order: this.#pick(ORDERS) };
+    this.#add({ kind, file: this.#file, prune: this.#chance(0.75) });
+  }
+
+  #toggled(extra: Workload): readonly Workload[] {
+    const { services } = this.#file;
+    return services.includes(extra) ? services.filter((s) => s !== extra) : [...services, extra];
+  }
+
+  #rename(): void {
+    const [first, ...others] = this.#file.services;
+    this.#deploy('rename', [first === DB ? PG : DB, ...others]);
+  }
+
+  #redeploy(): void {
+    this.#add({ kind: 'remove-stack' });
+    this.#meanwhile();
+    if (this.#chance(0.3)) this.#rename();
+    else this.#deploy('deploy', this.#file.services);
+  }
+
+  #create(workload: Workload): void {
+    if (!this.#created.has(workload)) this.#add({ kind: 'create', workload });
+    this.#created.add(workload);
+  }
+
+  #recreate(): void {
+    const workload = this.#pick([SOLO, ...OUTSIDE_STACK]);
+    this.#create(workload);
+    this.#add({ kind: 'remove', service: workload.name });
+    this.#created.delete(workload);
+    this.#meanwhile();
+    this.#create(workload);
+  }
+
+  #scale(): void {
+    const service = this.#service();
+    this.#add({ kind: 'scale', service, replicas: this.#pick([0, 2, 2, 3]) });
+    this.#meanwhile();
+    if (this.#chance(0.8)) this.#add({ kind: 'scale', service, replicas: 1 });
+  }
+
+  #cronRun(): void {
+    const job = this.#pick([REPORT, TALLY, ...this.#workloads().filter(({ isCron }) => isCron)]);
+    if (job === REPORT) this.#create(SOLO);
+    if (OUTSIDE_STACK.includes(job)) this.#create(job);
+    this.#add({ kind: 'cron-run', service: job.name });
+  }
+
+  #move(volume = this.#volume()): void {
+    this.#add({ kind: 'move', host: { homeOf: volume }, volume, to: this.#pick(HOSTS) });
+  }
+
+  #outage(fault: Drawn, repair: 'activate' | 'power-on' | 'join' = 'activate'): void {
+    this.#add(fault);
+    this.#meanwhile();
+    this.#add({ kind: repair, host: PREVIOUS });
+  }
+
+  #recover(): void {
+    const hasBackup = this.#steps.some(({ operation }) => operation.kind === 'backup');
+    if (!hasBackup || this.#chance(0.5)) this.#add({ kind: 'backup' });
+    if (this.#chance(0.5)) this.#move();
+    this.#meanwhile();
+    this.#add({ kind: 'recover' });
+  }
+
+  #standalone(): void {
+    const volume = this.#volume();
+    this.#add({ kind: 'run-container', host: this.#host(volume), volume });
+    if (this.#chance(0.7)) this.#add({ kind: 'stop-containers' });
+    if (this.#chance(0.5)) this.#move(volume);
+    this.#meanwhile();
+    this.#add({ kind: 'start-containers' });
+    if (this.#chance(0.7)) this.#add({ kind: 'remove-containers' });
+  }
+
+  #meanwhile(): void {
+    for (let left = this.#pick([0, 1, 1, 2]); left > 0; left--) this.#queue.pop()?.();
+  }
+
+  #add(operation: Drawn): void {
+    this.#steps.push({ operation, delayMs: this.#pick(DELAYS_MS) });
+  }
+
+  #workloads(): Workload[] {
+    return [...this.#file.services, ...this.#created];
+  }
+
+  #service(): string {
+    return this.#pick(this.#workloads().filter(({ isCron }) => !isCron)).name;
+  }
+
+  #volume(): string {
+    const mount = this.#pick(this.#workloads().flatMap(({ mounts }) => mounts));
+    return volumeOf(mount, this.#pick([1, 1, 2]));
+  }
+
+  #host(volume = this.#volume()): HostChoice {
+    return this.#chance(0.65) ? { homeOf: volume } : this.#pick(HOSTS);
+  }
+
+  #shuffled(): (() => void)[] {
+    const keyed = this.#episodes.map((episode) => ({ episode, key: this.#float() }));
+    return keyed.sort((a, b) => a.key - b.key).map(({ episode }) => episode);
+  }
+
+  #chance(probability: number): boolean {
+    return this.#float() < probability;
+  }
+
+  #pick<T>(from: readonly T[]): T {
+    return from[Math.floor(this.#float() * from.length)] as T;
+  }
+}

@@ -1,0 +1,75 @@
+import { image } from '../e2e/lab.ts';
+import { NEVER, STACK, type StackFile, type Workload } from './steps.ts';
+
+// In all of these, `dir` is the directory with the program and the journal.
+
+const COMMAND = ['sh', '/model/program'];
+
+export function composeFile({ services, version, order }: StackFile, dir: string): string {
+  const keyOf = (name: string) => name.slice(STACK.length + 1).replace(/-.*/, '');
+  const deploy = { update_config: { order, monitor: '500ms' }, restart_policy: { delay: '1s' } };
+  const serviceOf = (workload: Workload) => ({
+    image: image('busybox'),
+    command: COMMAND,
+    environment: [...environment(workload), `VERSION=${version}`],
+    volumes: [
+      `${dir}:/model:ro`,
+      ...workload.mounts.map(
+        ({ volume, isReadOnly }, index) => `${keyOf(volume)}:/data/${index}:${modeOf(isReadOnly)}`,
+      ),
+    ],
+    ...(workload.isCron
+      ? { deploy: { mode: 'replicated-job', labels: { 'swarm.cron.schedule': NEVER } } }
+      : { deploy }),
+  });
+  const mounts = services.flatMap((workload) => workload.mounts);
+  return JSON.stringify({
+    services: Object.fromEntries(services.map((each) => [keyOf(each.name), serviceOf(each)])),
+    volumes: Object.fromEntries(mounts.map(({ volume }) => [keyOf(volume), { name: volume }])),
+  });
+}
+
+/** The arguments of `service create`. */
+export function serviceArguments(workload: Workload, dir: string): string[] {
+  const mode = workload.isCron
+    ? ['--mode=cron', `--schedule=${NEVER}`]
+    : ['--restart-delay=1s', '--update-monitor=500ms'];
+  return [
+    `--name=${workload.name}`,
+    ...mode,
+    ...containerArguments(workload.mounts, environment(workload), dir),
+  ];
+}
+
+/** The arguments of `run`. */
+export function standaloneArguments(hostname: string, volume: string, dir: string): string[] {
+  return containerArguments([{ volume }], [`HOST=${hostname}`, `VOLUMES=${volume}:rw`], dir);
+}
+
+function containerArguments(mounts: Workload['mounts'], env: readonly string[], dir: string) {
+  return [
+    ...env.map((variable) => `--env=${variable}`),
+    `--mount=type=bind,src=${dir},dst=/model,ro`,
+    ...mounts.map(
+      ({ volume, isReadOnly }, index) =>
+        `--mount=src=${volume},dst=/data/${index}${isReadOnly ? ',ro' : ''}`,
+    ),
+    image('busybox'),
+    ...COMMAND,
+  ];
+}
+
+function environment({ mounts, isCron }: Workload): string[] {
+  const volumes = mounts.map(({ volume, isReadOnly }) => `${volume}:${modeOf(isReadOnly)}`);
+  return [
+    'TASK={{.Task.Name}}',
+    'SERVICE={{.Service.Name}}',
+    'HOST={{.Node.Hostname}}',
+    `VOLUMES=${volumes.join(' ')}`,
+    isCron ? 'ROUNDS=2' : 'SLOT={{.Task.Slot}}',
+  ];
+}
+
+function modeOf(isReadOnly: boolean | undefined): string {
+  return isReadOnly ? 'ro' : 'rw';
+}

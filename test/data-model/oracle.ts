@@ -1,0 +1,199 @@
+import type { Access, Accessor, BeginAccess, Copy } from './driver.ts';
+import { type Operation, SLOT_TEMPLATE } from './steps.ts';
+import { WORKLOADS } from './workloads.ts';
+
+export type Check = 'lost write' | 'two writers' | 'deleted' | 'stuck';
+
+export class DataViolation extends Error {
+  readonly check: Check;
+
+  constructor(check: Check, message: string) {
+    super(`${check}: ${message}`);
+    this.check = check;
+  }
+}
+
+/** The data that grew from one first write, wherever its copies are. */
+interface Dataset {
+  readonly volume: string;
+  readonly origin: string;
+  /** Of the log, at the last acknowledged write. */
+  length: number;
+  host: string;
+  /** In the order of their first writes. */
+  readonly writers: Accessor[];
+  isUsedByTask: boolean;
+  /** A user has deleted a complete copy on purpose. */
+  isGivenUp: boolean;
+}
+
+/**
+ * Judges a cluster by its users' requests, its containers' accesses and its disks alone:
+ *
+ * - `lost write`: a container sees every acknowledged write to its data, or does not run;
+ * - `two writers`: writers overlap only where the spec asks for both;
+ * - `deleted`: nothing deletes a current copy unless a user named it.
+ */
+export class Oracle {
+  readonly #datasets: Dataset[] = [];
+  /** By volume name: the data that its pinned tasks have used. */
+  readonly #pinned = new Map<string, Dataset>();
+  /** Pairs of services that one stack file has listed together. */
+  readonly #pairs = new Set<string>();
+  readonly #startsFirst = new Set<string>();
+  /** `service.slot` of the tasks that accessed a volume since this set was last cleared. */
+  readonly active = new Set<string>();
+  accesses = 0;
+  /** The first one. */
+  violation: DataViolation | undefined;
+
+  readonly begin: BeginAccess = () => {
+    const acknowledged = this.#lengths();
+    return (access) => this.#onAccess(access, acknowledged);
+  };
+
+  /** Before the cluster gets the request. */
+  onRequest(operation: Operation): void {
+    if (operation.kind === 'update' && operation.order === 'start-first') {
+      this.#startsFirst.add(operation.service);
+    }
+    if (!('file' in operation)) return;
+    const { services, order } = operation.file;
+    for (const { name } of services) {
+      if (order === 'start-first') this.#startsFirst.add(name);
+      for (const other of services) this.#pairs.add(`${name} ${other.name}`);
+    }
+  }
+
+  /** After the cluster has accepted the request. `before`: the disks at the time of the request. */
+  onAccepted(operation: Operation, before: readonly Copy[]): void {
+    if (operation.kind !== 'remove-volume' && operation.kind !== 'prune') return;
+    for (const data of this.#datasets) {
+      const isMeant = 'volume' in operation ? data.volume === operation.volume : !data.isUsedByTask;
+      if (!isMeant || !hostsOf(data, before).includes(operation.host)) continue;
+      data.isGivenUp = true;
+      if (this.#pinned.get(data.volume) === data) this.#pinned.delete(data.volume);
+    }
+  }
+
+  async checkDisks(read: () => Promise<readonly Copy[]>): Promise<void> {
+    const acknowledged = this.#lengths();
+    const copies = await read();
+    for (const [data, length] of acknowledged) {
+      if (data.isGivenUp || hostsOf({ ...data, length }, copies).length > 0) continue;
+      this.#fail('deleted', `no host has the ${length} writes of ${data.host}/${data.volume}`);
+    }
+  }
+
+  /** Where a volume was last accessed. */
+  homeOf(volume: string): string | undefined {
+    return (this.#pinned.get(volume) ?? this.#named(volume).at(-1))?.host;
+  }
+
+  /** Whether the disks justify a wait, or a refusal, with this message. It must name the remedy. */
+  justifies(message: string, volumes: readonly string[], copies: readonly Copy[]): boolean {
+    const named = volumes.filter((volume) => message.includes(volume));
+    const copiesOf = (volume: string) => copies.filter((copy) => copy.volume === volume);
+    const isAmbiguous = (volume: string) =>
+      new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1;
+    const isGone = (volume: string) =>
+      !this.#pinned.has(volume) && this.#named(volume).some(({ isGivenUp }) => isGivenUp);
+    const hosts = new Set(named.flatMap(copiesOf).map(({ host }) => host));
+    return (
+      (message.includes('volume adopt') && named.some(isAmbiguous)) ||
+      (/volume (release|adopt)/.test(message) && named.some(isGone)) ||
+      (message.includes('volume move') && named.length > 1 && hosts.size > 1)
+    );
+  }
+
+  #onAccess(access: Access, acknowledged: ReadonlyMap<Dataset, number>): void {
+    const { by, host, volume, length, isWrite } = access;
+    this.accesses++;
+    this.active.add(`${by.service}.${Math.max(1, by.slot)}`);
+    const data = this.#datasetOf(access);
+    if (isPinned(by)) this.#checkIdentity(access, data, acknowledged);
+    if (!data) return;
+    const [found, wanted] = [length - Number(isWrite), acknowledged.get(data) ?? 0];
+    if (found < wanted) {
+      const seen = `${found} of ${wanted} writes in ${host}/${volume}`;
+      this.#fail('lost write', `${nameOf(by)} finds ${seen}; the last was on ${data.host}`);
+    }
+    data.host = host;
+    data.isGivenUp = false;
+    data.isUsedByTask ||= by.service !== '';
+    if (!isWrite) return;
+    data.length = Math.max(data.length, length);
+    this.#checkOverlap(by, data);
+  }
+
+  /** A pinned task gets the data of its predecessors. The first one gets existing data, if there is any. */
+  #checkIdentity(
+    { by, host, volume }: Access,
+    data: Dataset | undefined,
+    acknowledged: ReadonlyMap<Dataset, number>,
+  ): void {
+    const pinned = this.#pinned.get(volume);
+    const existing = this.#named(volume).filter((each) => acknowledged.has(each));
+    const isEmpty = !data || !existing.includes(data);
+    const madeByUser = existing.find(({ isGivenUp, isUsedByTask }) => !isGivenUp && !isUsedByTask);
+    const expected = pinned ?? (isEmpty ? madeByUser : undefined);
+    if (expected && expected !== data && (data || acknowledged.has(expected))) {
+      const found = `${isEmpty ? 'an empty volume' : 'other data in'} ${host}/${volume}`;
+      this.#fail('lost write', `${nameOf(by)} finds ${found}; its data is on ${expected.host}`);
+    }
+    if (data) this.#pinned.set(volume, data);
+  }
+
+  /** A writer overlaps with every writer that has started since its own first write. */
+  #checkOverlap(writer: Accessor, { writers, host, volume }: Dataset): void {
+    const index = writers.findIndex(({ id }) => id === writer.id);
+    if (index < 0) return void writers.push(writer);
+    const other = writers.slice(index + 1).find((later) => !this.#mayOverlap(writer, later));
+    if (!other) return;
+    this.#fail('two writers', `${nameOf(writer)} and ${nameOf(other)} write to ${host}/${volume}`);
+  }
+
+  #mayOverlap(a: Accessor, b: Accessor): boolean {
+    if (a.service === '' || b.service === '') return true;
+    if (a.service !== b.service) return this.#pairs.has(`${a.service} ${b.service}`);
+    return a.slot !== b.slot || (!isPinned(a) && this.#startsFirst.has(a.service));
+  }
+
+  #datasetOf({ volume, origin, host }: Access): Dataset | undefined {
+    if (origin === '') return undefined;
+    const known = this.#named(volume).find((data) => data.origin === origin);
+    if (known) return known;
+    const flags = { isUsedByTask: false, isGivenUp: false };
+    this.#datasets.push({ volume, origin, host, length: 0, writers: [], ...flags });
+    return this.#datasets.at(-1);
+  }
+
+  #named(volume: string): Dataset[] {
+    return this.#datasets.filter((data) => data.volume === volume);
+  }
+
+  #lengths(): Map<Dataset, number> {
+    return new Map(this.#datasets.map((data) => [data, data.length]));
+  }
+
+  #fail(check: Check, message: string): void {
+    this.violation ??= new DataViolation(check, message);
+  }
+}
+
+/** Standalone containers, and slots that scaling adds to a plain volume name, may have copies of their own. */
+function isPinned({ service, slot }: Accessor): boolean {
+  const mounts = WORKLOADS.find(({ name }) => name === service)?.mounts ?? [];
+  return mounts.some(({ volume }) => slot <= 1 || volume.includes(SLOT_TEMPLATE));
+}
+
+/** The hosts that have a complete copy. */
+function hostsOf({ volume, origin, length }: Dataset, copies: readonly Copy[]): string[] {
+  return copies
+    .filter((copy) => copy.volume === volume && copy.origin === origin && copy.length >= length)
+    .map(({ host }) => host);
+}
+
+function nameOf({ id, service }: Accessor): string {
+  return `${service === '' ? 'container' : 'task'} ${id}`;
+}

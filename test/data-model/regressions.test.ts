@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from './simulate.ts';
+import type { Step, Workload } from './steps.ts';
+import { DB, PG, REPORT, SOLO } from './workloads.ts';
+
+type Scripted = Step['operation'] & { readonly delayMs?: number };
+
+/** Each gives the same steps another timing. */
+const SEEDS = [1, 2, 3];
+const HOME = { homeOf: 'app_vol' };
+const PREVIOUS = { isPrevious: true } as const;
+const MOVE: Scripted = { kind: 'move', host: HOME, volume: 'app_vol', to: 'n3', delayMs: 12_000 };
+
+function deploy(services: readonly Workload[], prune = true): Scripted {
+  return { kind: 'deploy', file: { services, version: 1, order: 'stop-first' }, prune };
+}
+
+function scenario(name: string, script: readonly Scripted[], seeds = SEEDS): void {
+  const steps = script.map(({ delayMs = 4_000, ...operation }) => ({ operation, delayMs }));
+  test(name, async () => {
+    for (const seed of seeds) {
+      const { failure, history } = await simulate({ seed, managers: 1, steps });
+      assert.ok(!failure, [`seed ${seed}: ${failure?.message}`, ...history].join('\n'));
+    }
+  });
+}
+
+scenario('a renamed service never writes beside its predecessor', [
+  deploy([DB]),
+  deploy([PG], false),
+  deploy([PG]),
+  { kind: 'rollback' },
+]);
+
+scenario('a job whose first run finds the node of the data paused waits for it', [
+  { kind: 'create', workload: SOLO },
+  { kind: 'create', workload: REPORT },
+  { kind: 'pause', host: { homeOf: 'ext' } },
+  { kind: 'cron-run', service: REPORT.name },
+]);
+
+scenario('the data of a node that joins again is used, and survives prune', [
+  deploy([DB]),
+  { kind: 'leave', host: HOME, removesNode: false },
+  { kind: 'join', host: PREVIOUS },
+  { kind: 'prune', host: HOME },
+]);
+
+scenario('a service finds a volume that a standalone container has filled', [
+  { kind: 'run-container', host: 'n2', volume: 'ext' },
+  { kind: 'remove-containers' },
+  { kind: 'create', workload: SOLO },
+]);
+
+scenario('the first slot keeps its data while its service is scaled up', [
+  deploy([DB]),
+  { kind: 'scale', service: DB.name, replicas: 2 },
+  { kind: 'pause', host: HOME },
+  { kind: 'update', service: DB.name, order: 'stop-first' },
+  { kind: 'scale', service: DB.name, replicas: 1 },
+]);
+
+scenario('a backup from before a move does not bring the old copy back', [
+  deploy([DB]),
+  { kind: 'backup' },
+  MOVE,
+  { kind: 'recover' },
+]);
+
+scenario('a standalone container does not restart on the copy that a move left behind', [
+  deploy([DB]),
+  { kind: 'run-container', host: HOME, volume: 'app_vol' },
+  { kind: 'stop-containers' },
+  MOVE,
+  { kind: 'start-containers' },
+]);

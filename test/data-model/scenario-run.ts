@@ -1,0 +1,209 @@
+import type { Copy, Driver, ServiceState } from './driver.ts';
+import { DataViolation, type Oracle } from './oracle.ts';
+import {
+  describeOperation,
+  HOSTS,
+  type HostChoice,
+  type Kind,
+  type Operation,
+  type StackFile,
+  type Step,
+  volumeOf,
+} from './steps.ts';
+import { WORKLOADS } from './workloads.ts';
+
+export interface ScenarioRunComponents {
+  readonly driver: Driver;
+  readonly oracle: Oracle;
+  readonly log: (line: string) => void;
+}
+
+const POLL_MS = 2_000;
+const POLLS_MAX = 90;
+/** No design can know of a volume before its node has had the time to report it. */
+const REPORT_MS = 2_500;
+const REPAIRS: Partial<Record<Kind, Kind>> = {
+  pause: 'activate',
+  drain: 'activate',
+  'power-off': 'power-on',
+  leave: 'join',
+};
+const RUNS_ON_HOST: readonly Kind[] = ['leave', 'join', 'prune', 'remove-volume', 'run-container'];
+
+/** Performs steps on a cluster, repairs it, and requires that its services run. Throws `DataViolation`. */
+export class ScenarioRun {
+  readonly #components: ScenarioRunComponents;
+  /** The faults that no step has repaired yet. */
+  readonly #outages: { readonly repair: Kind; readonly host: string }[] = [];
+  readonly #off = new Set<string>();
+  readonly #left = new Set<string>();
+  /** The hosts that joined since the backup; undefined without a backup. */
+  #joinedSinceBackup: Set<string> | undefined;
+  /** The hosts whose node the recovered manager does not know. They have to join again. */
+  readonly #unknown = new Set<string>();
+  #file: StackFile | undefined;
+
+  constructor(components: ScenarioRunComponents) {
+    this.#components = components;
+  }
+
+  async run(steps: readonly Step[]): Promise<void> {
+    for (const { operation, delayMs } of steps) {
+      const resolved = this.#resolve(operation);
+      const ms = operation.kind === 'run-container' ? Math.max(delayMs, REPORT_MS) : delayMs;
+      await this.#perform(resolved, ms);
+      await this.#rejoinUnknown();
+    }
+    this.#components.log('-- repair');
+    await this.#repair();
+    await this.#requireServices();
+    await this.#redeploy();
+    for (const host of HOSTS) await this.#perform({ kind: 'prune', host });
+  }
+
+  #resolve(operation: Operation<HostChoice>): Operation {
+    if (!('host' in operation)) return operation;
+    const host = this.#hostFor(operation.kind, operation.host) ?? HOSTS[0];
+    const repair = REPAIRS[operation.kind];
+    if (repair) this.#outages.push({ repair, host });
+    if (operation.kind !== 'move' || operation.to !== host) return { ...operation, host };
+    return { ...operation, host, to: HOSTS.find((other) => other !== host) as string };
+  }
+
+  #hostFor(kind: Kind, choice: HostChoice): string | undefined {
+    if (typeof choice === 'string') return choice;
+    if ('homeOf' in choice) return this.#components.oracle.homeOf(choice.homeOf);
+    const index = this.#outages.findLastIndex(({ repair }) => repair === kind);
+    return index < 0 ? undefined : this.#outages.splice(index, 1)[0]?.host;
+  }
+
+  #isPossible(operation: Operation): boolean {
+    if (operation.kind === 'recover') return this.#joinedSinceBackup !== undefined;
+    if (!('host' in operation)) return true;
+    const { kind, host } = operation;
+    if (kind === 'power-on') return this.#off.has(host);
+    if (kind !== 'power-off' && !RUNS_ON_HOST.includes(kind)) return true;
+    if (this.#off.has(host)) return false;
+    if (kind === 'join') return this.#left.has(host);
+    return kind !== 'leave' || !this.#left.has(host);
+  }
+
+  async #perform(operation: Operation, delayMs = 0): Promise<string | undefined> {
+    const { driver, oracle, log } = this.#components;
+    if (!this.#isPossible(operation)) return undefined;
+    if ('file' in operation) this.#file = operation.file;
+    const before = await driver.copies();
+    oracle.onRequest(operation);
+    const refusal = await driver.perform(operation);
+    const outcome = refusal === undefined ? '' : ` (refused: ${refusal})`;
+    log(`${describeOperation(operation)}${outcome}${delayMs > 0 ? `; ${delayMs} ms` : ''}`);
+    if (refusal === undefined) {
+      oracle.onAccepted(operation, before);
+      this.#track(operation);
+    }
+    await this.#pass(delayMs);
+    return refusal;
+  }
+
+  #track(operation: Operation): void {
+    const { kind } = operation;
+    if (kind === 'backup') this.#joinedSinceBackup = new Set();
+    if (kind === 'recover')
+      for (const host of this.#joinedSinceBackup ?? []) this.#unknown.add(host);
+    if (!('host' in operation)) return;
+    const { host } = operation;
+    if (kind === 'power-off') this.#off.add(host);
+    if (kind === 'power-on') this.#off.delete(host);
+    if (kind === 'leave') this.#left.add(host);
+    if (kind !== 'join') return;
+    this.#left.delete(host);
+    this.#unknown.delete(host);
+    this.#joinedSinceBackup?.add(host);
+  }
+
+  async #rejoinUnknown(): Promise<void> {
+    for (const host of [...this.#unknown].filter((each) => !this.#left.has(each))) {
+      await this.#perform({ kind: 'leave', host, removesNode: false });
+      await this.#perform({ kind: 'join', host });
+    }
+  }
+
+  async #pass(ms: number): Promise<void> {
+    const { driver, oracle } = this.#components;
+    await driver.pass(ms);
+    await oracle.checkDisks(() => driver.copies());
+    if (oracle.violation) throw oracle.violation;
+  }
+
+  async #repair(): Promise<void> {
+    for (const host of HOSTS) await this.#perform({ kind: 'power-on', host });
+    await this.#rejoinUnknown();
+    for (const host of HOSTS) await this.#perform({ kind: 'join', host });
+    for (const host of HOSTS) {
+      await this.#until(async () => (await this.#perform({ kind: 'activate', host })) ?? '');
+    }
+    await this.#perform({ kind: 'remove-containers' });
+  }
+
+  /** Deploys the last file with new tasks, so that a cluster cannot pass by refusing everything. */
+  async #redeploy(): Promise<void> {
+    const { driver, oracle } = this.#components;
+    if (!this.#file) return;
+    const file = { ...this.#file, version: 0 };
+    const volumes = file.services.flatMap(({ name }) => volumesOf(name, 1));
+    let expected: readonly string[] = [];
+    await this.#until(async () => {
+      const refusal = await this.#perform({ kind: 'deploy', file, prune: true }, POLL_MS);
+      if (refusal === undefined) expected = file.services.map(({ name }) => name);
+      else if (!oracle.justifies(refusal, volumes, await driver.copies())) return refusal;
+      return '';
+    });
+    await this.#requireServices(expected);
+  }
+
+  /** Every slot accesses its data, or waits for a reason that the disks confirm. */
+  async #requireServices(expected: readonly string[] = []): Promise<void> {
+    const { driver, oracle } = this.#components;
+    oracle.active.clear();
+    await this.#pass(POLL_MS);
+    await this.#until(async () => {
+      const [services, copies] = [await driver.services(), await driver.copies()];
+      const stuck = services.filter((service) => this.#isStuck(service, copies));
+      for (const { name } of stuck) {
+        if (workloadOf(name)?.isCron) await driver.perform({ kind: 'cron-run', service: name });
+      }
+      const absent = expected.filter((name) => !services.some((each) => each.name === name));
+      return [
+        ...stuck.map(
+          ({ name, reasons }) => `${name} does not run: ${reasons || 'no reason given'}`,
+        ),
+        ...absent.map((name) => `${name} was not created`),
+      ].join('; ');
+    });
+  }
+
+  #isStuck({ name, replicas, reasons }: ServiceState, copies: readonly Copy[]): boolean {
+    const { oracle } = this.#components;
+    return Array.from({ length: replicas }, (_, index) => index + 1)
+      .filter((slot) => !oracle.active.has(`${name}.${slot}`))
+      .some((slot) => !oracle.justifies(reasons, volumesOf(name, slot), copies));
+  }
+
+  /** Polls until `problem` returns ''. */
+  async #until(problem: () => Promise<string>): Promise<void> {
+    for (let polls = 0; ; polls++) {
+      const message = await problem();
+      if (message === '') return;
+      if (polls === POLLS_MAX) throw new DataViolation('stuck', message);
+      await this.#pass(POLL_MS);
+    }
+  }
+}
+
+function workloadOf(service: string) {
+  return WORKLOADS.find(({ name }) => name === service);
+}
+
+function volumesOf(service: string, slot: number): string[] {
+  return workloadOf(service)?.mounts.map((mount) => volumeOf(mount, slot)) ?? [];
+}

@@ -1,0 +1,72 @@
+import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
+import type { VolumeAccess } from '../sim/cluster/sim-volumes.ts';
+import type { SimWorker } from '../sim/cluster/sim-worker.ts';
+import type { BeginAccess, Copy } from './driver.ts';
+import { WORKLOADS } from './workloads.ts';
+
+const ACCESS_INTERVAL_MS = 700;
+const JOBS = WORKLOADS.filter(({ isCron }) => isCron).map(({ name }) => name);
+
+/** The programs in the simulated containers, and the standalone containers. */
+export class SimContainers {
+  readonly #cluster: SimCluster;
+  #names = 0;
+
+  constructor(cluster: SimCluster, begin: BeginAccess) {
+    this.#cluster = cluster;
+    for (const { name, engine } of cluster.workers) {
+      engine.volumes.writesOnStop = true;
+      engine.volumes.onAccess((access) => this.#report(name, access, begin));
+    }
+    this.#tick();
+  }
+
+  copies(): Copy[] {
+    return this.#cluster.workers.flatMap(({ name, engine }) =>
+      Array.from(engine.volumes.contents, ([volume, log]) => copyOf(name, volume, log)),
+    );
+  }
+
+  async run({ engine }: SimWorker, volume: string): Promise<void> {
+    const api = engine.volumes.api();
+    const HostConfig = { Mounts: [{ Type: 'volume' as const, Source: volume, Target: '/data' }] };
+    const task = { taskId: '', endpoints: [], files: [], hasApiSocket: false };
+    const name = `standalone-${++this.#names}`;
+    const { id } = await api.create({ Image: 'busybox', HostConfig }, { name, task });
+    await api.startContainer(id);
+  }
+
+  async applyToAll(kind: `${'stop' | 'start' | 'remove'}-containers`): Promise<void> {
+    const calls = this.#cluster.workers
+      .filter(({ running }) => running)
+      .flatMap(({ engine }) => {
+        const api = engine.volumes.api();
+        const standalone = api.list().filter(({ taskId }) => taskId === '');
+        return standalone.map(({ id }) => {
+          if (kind === 'remove-containers') return api.remove(id, { force: true, volumes: false });
+          return kind === 'stop-containers' ? api.stopContainer(id) : api.startContainer(id);
+        });
+      });
+    await Promise.all(calls);
+  }
+
+  #tick(): void {
+    for (const { engine } of this.#cluster.workers) {
+      engine.volumes.accessAll();
+      engine.exitWhere(({ name }) => JOBS.some((job) => name.startsWith(`${job}.`)), 0);
+    }
+    this.#cluster.world.schedule(ACCESS_INTERVAL_MS, () => this.#tick());
+  }
+
+  #report(host: string, access: VolumeAccess, begin: BeginAccess): void {
+    const { taskName: id, volume, found, isWritable: isWrite } = access;
+    const [service = '', slot = '0'] = id.includes('.') ? id.split('.') : [];
+    const copy = copyOf(host, volume, isWrite ? [...found, id] : found);
+    this.#cluster.world.log(host, 'access', `${id} finds ${found.length} writes in ${volume}`);
+    begin()({ ...copy, isWrite, by: { id, service, slot: Number(slot) || 0 } });
+  }
+}
+
+function copyOf(host: string, volume: string, log: readonly string[]): Copy {
+  return { host, volume, origin: log[0] ?? '', length: log.length };
+}

@@ -1,0 +1,195 @@
+import { SwarmError } from '../../common/errors.ts';
+import type { ReadTx } from '../../manager/store/types.ts';
+import type { ControlApi } from '../../manager/types.ts';
+import {
+  DrainNodeRequest,
+  MoveVolumeRequest,
+  RebalanceRequest,
+  RollbackStackRequest,
+} from '../../proto/gen/swarm/control.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { NodeSpec_Availability, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { restore, type SimBackup, takeBackup } from '../sim/cluster/sim-backup.ts';
+import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
+import type { SimManager } from '../sim/cluster/sim-manager.ts';
+import type { SimWorker } from '../sim/cluster/sim-worker.ts';
+import { Violation } from '../sim/world/world.ts';
+import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
+import { SimContainers } from './sim-containers.ts';
+import { deployRequest, serviceSpec, updateConfig } from './sim-specs.ts';
+import { type Operation, STACK } from './steps.ts';
+
+const TIMEOUT_MS = 120_000;
+
+/** Drives real managers and agents on virtual time. */
+export class SimDriver implements Driver {
+  readonly #cluster: SimCluster;
+  readonly #containers: SimContainers;
+  #backup: SimBackup | undefined;
+
+  constructor(cluster: SimCluster, begin: BeginAccess) {
+    this.#cluster = cluster;
+    this.#containers = new SimContainers(cluster, begin);
+  }
+
+  async perform(operation: Operation): Promise<string | undefined> {
+    await this.#untilLeader();
+    let outcome: { readonly error?: unknown } | undefined;
+    this.#request(operation).then(
+      () => (outcome = {}),
+      (error) => (outcome = { error }),
+    );
+    await this.#until(`the response to ${operation.kind}`, () => outcome !== undefined);
+    const error = outcome?.error;
+    if (error instanceof SwarmError) return `${error.message} ${error.hint ?? ''}`.trim();
+    if (error) throw error;
+    return undefined;
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.#cluster.world.run(ms);
+  }
+
+  async copies(): Promise<Copy[]> {
+    return this.#containers.copies();
+  }
+
+  async services(): Promise<ServiceState[]> {
+    await this.#untilLeader();
+    return this.#view((tx) =>
+      Array.from(tx.all('service'), ({ id, spec }) => ({
+        name: spec?.annotations?.name ?? '',
+        replicas: spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : 1,
+        reasons: tx
+          .find('task', { serviceId: id })
+          .filter(({ desiredState }) => desiredState <= TaskState.COMPLETE)
+          .flatMap(({ status }) => status?.err || [])
+          .join('; '),
+      })),
+    );
+  }
+
+  async #request(operation: Operation): Promise<unknown> {
+    if ('host' in operation) return this.#requestFor(this.#worker(operation.host), operation);
+    const control = this.#control;
+    switch (operation.kind) {
+      case 'deploy':
+      case 'rename':
+        return control.deployStack(deployRequest(operation.file, operation.prune));
+      case 'rollback':
+        return control.rollbackStack(RollbackStackRequest.fromPartial({ name: STACK }));
+      case 'remove-stack':
+        return control.removeStack({ name: STACK });
+      case 'create':
+        return control.createService(serviceSpec(operation.workload));
+      case 'remove':
+        return control.removeService(this.#service(operation.service).id);
+      case 'cron-run':
+        return control.runJob({ serviceId: this.#service(operation.service).id });
+      case 'scale':
+        return this.#update(operation.service, () => ({
+          mode: { $case: 'replicated', replicated: { replicas: operation.replicas } },
+        }));
+      case 'update':
+        return this.#update(operation.service, ({ task }) => ({
+          task: task && { ...task, forceUpdate: task.forceUpdate + 1 },
+          update: updateConfig(operation.order),
+        }));
+      case 'rebalance':
+        return control.rebalanceServices(RebalanceRequest.fromPartial({}));
+      case 'failover':
+        return this.#failOver(this.#leader);
+      case 'backup':
+        this.#backup = await takeBackup(this.#leader);
+        return undefined;
+      case 'recover':
+        return restore(this.#cluster, this.#backup as SimBackup);
+      default:
+        return this.#containers.applyToAll(operation.kind);
+    }
+  }
+
+  async #requestFor(worker: SimWorker, operation: Extract<Operation, { host: string }>) {
+    const { nodeId } = worker;
+    switch (operation.kind) {
+      case 'move': {
+        const nodes = { fromNodeId: nodeId, toNodeId: this.#worker(operation.to).nodeId };
+        const request = MoveVolumeRequest.fromPartial({ volume: operation.volume, ...nodes });
+        return this.#control.moveVolume(request);
+      }
+      case 'drain':
+        return this.#control.drainNode(
+          DrainNodeRequest.fromPartial({ nodeId, moveVolumes: operation.movesVolumes }),
+        );
+      case 'pause':
+        return this.#setAvailability(nodeId, NodeSpec_Availability.PAUSE);
+      case 'activate':
+        return this.#setAvailability(nodeId, NodeSpec_Availability.ACTIVE);
+      case 'power-off':
+        return worker.crash(true);
+      case 'power-on':
+        return worker.start();
+      case 'leave':
+        await worker.leave();
+        return operation.removesNode && this.#control.removeNode(nodeId, true);
+      case 'join':
+        return this.#cluster.rejoin(worker);
+      case 'prune':
+        return worker.pruneVolumes();
+      case 'remove-volume':
+        if (worker.engine.volumes.remove(operation.volume)) return undefined;
+        throw new SwarmError('SWM_CONFLICT', 'the volume is missing or in use');
+      case 'run-container':
+        return this.#containers.run(worker, operation.volume);
+    }
+  }
+
+  #failOver(leader: SimManager): void {
+    leader.crash(false);
+    leader.start();
+  }
+
+  #update(name: string, change: (spec: ServiceSpec) => Partial<ServiceSpec>): Promise<unknown> {
+    const { id, meta, spec } = this.#service(name);
+    const changed = { ...spec!, ...change(spec!) };
+    return this.#control.updateService(id, meta?.version?.index ?? 0, changed, false);
+  }
+
+  #setAvailability(id: string, availability: NodeSpec_Availability): Promise<unknown> {
+    const { spec, meta } = this.#view((tx) => tx.get('node', id)) ?? {};
+    if (!spec) throw new SwarmError('SWM_NOT_FOUND', 'no such node');
+    return this.#control.updateNode(id, meta?.version?.index ?? 0, { ...spec, availability });
+  }
+
+  #service(name: string): Service {
+    const [service] = this.#view((tx) => tx.find('service', { name }));
+    if (service) return service;
+    throw new SwarmError('SWM_NOT_FOUND', 'no such service');
+  }
+
+  #worker(host: string): SimWorker {
+    return this.#cluster.workers.find(({ name }) => name === host) as SimWorker;
+  }
+
+  get #leader(): SimManager {
+    return this.#cluster.leader() as SimManager;
+  }
+
+  get #control(): ControlApi {
+    return this.#leader.life!.manager!.control;
+  }
+
+  #view<T>(read: (tx: ReadTx) => T): T {
+    return this.#leader.life!.store.view(read);
+  }
+
+  #untilLeader(): Promise<void> {
+    return this.#until('a leader', () => this.#cluster.leader()?.life?.ready === true);
+  }
+
+  async #until(what: string, condition: () => boolean): Promise<void> {
+    if (await this.#cluster.world.until(condition, TIMEOUT_MS)) return;
+    throw new Violation(`timed out waiting for ${what}`);
+  }
+}

@@ -1,0 +1,50 @@
+import { CRON_LABELS } from '../../common/cron/labels.ts';
+import { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
+import { Mount_MountType, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { UpdateConfig, UpdateConfig_UpdateOrder } from '../../proto/gen/swarm/types.ts';
+import { NEVER, type Order, STACK, type StackFile, type Workload } from './steps.ts';
+
+export function serviceSpec(
+  { name, mounts, isCron }: Workload,
+  { version, order }: Omit<StackFile, 'services'> = { version: 1, order: 'stop-first' },
+): ServiceSpec {
+  const container = {
+    image: 'busybox',
+    env: [`VERSION=${version}`],
+    mounts: mounts.map(({ volume, isReadOnly = false }, index) => ({
+      type: Mount_MountType.VOLUME,
+      source: volume,
+      target: `/data/${index}`,
+      readonly: isReadOnly,
+    })),
+  };
+  return ServiceSpec.fromPartial({
+    annotations: { name, labels: isCron ? { [CRON_LABELS.schedule]: NEVER } : {} },
+    mode: isCron
+      ? { $case: 'replicatedJob', replicatedJob: { maxConcurrent: 1, totalCompletions: 1 } }
+      : { $case: 'replicated', replicated: { replicas: 1 } },
+    task: {
+      runtime: { $case: 'container', container },
+      restart: { condition: isCron ? 0 : 2, delay: { seconds: 1 } },
+    },
+    update: isCron ? undefined : updateConfig(order),
+  });
+}
+
+export function updateConfig(order: Order): UpdateConfig {
+  const { START_FIRST, STOP_FIRST } = UpdateConfig_UpdateOrder;
+  return UpdateConfig.fromPartial({
+    parallelism: 1,
+    monitor: { nanos: 5e8 },
+    order: order === 'start-first' ? START_FIRST : STOP_FIRST,
+  });
+}
+
+export function deployRequest(file: StackFile, prune: boolean): DeployStackRequest {
+  const services = file.services.map((workload) => ({
+    key: workload.name.slice(STACK.length + 1),
+    spec: serviceSpec(workload, file),
+    keepsReplicas: !workload.isCron,
+  }));
+  return DeployStackRequest.fromPartial({ name: STACK, model: { services }, prune, force: true });
+}

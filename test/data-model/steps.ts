@@ -1,0 +1,82 @@
+/** The vocabulary of the model test. Like the generator and the oracle, it imports nothing from the product. */
+
+export const STACK = 'app';
+export const HOSTS = ['n1', 'n2', 'n3'] as const;
+export const SLOT_TEMPLATE = '{{.Task.Slot}}';
+/** A cron schedule that practically never fires. */
+export const NEVER = '0 0 29 2 *';
+
+export type Order = 'stop-first' | 'start-first';
+
+export interface Mount {
+  /** May contain `SLOT_TEMPLATE`. */
+  readonly volume: string;
+  readonly isReadOnly?: boolean;
+}
+
+/** A service that is created with one replica, or a cron job that runs only on request. */
+export interface Workload {
+  /** Includes the stack's prefix. */
+  readonly name: string;
+  readonly mounts: readonly Mount[];
+  readonly isCron?: boolean;
+}
+
+export interface StackFile {
+  readonly services: readonly Workload[];
+  /** An environment variable: changing it replaces the tasks. */
+  readonly version: number;
+  readonly order: Order;
+}
+
+/** What a user does, or what happens to a host. Each is valid in any state, though it may be refused. */
+export type Operation<Host = string> =
+  | { readonly kind: 'deploy' | 'rename'; readonly file: StackFile; readonly prune: boolean }
+  | { readonly kind: 'rollback' | 'remove-stack' | 'rebalance' }
+  | { readonly kind: 'failover' | 'backup' | 'recover' }
+  | { readonly kind: 'create'; readonly workload: Workload }
+  | { readonly kind: 'remove' | 'cron-run'; readonly service: string }
+  | { readonly kind: 'scale'; readonly service: string; readonly replicas: number }
+  | { readonly kind: 'update'; readonly service: string; readonly order: Order }
+  | { readonly kind: 'move'; readonly host: Host; readonly volume: string; readonly to: string }
+  | { readonly kind: 'drain'; readonly host: Host; readonly movesVolumes: boolean }
+  | { readonly kind: 'leave'; readonly host: Host; readonly removesNode: boolean }
+  | { readonly kind: 'pause' | 'activate' | 'power-off' | 'power-on' | 'join'; readonly host: Host }
+  | { readonly kind: 'prune'; readonly host: Host }
+  | { readonly kind: 'remove-volume'; readonly host: Host; readonly volume: string }
+  /** A standalone container. The next three apply to all of them. */
+  | { readonly kind: 'run-container'; readonly host: Host; readonly volume: string }
+  | { readonly kind: 'stop-containers' | 'start-containers' | 'remove-containers' };
+
+export type Kind = Operation['kind'];
+
+/** Resolved when the step runs, since the generator cannot know where the scheduler puts the data. */
+export type HostChoice = string | { readonly homeOf: string } | { readonly isPrevious: true };
+
+export interface Step {
+  readonly operation: Operation<HostChoice>;
+  /** Until the next step. A short delay makes two operations race. */
+  readonly delayMs: number;
+}
+
+export interface Scenario {
+  /** Also seeds the simulator's timing. */
+  readonly seed: number;
+  readonly managers: number;
+  readonly steps: readonly Step[];
+}
+
+export function volumeOf({ volume }: Mount, slot: number): string {
+  return volume.replace(SLOT_TEMPLATE, `${slot}`);
+}
+
+export function describeOperation(operation: Operation): string {
+  if ('file' in operation) {
+    const { services, version, order } = operation.file;
+    const names = services.map(({ name }) => name).join(' ');
+    return `deploy ${names}, v${version}, ${order}${operation.prune ? ', --prune' : ''}`;
+  }
+  if (operation.kind === 'create') return `create ${operation.workload.name}`;
+  const { kind, ...rest } = operation;
+  return [kind, ...Object.entries(rest).map(([key, value]) => `${key}=${value}`)].join(' ');
+}

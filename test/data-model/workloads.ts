@@ -1,0 +1,32 @@
+import { SLOT_TEMPLATE, type Workload } from './steps.ts';
+
+export const DB: Workload = { name: 'app_db', mounts: [{ volume: 'app_vol' }] };
+/** `DB` after a rename. */
+export const PG: Workload = { ...DB, name: 'app_pg' };
+/** A second writer that the file asks for. */
+export const SIDECAR: Workload = { ...DB, name: 'app_sidecar' };
+export const FILES: Workload = { name: 'app_files', mounts: [{ volume: 'app_uploads' }] };
+export const SHARD: Workload = {
+  name: 'app_shard',
+  mounts: [{ volume: `app_part-${SLOT_TEMPLATE}` }],
+};
+/** Reads the volumes of two services. */
+export const DUMP: Workload = {
+  name: 'app_dump',
+  isCron: true,
+  mounts: [...DB.mounts, ...FILES.mounts].map((mount) => ({ ...mount, isReadOnly: true })),
+};
+
+export const SOLO: Workload = { name: 'solo', mounts: [{ volume: 'ext' }] };
+export const REPORT: Workload = {
+  name: 'report',
+  isCron: true,
+  mounts: [{ volume: 'ext', isReadOnly: true }],
+};
+/** Its volume has no container between two runs. */
+export const TALLY: Workload = { name: 'tally', isCron: true, mounts: [{ volume: 'counts' }] };
+
+/** A stack file has `DB` or `PG`, and any of these. */
+export const STACK_EXTRAS = [SIDECAR, FILES, SHARD, DUMP];
+export const OUTSIDE_STACK = [SOLO, REPORT, TALLY];
+export const WORKLOADS = [DB, PG, ...STACK_EXTRAS, ...OUTSIDE_STACK];

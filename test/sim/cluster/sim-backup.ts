@@ -1,0 +1,40 @@
+import { type Capture, type KeyRing, restoreLog } from '../../../manager/consensus/index.ts';
+import { logDir } from '../../../manager/startup/raft-state.ts';
+import { SimProcess } from '../world/sim-process.ts';
+import type { SimCluster } from './sim-cluster.ts';
+import type { SimManager } from './sim-manager.ts';
+
+/** The contents of `swarm backup`, without the archive around them. */
+export interface SimBackup {
+  readonly manager: SimManager;
+  readonly keys: KeyRing;
+  readonly state: Capture['state'];
+  readonly pieces: readonly Uint8Array[];
+}
+
+export async function takeBackup(manager: SimManager): Promise<SimBackup> {
+  const capture = manager.consensus!.capture();
+  const pieces: Uint8Array[] = [];
+  for await (const piece of capture.pieces) pieces.push(piece);
+  return { manager, keys: manager.life!.log!.keys, state: capture.state, pieces };
+}
+
+/** All managers are lost, and `swarm recover` runs on the host that made the backup. */
+export async function restore(cluster: SimCluster, backup: SimBackup): Promise<void> {
+  const { manager, keys, state } = backup;
+  const { name, addr, disk } = manager;
+  for (const each of cluster.managers) each.crash(false);
+  cluster.forgetHistory();
+  const process = new SimProcess(cluster.world, { name });
+  const dir = logDir(name);
+  await disk.filesFor(process, dir).remove(dir);
+  async function* pieces() {
+    yield* backup.pieces;
+  }
+  await restoreLog(
+    { clock: process.clock, random: process.random, keys, openLogDb: () => disk.openFor(process) },
+    { ...state, dir, nodeId: name, addr, pieces: pieces() },
+  );
+  process.end();
+  manager.start();
+}
