@@ -118,6 +118,8 @@ export class LabDriver implements Driver {
         );
       case 'rebalance':
         return this.#service('rebalance');
+      case 'remove-old-nodes':
+ return this.#removeOldNodes();
       case 'failover':
         return this.#failOver();
       case 'backup':
@@ -166,6 +168,13 @@ export class LabDriver implements Driver {
         const rest = standaloneArguments(hostname, operation.volume, this.#dir);
         return this.#swarmctl(hostname, 'run', '-d', `--name=${name}`, ...rest);
       }
+    }
+  }
+
+  async #removeOldNodes(): Promise<void> {
+    const current = [...this.#nodeIds.values()];
+    for (const id of lines(await this.#manage('node', 'ls', '-q', '--filter=role=worker'))) {
+      if (!current.includes(id)) await this.#manage('node', 'rm', '--force', id);
     }
   }
 

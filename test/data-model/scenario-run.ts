@@ -41,6 +41,7 @@ export class ScenarioRun {
   #joinedSinceBackup: Set<string> | undefined;
   /** The hosts whose node the recovered manager does not know. They have to join again. */
   readonly #unknown = new Set<string>();
+  #hasRecovered = false;
   #file: StackFile | undefined;
 
   constructor(components: ScenarioRunComponents) {
@@ -107,6 +108,7 @@ export class ScenarioRun {
 
   #track(operation: Operation): void {
     const { kind } = operation;
+    this.#hasRecovered ||= kind === 'recover';
     if (kind === 'backup') this.#joinedSinceBackup = new Set();
     if (kind === 'recover')
       for (const host of this.#joinedSinceBackup ?? []) this.#unknown.add(host);
@@ -143,6 +145,8 @@ export class ScenarioRun {
       await this.#until(async () => (await this.#perform({ kind: 'activate', host })) ?? '');
     }
     await this.#perform({ kind: 'remove-containers' });
+    // A recovered manager cannot tell that a node which never reports is a host that has joined again.
+    if (this.#hasRecovered) await this.#perform({ kind: 'remove-old-nodes' });
   }
 
   /** Deploys the last file with new tasks, so that a cluster cannot pass by refusing everything. */

@@ -30,9 +30,8 @@ export class SimContainers {
   async run({ engine }: SimWorker, volume: string): Promise<void> {
     const api = engine.volumes.api();
     const HostConfig = { Mounts: [{ Type: 'volume' as const, Source: volume, Target: '/data' }] };
-    const task = { taskId: '', endpoints: [], files: [], hasApiSocket: false };
     const name = `standalone-${++this.#names}`;
-    const { id } = await api.create({ Image: 'busybox', HostConfig }, { name, task });
+    const { id } = await api.create({ Image: 'busybox', HostConfig }, { name });
     await api.startContainer(id);
   }
 

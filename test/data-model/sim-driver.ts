@@ -98,6 +98,8 @@ export class SimDriver implements Driver {
         }));
       case 'rebalance':
         return control.rebalanceServices(RebalanceRequest.fromPartial({}));
+      case 'remove-old-nodes':
+ return this.#removeOldNodes();
       case 'failover':
         return this.#failOver(this.#leader);
       case 'backup':
@@ -138,10 +140,16 @@ export class SimDriver implements Driver {
       case 'prune':
         return worker.pruneVolumes();
       case 'remove-volume':
-        if (worker.engine.volumes.remove(operation.volume)) return undefined;
-        throw new SwarmError('SWM_CONFLICT', 'the volume is missing or in use');
+        return worker.removeVolume(operation.volume);
       case 'run-container':
         return this.#containers.run(worker, operation.volume);
+    }
+  }
+
+  async #removeOldNodes(): Promise<void> {
+    for (const { id, description } of this.#view((tx) => [...tx.all('node')])) {
+      const isOld = description && this.#worker(description.hostname).nodeId !== id;
+      if (isOld) await this.#control.removeNode(id, true);
     }
   }
 

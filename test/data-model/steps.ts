@@ -34,6 +34,8 @@ export type Operation<Host = string> =
   | { readonly kind: 'deploy' | 'rename'; readonly file: StackFile; readonly prune: boolean }
   | { readonly kind: 'rollback' | 'remove-stack' | 'rebalance' }
   | { readonly kind: 'failover' | 'backup' | 'recover' }
+  /** `node rm` of the node IDs that hosts had before they joined again. */
+  | { readonly kind: 'remove-old-nodes' }
   | { readonly kind: 'create'; readonly workload: Workload }
   | { readonly kind: 'remove' | 'cron-run'; readonly service: string }
   | { readonly kind: 'scale'; readonly service: string; readonly replicas: number }

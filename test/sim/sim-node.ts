@@ -1,4 +1,5 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
@@ -29,14 +30,16 @@ export class SimNode {
   readonly id: string;
   readonly #components: SimNodeComponents;
   readonly #db = new MemoryTaskDb();
-  engine = new FakeEngine();
-  readonly volumes = new SimVolumes(this.engine);
+  readonly engine: FakeEngine;
+  readonly volumes: SimVolumes;
   #agent: Agent | undefined;
   #cut = new AbortController();
 
   constructor(components: SimNodeComponents, init: { id: string }) {
     this.#components = components;
     this.id = init.id;
+    this.engine = new FakeEngine(components.random);
+    this.volumes = new SimVolumes(this.engine);
   }
 
   /** Starts the daemon. */
@@ -99,6 +102,8 @@ export class SimNode {
         nodeId: this.id,
         description: NodeDescription.fromPartial({
           hostname: this.id,
+engine: { engineVersion: VERSION },
+featureLevel: FEATURE_LEVEL,
           platform: { architecture: 'x86_64', os: 'linux' },
           resources: { nanoCpus: 4e9, memoryBytes: 8e9 },
         }),

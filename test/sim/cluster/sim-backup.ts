@@ -1,4 +1,6 @@
 import { type Capture, type KeyRing, restoreLog } from '../../../manager/consensus/index.ts';
+import { markVolumesUnreported } from '../../../manager/backup/recovered-state.ts';
+import { readSnapshot, writeSnapshot } from '../../../manager/store/snapshot.ts';
 import { logDir } from '../../../manager/startup/raft-state.ts';
 import { SimProcess } from '../world/sim-process.ts';
 import type { SimCluster } from './sim-cluster.ts';
@@ -31,9 +33,14 @@ export async function restore(cluster: SimCluster, backup: SimBackup): Promise<v
   async function* pieces() {
     yield* backup.pieces;
   }
+  const stored = await readSnapshot(pieces(), process);
+  // Simulated managers have no volumes, and no agent that could report so.
+  const managers = cluster.managers.flatMap((each) => stored.tables.node.get(each.name) ?? []);
+  markVolumesUnreported(stored.tables);
+  for (const node of managers) stored.tables.node.set(node);
   await restoreLog(
     { clock: process.clock, random: process.random, keys, openLogDb: () => disk.openFor(process) },
-    { ...state, dir, nodeId: name, addr, pieces: pieces() },
+    { ...state, dir, nodeId: name, addr, pieces: writeSnapshot(stored, process) },
   );
   process.end();
   manager.start();

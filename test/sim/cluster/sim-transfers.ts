@@ -3,7 +3,10 @@ import { type Random, randomInt } from '../../../common/random.ts';
 import type { Transfer, VolumeCopier } from '../../../manager/volumes/copier.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
-import { Violation, type World } from '../world/world.ts';
+import type { World } from '../world/world.ts';
+import type { SimVolumes } from './sim-volumes.ts';
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { checkReplaceable, checkSendable, type TargetContent } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimWorker } from './sim-worker.ts';
 
 const CALL_MS = [1, 100] as const;
@@ -14,12 +17,19 @@ const LATE = 0.05;
 const LOST_RESPONSE = 0.05;
 const DISK_FULL = 0.03;
 
+/** The result of a final pass. */
+interface Sealed {
+  readonly data: readonly string[];
+  readonly stamp: VolumeStamp | undefined;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
 /** What the target of one transfer has on its disk. */
 interface Staging {
   readonly transfer: Transfer;
   epoch: number;
-  data?: readonly string[] | undefined;
-  isFinal?: boolean;
+  exists?: boolean;
+  sealed?: Sealed | undefined;
   isInstalled?: boolean;
 }
 
@@ -33,8 +43,6 @@ export class SimTransfers {
   readonly #workers: readonly SimWorker[];
   readonly #random: Random;
   readonly #stagings = new Map<string, Staging>();
-  /** By `node/volume`: what a transfer last read there. An unchanged source may be overwritten. */
-  readonly #sent = new Map<string, readonly string[]>();
 
   constructor(network: SimNetwork, workers: readonly SimWorker[]) {
     this.#world = network.world;
@@ -45,7 +53,7 @@ export class SimTransfers {
 
   /** The transfers whose staging directory still exists. */
   leftovers(): Transfer[] {
-    return [...this.#stagings.values()].filter(({ data }) => data).map(({ transfer }) => transfer);
+    return [...this.#stagings.values()].filter(({ exists }) => exists).map(({ transfer }) => transfer);
   }
 
   isInstalled({ id }: Transfer): boolean {
@@ -56,16 +64,16 @@ export class SimTransfers {
     return {
       check: (transfer) => this.#call(caller, 'check', transfer, () => this.#check(transfer)),
       copy: async (transfer, { isFinal, onProgress }) => {
-        let data: readonly string[] = [];
-        await this.#call(caller, isFinal ? 'final' : 'copy', transfer, (staging) => {
-          data = this.#read(transfer, isFinal);
-          Object.assign(staging, { data: [], isFinal: false });
+        let sealed: Sealed | undefined;
+        await this.#call(caller, isFinal ? 'final' : 'copy', transfer, async (staging) => {
+          sealed = await this.#send(transfer, isFinal);
+          Object.assign(staging, { exists: true, sealed: undefined });
         });
-        onProgress({ bytes: 0, totalBytes: data.length, files: 0, totalFiles: 1 });
+        onProgress({ bytes: 0, totalBytes: 1, files: 0, totalFiles: 1 });
         await this.#call(caller, 'copied', transfer, (staging) => {
           if (this.#random.float() < DISK_FULL)
             throw new SwarmError('SWM_RESOURCE_EXHAUSTED', 'disk full');
-          Object.assign(staging, { data, isFinal });
+          Object.assign(staging, { exists: true, sealed });
         });
       },
       install: (transfer) => this.#call(caller, 'install', transfer, (to) => this.#install(to)),
@@ -77,13 +85,13 @@ export class SimTransfers {
     caller: SimProcess,
     step: string,
     transfer: Transfer,
-    work: (staging: Staging) => void,
+    work: (staging: Staging) => void | Promise<void>,
   ): Promise<void> {
     const isLate = this.#random.float() < LATE;
     const [least, most] = isLate ? LATE_MS : step === 'copied' ? PASS_MS : CALL_MS;
     return new Promise((resolve, reject) => {
       if (caller.ended) return;
-      this.#world.schedule(randomInt(this.#random, least, most), () => {
+      this.#world.schedule(randomInt(this.#random, least, most), async () => {
         const log = (outcome: string) =>
           this.#world.log(
             caller.name,
@@ -92,7 +100,7 @@ export class SimTransfers {
           );
         try {
           this.#reach(caller.name, transfer.toNodeId);
-          work(this.#fenced(transfer));
+          await work(this.#fenced(transfer));
           if (this.#random.float() < LOST_RESPONSE)
             throw new SwarmError('SWM_TIMEOUT', 'no response');
           log('ok');
@@ -115,48 +123,55 @@ export class SimTransfers {
   }
 
   #check(transfer: Transfer): void {
-    this.#read(transfer, false);
-    this.#requireVacant(transfer);
+    const { id, volume, toNodeId } = transfer;
+    const stamp = this.#source(transfer).disk.stamps.get(volume);
+    checkSendable(volume, stamp, id);
+    const target = this.#worker(toNodeId).engine.volumes;
+    requireUnmounted(target, volume);
+    if (this.isInstalled(transfer)) return;
+    checkReplaceable(volume, target.disk.stamps.get(volume), stamp, contentOf(target, volume));
   }
 
-  #read({ volume, fromNodeId, toNodeId }: Transfer, isFinal: boolean): readonly string[] {
+  #source({ volume, fromNodeId, toNodeId }: Transfer): SimVolumes {
     this.#reach(this.#worker(toNodeId).name, fromNodeId);
     const { volumes } = this.#worker(fromNodeId).engine;
-    const data = volumes.contents.get(volume);
-    if (!data) throw new SwarmError('SWM_NOT_FOUND', 'no such volume');
-    if (!isFinal) return data;
-    if (volumes.users(volume).some(({ state }) => state.status === 'running')) {
-      throw new SwarmError('SWM_CONFLICT', 'a container runs with the volume');
+    volumes.disk.inspect(volume);
+    return volumes;
+  }
+
+  /** The source's part of a pass. Only the final one has a result that can be installed. */
+  async #send(transfer: Transfer, isFinal: boolean): Promise<Sealed | undefined> {
+    const { id, volume } = transfer;
+    const source = this.#source(transfer);
+    const { stamps } = source.disk;
+    checkSendable(volume, stamps.get(volume), id);
+    if (!isFinal) return undefined;
+    requireUnmounted(source, volume);
+    await stamps.seal(volume, id);
+    const { labels } = source.disk.inspect(volume);
+    return { data: source.contents.get(volume) ?? [], stamp: stamps.get(volume), labels };
+  }
+
+  async #install(staging: Staging): Promise<void> {
+    const { transfer, sealed } = staging;
+    const { volume, toNodeId } = transfer;
+    if (!this.isInstalled(transfer)) {
+      if (!sealed) throw new SwarmError('SWM_FAILED_PRECONDITION', 'no complete copy is staged');
+      const target = this.#worker(toNodeId).engine.volumes;
+      requireUnmounted(target, volume);
+      const swap = target.disk.swap(volume, sealed.data, sealed.labels);
+      await target.disk.stamps.install(volume, sealed.stamp, contentOf(target, volume), swap);
     }
-    this.#sent.set(`${fromNodeId}/${volume}`, data);
-    return data;
+    Object.assign(staging, { exists: false, sealed: undefined, isInstalled: true });
   }
 
-  #requireVacant({ volume, toNodeId }: Transfer): void {
-    const data = this.#worker(toNodeId).engine.volumes.contents.get(volume);
-    if (!data?.length || data === this.#sent.get(`${toNodeId}/${volume}`)) return;
-    throw new SwarmError('SWM_CONFLICT', 'the target has such a volume');
-  }
-
-  #install(staging: Staging): void {
-    const { transfer, data, isFinal, isInstalled } = staging;
-    if (isInstalled) return;
-    if (!data || !isFinal) throw new Violation(`${transfer.id} is installed without a final pass`);
-    this.#requireVacant(transfer);
-    this.#worker(transfer.toNodeId).engine.volumes.contents.set(transfer.volume, [...data]);
-    Object.assign(staging, { data: undefined, isInstalled: true });
-  }
-
-  #discard(staging: Staging): void {
+  async #discard(staging: Staging): Promise<void> {
     const { id, volume, toNodeId } = staging.transfer;
-    const { volumes } = this.#worker(toNodeId).engine;
-    if (staging.isInstalled) {
-      if (volumes.users(volume).some(({ state }) => state.status === 'running')) {
-        throw new Violation(`${id} is discarded while a task runs with it`);
-      }
-      volumes.contents.delete(volume);
-    }
-    Object.assign(staging, { data: undefined, isInstalled: false });
+    const { disk } = this.#worker(toNodeId).engine.volumes;
+    Object.assign(staging, { exists: false, sealed: undefined });
+    if (!(await disk.stamps.abandon(volume, id))) return;
+    staging.isInstalled = false;
+    if (disk.users(volume).length === 0) await disk.remove(volume, true);
   }
 
   #reach(from: string, nodeId: string): void {
@@ -171,4 +186,12 @@ export class SimTransfers {
     if (worker) return worker;
     throw new SwarmError('SWM_UNAVAILABLE', `${nodeId} has left`);
   }
+}
+
+function requireUnmounted(volumes: SimVolumes, name: string): void {
+  if (volumes.isMounted(name)) throw new SwarmError('SWM_CONFLICT', 'a container runs with the volume');
+}
+
+function contentOf({ contents }: SimVolumes, name: string): TargetContent {
+  return contents.get(name)?.length ? 'other' : 'empty';
 }

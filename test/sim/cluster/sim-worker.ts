@@ -1,4 +1,5 @@
 import { ChannelCredentials, type Metadata } from '@grpc/grpc-js';
+import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { claimsForwarding, setCaller } from '../../../manager/ca/caller.ts';
 import { NodeDescription, NodeRole, type Peer } from '../../../proto/gen/swarm/types.ts';
@@ -63,7 +64,11 @@ export class SimWorker {
     const process = new SimProcess(world, { name, clockRate });
     this.process = process;
     this.#log('start', '');
-    if (this.isMember) this.#startAgent(process);
+    const agent = this.isMember ? this.#newAgent(process) : undefined;
+    this.#agent = agent;
+    process.outside(() => this.engine.volumes.disk.reload()).then(() => agent?.start()).catch((error) => {
+      if (!process.ended) world.fail(error);
+    });
   }
 
   /** `swarm leave`: the tasks are removed, and the volumes stay. */
@@ -80,23 +85,22 @@ export class SimWorker {
     this.nodeId = nodeId;
     this.isMember = true;
     this.#peers = managers.map(peerAt);
-    this.#startAgent(this.process!);
-    await this.#agent?.ready();
+    this.#agent = this.#newAgent(this.process!);
+    await this.#agent.start();
+    await this.#agent.ready();
   }
 
   /** `volume prune --all` */
   async pruneVolumes(): Promise<void> {
     const claimed = (await this.#agent?.claimedVolumes()) ?? [];
-    const { volumes } = this.engine;
-    for (const { name } of volumes.list()) if (!claimed.includes(name)) volumes.remove(name);
+    await this.engine.volumes.disk.prune({ all: true, selects: ({ name }) => !claimed.includes(name) });
+    await this.#agent?.flushVolumes();
   }
 
-  #startAgent(process: SimProcess): void {
-    const { world } = this.#components;
-    this.#agent = this.#newAgent(process);
-    this.#agent.start().catch((error) => {
-      if (!process.ended) world.fail(error);
-    });
+  /** `volume rm` */
+  async removeVolume(name: string): Promise<void> {
+    await this.engine.volumes.disk.remove(name, false);
+    await this.#agent?.flushVolumes();
   }
 
   /** Ends the daemon in good order; containers run on. */
@@ -143,6 +147,8 @@ export class SimWorker {
         nodeId: this.nodeId,
         description: NodeDescription.fromPartial({
           hostname: this.name,
+engine: { engineVersion: VERSION },
+featureLevel: FEATURE_LEVEL,
           platform: { architecture: 'x86_64', os: 'linux' },
           resources: { nanoCpus: 4e9, memoryBytes: 8e9 },
         }),

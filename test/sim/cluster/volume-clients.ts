@@ -95,9 +95,10 @@ export class VolumeClients {
     const worker = this.#pick(this.#cluster.workers.filter(({ running }) => running));
     if (!worker) return;
     const { volumes } = worker.engine;
-    const unused = [...volumes.contents].filter(([name]) => volumes.users(name).length === 0);
+    const unused = [...volumes.contents].filter(([name]) => volumes.disk.users(name).length === 0);
     const [volume, writers = []] = this.#pick(unused) ?? [];
-    if (!volume || !volumes.remove(volume)) return;
+    if (!volume) return;
+    void volumes.disk.remove(volume, false);
     this.#oracle.onRemoval(claimId(worker.name, volume), writers);
     this.#world.log('user', 'volume', `rm ${worker.name}/${volume}`);
   }

@@ -24,9 +24,10 @@ export class FakeVolumes implements VolumesApi {
   readonly contents = new Map<string, string[]>();
   readonly remoteBinds = new Set<string>();
   readonly stored = new Map<string, StampEntry>();
-  readonly stamps: StampTable;
+  stamps: StampTable;
   writeError: Error | undefined;
   readonly #volumes = new Map<string, VolumeInfo>();
+  readonly #newTable: () => StampTable;
   readonly #random: Random;
   readonly #containers: Containers;
 
@@ -48,7 +49,14 @@ export class FakeVolumes implements VolumesApi {
         return isRemote ? 'remote' : 'local';
       },
     };
-    this.stamps = new StampTable({ storage, random, logger: silentLogger });
+    this.#newTable = () => new StampTable({ storage, random, logger: silentLogger });
+    this.stamps = this.#newTable();
+  }
+
+  /** A new daemon knows only the stamps that were stored. */
+  async reload(): Promise<void> {
+    this.stamps = this.#newTable();
+    await Promise.all(Array.from(this.stored.keys(), (name) => this.stamps.load(name)));
   }
 
   async create(spec: Parameters<VolumesApi['create']>[0]): Promise<VolumeInfo> {
