@@ -119,7 +119,7 @@ export class LabDriver implements Driver {
       case 'rebalance':
         return this.#service('rebalance');
       case 'remove-old-nodes':
- return this.#removeOldNodes();
+        return this.#removeOldNodes();
       case 'failover':
         return this.#failOver();
       case 'backup':
@@ -158,6 +158,8 @@ export class LabDriver implements Driver {
         return this.#leave(hostname, operation.removesNode ? node : undefined);
       case 'join':
         return this.#join(hostname);
+      case 'adopt':
+        return this.#manage('volume', 'adopt', `${node}/${operation.volume}`);
       case 'prune':
         return this.#swarmctl(hostname, 'volume', 'prune', '--all', '--force');
       case 'remove-volume':

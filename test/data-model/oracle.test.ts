@@ -56,17 +56,21 @@ test('the current copy may go by name, but not by prune', async () => {
   assert.equal(await verdict('prune', 'n2'), 'deleted');
 });
 
-test('a cluster that runs nothing fails, unless the disks confirm its reason', async () => {
-  const run = (copies: Copy[]) => {
-    const reasons = 'choose a copy with "swarmctl volume adopt NODE/app_vol"';
-    const driver: Driver = {
-      perform: async () => undefined,
-      pass: async () => undefined,
-      copies: async () => copies,
-      services: async () => [{ name: DB.name, replicas: 1, reasons }],
-    };
-    return new ScenarioRun({ driver, oracle: new Oracle(), log: () => undefined }).run([]);
+const CHOOSE = 'choose a copy with "swarmctl volume adopt NODE/app_vol"';
+
+test('a user chooses only among copies with different data', () => {
+  const response = (other: Copy) => after().responseTo(CHOOSE, [volume], [other, copy('n1', 1)]);
+  assert.equal(response(copy('n2', 1)), undefined);
+  assert.deepEqual(response(copy('n2', 1, 'b')), { kind: 'adopt', volume, host: 'n1' });
+});
+
+test('a cluster that runs nothing fails', async () => {
+  const driver: Driver = {
+    perform: async () => undefined,
+    pass: async () => undefined,
+    copies: async () => [copy('n1', 1), copy('n2', 1, 'b')],
+    services: async () => [{ name: DB.name, replicas: 1, reasons: CHOOSE }],
   };
-  await assert.rejects(run([copy('n1', 1), copy('n2', 2)]), /stuck: app_db does not run/);
-  await run([copy('n1', 1), copy('n2', 1, 'b')]);
+  const run = new ScenarioRun({ driver, oracle: new Oracle(), log: () => undefined });
+  await assert.rejects(run.run([]), /stuck: app_db does not run/);
 });

@@ -1,5 +1,5 @@
 import type { Access, Accessor, BeginAccess, Copy } from './driver.ts';
-import { type Operation, SLOT_TEMPLATE } from './steps.ts';
+import { type Operation, type Order, SLOT_TEMPLATE, type Workload } from './steps.ts';
 import { WORKLOADS } from './workloads.ts';
 
 export type Check = 'lost write' | 'two writers' | 'deleted' | 'stuck';
@@ -22,6 +22,8 @@ interface Dataset {
   host: string;
   /** In the order of their first writes. */
   readonly writers: Accessor[];
+  /** It existed before any service asked for its name. Later data may race with a task's placement. */
+  readonly isPrepared: boolean;
   isUsedByTask: boolean;
   /** A user has deleted a complete copy on purpose. */
   isGivenUp: boolean;
@@ -40,9 +42,12 @@ export class Oracle {
   readonly #pinned = new Map<string, Dataset>();
   /** Pairs of services that one stack file has listed together. */
   readonly #pairs = new Set<string>();
+  readonly #requested = new Set<string>();
   readonly #startsFirst = new Set<string>();
   /** `service.slot` of the tasks that accessed a volume since this set was last cleared. */
   readonly active = new Set<string>();
+  /** A recovered manager may know nothing of a move that its loss interrupted. */
+  #moves: 'none' | 'known' | 'forgotten' = 'none';
   accesses = 0;
   /** The first one. */
   violation: DataViolation | undefined;
@@ -54,15 +59,14 @@ export class Oracle {
 
   /** Before the cluster gets the request. */
   onRequest(operation: Operation): void {
+    const mayMove = operation.kind === 'move' || operation.kind === 'drain';
+    if (mayMove && this.#moves === 'none') this.#moves = 'known';
+    if (operation.kind === 'recover' && this.#moves === 'known') this.#moves = 'forgotten';
     if (operation.kind === 'update' && operation.order === 'start-first') {
       this.#startsFirst.add(operation.service);
     }
-    if (!('file' in operation)) return;
-    const { services, order } = operation.file;
-    for (const { name } of services) {
-      if (order === 'start-first') this.#startsFirst.add(name);
-      for (const other of services) this.#pairs.add(`${name} ${other.name}`);
-    }
+    if (operation.kind === 'create') this.#noteServices([operation.workload], 'stop-first');
+    if ('file' in operation) this.#noteServices(operation.file.services, operation.file.order);
   }
 
   /** After the cluster has accepted the request. `before`: the disks at the time of the request. */
@@ -87,23 +91,48 @@ export class Oracle {
 
   /** Where a volume was last accessed. */
   homeOf(volume: string): string | undefined {
-    return (this.#pinned.get(volume) ?? this.#named(volume).at(-1))?.host;
+    return this.#dataOf(volume)?.host;
   }
 
-  /** Whether the disks justify a wait, or a refusal, with this message. It must name the remedy. */
-  justifies(message: string, volumes: readonly string[], copies: readonly Copy[]): boolean {
+  /**
+   * Judges the message of a wait or a refusal, which must name the volume and the remedy. Returns the
+   * user's response if the disks confirm it, or `wait` if the remedy would give up or overwrite data.
+   */
+  responseTo(
+    message: string,
+    volumes: readonly string[],
+    copies: readonly Copy[],
+  ): Operation | 'wait' | undefined {
     const named = volumes.filter((volume) => message.includes(volume));
     const copiesOf = (volume: string) => copies.filter((copy) => copy.volume === volume);
     const isAmbiguous = (volume: string) =>
-      new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1;
+      new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1 ||
+      (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
     const isGone = (volume: string) =>
       !this.#pinned.has(volume) && this.#named(volume).some(({ isGivenUp }) => isGivenUp);
+    if (/volume (release|adopt)/.test(message) && named.some(isGone)) return 'wait';
+    const volume = /volume adopt \S+\/([\w.-]+)/.exec(message)?.[1] ?? '';
+    if (named.includes(volume) && isAmbiguous(volume)) {
+      const data = this.#dataOf(volume);
+      const [host] = data ? hostsOf(data, copies) : copiesOf(volume).map((copy) => copy.host);
+      return host ? { kind: 'adopt', volume, host } : undefined;
+    }
     const hosts = new Set(named.flatMap(copiesOf).map(({ host }) => host));
-    return (
-      (message.includes('volume adopt') && named.some(isAmbiguous)) ||
-      (/volume (release|adopt)/.test(message) && named.some(isGone)) ||
-      (message.includes('volume move') && named.length > 1 && hosts.size > 1)
-    );
+    return message.includes('volume move') && named.length > 1 && hosts.size > 1
+      ? 'wait'
+      : undefined;
+  }
+
+  #noteServices(services: readonly Workload[], order: Order): void {
+    for (const { name, mounts } of services) {
+      if (order === 'start-first') this.#startsFirst.add(name);
+      for (const other of services) this.#pairs.add(`${name} ${other.name}`);
+      for (const { volume } of mounts) this.#requested.add(volume);
+    }
+  }
+
+  #dataOf(volume: string): Dataset | undefined {
+    return this.#pinned.get(volume) ?? this.#named(volume).at(-1);
   }
 
   #onAccess(access: Access, acknowledged: ReadonlyMap<Dataset, number>): void {
@@ -135,7 +164,7 @@ export class Oracle {
     const pinned = this.#pinned.get(volume);
     const existing = this.#named(volume).filter((each) => acknowledged.has(each));
     const isEmpty = !data || !existing.includes(data);
-    const madeByUser = existing.find(({ isGivenUp, isUsedByTask }) => !isGivenUp && !isUsedByTask);
+    const madeByUser = existing.find(({ isGivenUp, isPrepared }) => isPrepared && !isGivenUp);
     const expected = pinned ?? (isEmpty ? madeByUser : undefined);
     if (expected && expected !== data && (data || acknowledged.has(expected))) {
       const found = `${isEmpty ? 'an empty volume' : 'other data in'} ${host}/${volume}`;
@@ -163,7 +192,8 @@ export class Oracle {
     if (origin === '') return undefined;
     const known = this.#named(volume).find((data) => data.origin === origin);
     if (known) return known;
-    const flags = { isUsedByTask: false, isGivenUp: false };
+    const isPrepared = !this.#requested.has(volume.replace(/\d+$/, SLOT_TEMPLATE));
+    const flags = { isPrepared, isUsedByTask: false, isGivenUp: false };
     this.#datasets.push({ volume, origin, host, length: 0, writers: [], ...flags });
     return this.#datasets.at(-1);
   }

@@ -1,4 +1,4 @@
-import type { Copy, Driver, ServiceState } from './driver.ts';
+import type { Driver, ServiceState } from './driver.ts';
 import { DataViolation, type Oracle } from './oracle.ts';
 import {
   describeOperation,
@@ -151,7 +151,6 @@ export class ScenarioRun {
 
   /** Deploys the last file with new tasks, so that a cluster cannot pass by refusing everything. */
   async #redeploy(): Promise<void> {
-    const { driver, oracle } = this.#components;
     if (!this.#file) return;
     const file = { ...this.#file, version: 0 };
     const volumes = file.services.flatMap(({ name }) => volumesOf(name, 1));
@@ -159,7 +158,7 @@ export class ScenarioRun {
     await this.#until(async () => {
       const refusal = await this.#perform({ kind: 'deploy', file, prune: true }, POLL_MS);
       if (refusal === undefined) expected = file.services.map(({ name }) => name);
-      else if (!oracle.justifies(refusal, volumes, await driver.copies())) return refusal;
+      else if (!(await this.#mayWait(refusal, volumes))) return refusal;
       return '';
     });
     await this.#requireServices(expected);
@@ -171,8 +170,9 @@ export class ScenarioRun {
     oracle.active.clear();
     await this.#pass(POLL_MS);
     await this.#until(async () => {
-      const [services, copies] = [await driver.services(), await driver.copies()];
-      const stuck = services.filter((service) => this.#isStuck(service, copies));
+      const services = await driver.services();
+      const stuck: ServiceState[] = [];
+      for (const service of services) if (await this.#isStuck(service)) stuck.push(service);
       for (const { name } of stuck) {
         if (workloadOf(name)?.isCron) await driver.perform({ kind: 'cron-run', service: name });
       }
@@ -186,11 +186,20 @@ export class ScenarioRun {
     });
   }
 
-  #isStuck({ name, replicas, reasons }: ServiceState, copies: readonly Copy[]): boolean {
-    const { oracle } = this.#components;
-    return Array.from({ length: replicas }, (_, index) => index + 1)
-      .filter((slot) => !oracle.active.has(`${name}.${slot}`))
-      .some((slot) => !oracle.justifies(reasons, volumesOf(name, slot), copies));
+  async #isStuck({ name, replicas, reasons }: ServiceState): Promise<boolean> {
+    for (let slot = 1; slot <= replicas; slot++) {
+      if (this.#components.oracle.active.has(`${name}.${slot}`)) continue;
+      if (!(await this.#mayWait(reasons, volumesOf(name, slot)))) return true;
+    }
+    return false;
+  }
+
+  /** Where the cluster rightly asks a user to choose a copy, the choice must end the wait. */
+  async #mayWait(message: string, volumes: readonly string[]): Promise<boolean> {
+    const { driver, oracle } = this.#components;
+    const response = oracle.responseTo(message, volumes, await driver.copies());
+    if (typeof response === 'object') await this.#perform(response);
+    return response === 'wait';
   }
 
   /** Polls until `problem` returns ''. */

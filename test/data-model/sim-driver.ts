@@ -99,7 +99,7 @@ export class SimDriver implements Driver {
       case 'rebalance':
         return control.rebalanceServices(RebalanceRequest.fromPartial({}));
       case 'remove-old-nodes':
- return this.#removeOldNodes();
+        return this.#removeOldNodes();
       case 'failover':
         return this.#failOver(this.#leader);
       case 'backup':
@@ -137,6 +137,8 @@ export class SimDriver implements Driver {
         return operation.removesNode && this.#control.removeNode(nodeId, true);
       case 'join':
         return this.#cluster.rejoin(worker);
+      case 'adopt':
+        return this.#control.adoptVolume({ volume: operation.volume, nodeId });
       case 'prune':
         return worker.pruneVolumes();
       case 'remove-volume':

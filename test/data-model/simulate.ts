@@ -22,7 +22,7 @@ export async function simulate(
 ): Promise<ScenarioResult> {
   const trace = new Trace(print);
   const world = new World({ trace }, { seed });
-  const init = { managers, workers: HOSTS.length, drift: 0.01, tickMs: 200 };
+  const init = { managers, workers: HOSTS.length, drift: 0.01, tickMs: managers > 1 ? 200 : 500 };
   const cluster = new SimCluster({ world }, init);
   const oracle = new Oracle();
   const history: string[] = [];

@@ -45,7 +45,7 @@ export type Operation<Host = string> =
   | { readonly kind: 'leave'; readonly host: Host; readonly removesNode: boolean }
   | { readonly kind: 'pause' | 'activate' | 'power-off' | 'power-on' | 'join'; readonly host: Host }
   | { readonly kind: 'prune'; readonly host: Host }
-  | { readonly kind: 'remove-volume'; readonly host: Host; readonly volume: string }
+  | { readonly kind: 'remove-volume' | 'adopt'; readonly host: Host; readonly volume: string }
   /** A standalone container. The next three apply to all of them. */
   | { readonly kind: 'run-container'; readonly host: Host; readonly volume: string }
   | { readonly kind: 'stop-containers' | 'start-containers' | 'remove-containers' };

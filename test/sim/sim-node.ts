@@ -1,7 +1,7 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
 import type { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
 import type { LogBroker } from '../../manager/logbroker/log-broker.ts';
 import { NodeDescription } from '../../proto/gen/swarm/types.ts';
@@ -102,8 +102,8 @@ export class SimNode {
         nodeId: this.id,
         description: NodeDescription.fromPartial({
           hostname: this.id,
-engine: { engineVersion: VERSION },
-featureLevel: FEATURE_LEVEL,
+          engine: { engineVersion: VERSION },
+          featureLevel: FEATURE_LEVEL,
           platform: { architecture: 'x86_64', os: 'linux' },
           resources: { nanoCpus: 4e9, memoryBytes: 8e9 },
         }),

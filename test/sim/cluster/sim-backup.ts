@@ -1,7 +1,7 @@
-import { type Capture, type KeyRing, restoreLog } from '../../../manager/consensus/index.ts';
 import { markVolumesUnreported } from '../../../manager/backup/recovered-state.ts';
-import { readSnapshot, writeSnapshot } from '../../../manager/store/snapshot.ts';
+import { type Capture, type KeyRing, restoreLog } from '../../../manager/consensus/index.ts';
 import { logDir } from '../../../manager/startup/raft-state.ts';
+import { readSnapshot, writeSnapshot } from '../../../manager/store/snapshot.ts';
 import { SimProcess } from '../world/sim-process.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import type { SimManager } from './sim-manager.ts';

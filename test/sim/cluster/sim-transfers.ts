@@ -1,12 +1,16 @@
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import type { Transfer, VolumeCopier } from '../../../manager/volumes/copier.ts';
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import {
+  checkReplaceable,
+  checkSendable,
+  type TargetContent,
+} from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
 import type { World } from '../world/world.ts';
 import type { SimVolumes } from './sim-volumes.ts';
-import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
-import { checkReplaceable, checkSendable, type TargetContent } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimWorker } from './sim-worker.ts';
 
 const CALL_MS = [1, 100] as const;
@@ -53,7 +57,9 @@ export class SimTransfers {
 
   /** The transfers whose staging directory still exists. */
   leftovers(): Transfer[] {
-    return [...this.#stagings.values()].filter(({ exists }) => exists).map(({ transfer }) => transfer);
+    return [...this.#stagings.values()]
+      .filter(({ exists }) => exists)
+      .map(({ transfer }) => transfer);
   }
 
   isInstalled({ id }: Transfer): boolean {
@@ -189,7 +195,8 @@ export class SimTransfers {
 }
 
 function requireUnmounted(volumes: SimVolumes, name: string): void {
-  if (volumes.isMounted(name)) throw new SwarmError('SWM_CONFLICT', 'a container runs with the volume');
+  if (volumes.isMounted(name))
+    throw new SwarmError('SWM_CONFLICT', 'a container runs with the volume');
 }
 
 function contentOf({ contents }: SimVolumes, name: string): TargetContent {

@@ -1,6 +1,6 @@
 import { ChannelCredentials, type Metadata } from '@grpc/grpc-js';
-import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import { silentLogger } from '../../../common/logger.ts';
+import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import { claimsForwarding, setCaller } from '../../../manager/ca/caller.ts';
 import { NodeDescription, NodeRole, type Peer } from '../../../proto/gen/swarm/types.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
@@ -66,9 +66,12 @@ export class SimWorker {
     this.#log('start', '');
     const agent = this.isMember ? this.#newAgent(process) : undefined;
     this.#agent = agent;
-    process.outside(() => this.engine.volumes.disk.reload()).then(() => agent?.start()).catch((error) => {
-      if (!process.ended) world.fail(error);
-    });
+    process
+      .outside(() => this.engine.volumes.disk.reload())
+      .then(() => agent?.start())
+      .catch((error) => {
+        if (!process.ended) world.fail(error);
+      });
   }
 
   /** `swarm leave`: the tasks are removed, and the volumes stay. */
@@ -93,7 +96,10 @@ export class SimWorker {
   /** `volume prune --all` */
   async pruneVolumes(): Promise<void> {
     const claimed = (await this.#agent?.claimedVolumes()) ?? [];
-    await this.engine.volumes.disk.prune({ all: true, selects: ({ name }) => !claimed.includes(name) });
+    await this.engine.volumes.disk.prune({
+      all: true,
+      selects: ({ name }) => !claimed.includes(name),
+    });
     await this.#agent?.flushVolumes();
   }
 
@@ -147,8 +153,8 @@ export class SimWorker {
         nodeId: this.nodeId,
         description: NodeDescription.fromPartial({
           hostname: this.name,
-engine: { engineVersion: VERSION },
-featureLevel: FEATURE_LEVEL,
+          engine: { engineVersion: VERSION },
+          featureLevel: FEATURE_LEVEL,
           platform: { architecture: 'x86_64', os: 'linux' },
           resources: { nanoCpus: 4e9, memoryBytes: 8e9 },
         }),
