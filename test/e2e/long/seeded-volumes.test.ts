@@ -67,12 +67,12 @@ describe('seeded volumes', { skip: noLab }, () => {
     );
     await run('web', 'echo own | tee /data/state /data/uploads/new /acme.json');
     assert.equal(await run('reader', 'cat /uploads/new'), 'own');
+    assert.match(await deploy('--dry-run'), /has no changes/);
     await swarmctl('service update --force app_web');
     assert.equal(
       await run('web', 'cd /data; cat state uploads/new /acme.json real'),
       'own own own config',
     );
-    assert.match(await deploy('--dry-run'), /has no changes/);
   });
 
   test("a deploy applies the project's changes, and a rollback reverts them", async () => {
