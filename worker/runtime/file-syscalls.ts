@@ -1,3 +1,4 @@
+import { promisify } from 'node:util';
 import koffi from 'koffi';
 import { errnoName, systemError, terminated } from './libc.ts';
 
@@ -54,6 +55,11 @@ export function dropCache(fd: number): void {
 
 export function syncFilesystem(fd: number): void {
   check(syncfs(fd), 'syncfs');
+}
+
+/** On a worker thread, whose errno is not available. */
+export async function syncFilesystemAsync(fd: number): Promise<void> {
+  if (Number(await promisify(syncfs.async)(fd)) < 0) throw systemError('EIO', 'syncfs');
 }
 
 /** Unlike Node's `utimes`, keeps nanoseconds. */

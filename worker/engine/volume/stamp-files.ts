@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readdir, rm, stat, statfs } from 'node:fs/promises';
+import { open, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -22,12 +22,15 @@ import {
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { syncFilesystemAsync } from '../../runtime/file-syscalls.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import { hasRemoteOptions, type StampEntry } from './stamp-rules.ts';
 import type { Presence, StampStorage } from './stamp-table.ts';
 
 const STAMP_FILE = 'stamp.json';
+/** syncfs(2) also waits for the containers' dirty pages, so it pays only for many stamps. */
+const SINGLE_SYNCS_MAX = 64;
 
 /** The statfs(2) types of kernel filesystems. */
 const KERNEL_TYPES = Object.values({
@@ -77,6 +80,7 @@ export class StampFiles implements StampStorage {
   readonly #components: StampFilesComponents;
   readonly #dir: string;
   readonly #bindsDir: string;
+  #batch: { writes: number } | undefined;
 
   constructor(components: StampFilesComponents, init: { dir: string }) {
     this.#components = components;
@@ -98,6 +102,21 @@ export class StampFiles implements StampStorage {
       });
       if (stored) yield stored.name;
     }
+  }
+
+  /** For the first start after an upgrade. The stamps that `create` writes must all be new. */
+  async inBatch(create: () => Promise<unknown>): Promise<void> {
+    const batch = { writes: 0 };
+    this.#batch = batch;
+    await create().finally(() => {
+      this.#batch = undefined;
+    });
+    if (batch.writes <= SINGLE_SYNCS_MAX) return;
+    const dir = await open(this.#dir);
+    await syncFilesystemAsync(dir.fd).catch((error) => {
+      this.#components.logger.warn({ err: errorMessage(error) }, 'failed to sync volume stamps');
+    });
+    await dir.close();
   }
 
   has(name: string): Promise<boolean> {
@@ -136,6 +155,8 @@ export class StampFiles implements StampStorage {
 
   async #write(path: string, stored: StoredStamp): Promise<void> {
     const text = encodeChecked(STAMP_FORMAT.stamp(stored));
+    if (this.#batch && ++this.#batch.writes > SINGLE_SYNCS_MAX)
+      return writeFile(path, text, { flag: 'wx', mode: 0o600 });
     await writeFileAtomic(path, text).catch(async () => {
       // A full disk is a common reason for a move, which may use up the reserve.
       await this.#components.reserve.freeSpace(

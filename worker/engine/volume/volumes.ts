@@ -88,7 +88,9 @@ export class Volumes implements VolumesApi {
           await this.stamps.load(volume.name);
       }
     };
-    await Promise.all(Array.from({ length: LOAD_CONCURRENCY }, loadStamps));
+    await this.#stampFiles.inBatch(() =>
+      Promise.all(Array.from({ length: LOAD_CONCURRENCY }, loadStamps)),
+    );
     for await (const path of this.#stampFiles.binds()) await this.stamps.load(path);
   }
 

@@ -58,6 +58,23 @@ describe('stamps on disk', { skip: skipReason }, () => {
     assert.deepEqual(deleted.sort(), ['moved', 'older', 'provisional', 'remote']);
   });
 
+  it('are given once to the many volumes of an earlier release', async () => {
+    const names = Array.from({ length: 80 }, (_, i) => `old-${i}`);
+    await Promise.all(
+      names.map((name) =>
+        volumes()
+          .create({ name })
+          .then(() => rm(stampFile(name))),
+      ),
+    );
+    const ids = () => names.map((name) => volumes().stampOf(name)?.id);
+    await lab.restartEngine();
+    const first = ids();
+    assert.equal(new Set(first).size, names.length);
+    await lab.restartEngine();
+    assert.deepEqual(ids(), first);
+  });
+
   it('list a slot whose start was cut short by a crash', async () => {
     const { name } = await volumes().create({ name: 'crash', isProvisional: true });
     await volumes().stamps.whileStarting([{ name, user }], () => lab.restartEngine());
