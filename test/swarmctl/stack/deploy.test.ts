@@ -267,3 +267,14 @@ test('progress does not call a task that waits for its start ready', () => {
   const Services = [{ ...service, State: 'updating', Message: 'ready' } as const];
   assert.deepEqual(progressLines({ ...status('deploying'), Services }), ['  a  updating   0/1']);
 });
+
+test('a dry run shows the data, which a deploy without changes omits', async () => {
+  const row = { Service: 'app_a', Slots: [2, 3, 5], Source: 'vol', Target: '/data' };
+  const Data = [{ ...row, Outcome: 'per-node', Nodes: ['n1'], NodeCount: 3 }];
+  serve({ 'POST /stacks/app/deploy': { json: { ...PLAN, Data } } });
+  assert.match(
+    (await deploy('--dry-run')).stdout,
+    /^Data:\n {2}app_a \(slots 2-3, 5\), vol at \/data: one copy per node, now on n1 and 2 more$/m,
+  );
+  assert.doesNotMatch((await deploy('--detach')).stdout, /Data:/);
+});
