@@ -18,6 +18,9 @@ import { acceptsTasks } from '../orchestrator/global.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import { iterationOf } from '../orchestrator/jobs.ts';
 import { isExhausted } from '../orchestrator/restart.ts';
+import { severalCopies } from '../scheduler/volume-obstacles.ts';
+import { pinningClaims } from '../store/claims.ts';
+import { rivalsOf } from '../store/copy-state.ts';
 import type { ReadTx } from '../store/types.ts';
 import { containerOf } from './specs.ts';
 
@@ -116,6 +119,8 @@ function serviceHealth(
   const isUp = running.length + completed.length >= desired && !hasOldTasks && !isUpdating(service);
   const changesAt = stableAt(service, running, options.now);
   if (isUp && changesAt === undefined) {
+    const split = splitData(tx, running);
+    if (split) return { ...counts, state: 'failed', message: split };
     const hasCompleted = running.length === 0;
     const message = hasCompleted && completed.length > 0 ? 'completed' : undefined;
     return { ...counts, state: 'ready', message, hasCompleted };
@@ -137,6 +142,15 @@ function serviceHealth(
   }
   const down = slots.filter((slot) => !slot.some((task) => isRunnable(task) && isRunning(task)));
   return { ...counts, ...(crashLoop(down, options) ?? waitingFor(current)) };
+}
+
+/** A task that runs is not healthy while another copy has writes of its slot. */
+function splitData(tx: ReadTx, running: readonly Task[]): string | undefined {
+  for (const claim of new Set(running.flatMap((task) => pinningClaims(tx, task)))) {
+    const rivals = rivalsOf(tx, claim);
+    if (rivals.length > 0) return severalCopies(tx, claim.volume, [claim, ...rivals]);
+  }
+  return undefined;
 }
 
 function slotsOf(

@@ -4,6 +4,7 @@ import { describeStackData } from '../../../common/docker/stack-data-text.ts';
 import { SEED_LABEL, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { withContainer } from '../../../manager/stacks/specs.ts';
+import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability, Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { stackDataToApi } from '../../../swarmd/api/convert/stack-changes.ts';
@@ -225,5 +226,30 @@ describe("a plan's data", () => {
       `app_db, vol: no longer mounted, kept on ${home}`,
       'app_db, typo at /data: created empty',
     ]);
+  });
+});
+
+describe('a service that runs while another copy has writes of its slot', () => {
+  it('fails a deploy until a user has chosen', async (t) => {
+    const bench = await StackBench.start(t);
+    const { store, control } = bench.plane;
+    const services = [service('db', { ...V, ...on('n1') })];
+    await bench.deploy(services);
+    const stamp = {
+      id: 'other',
+      generation: 1,
+      users: [{ service: 'app_db', slot: 1, isPinned: true }],
+    };
+    await store.update((tx) =>
+      tx.create(
+        'claim',
+        VolumeClaim.fromPartial({ id: 'n2/vol', nodeId: 'n2', volume: 'vol', stamp }),
+      ),
+    );
+    await bench.deploy(services);
+    assert.match(await bench.state(), /^failed 1: service app_db: volume vol has several copies/);
+    await bench.plane.during(control.adoptVolume({ volume: 'vol', nodeId: 'n1' }));
+    await bench.deploy(services);
+    assert.equal(await bench.state(), 'deployed 1');
   });
 });
