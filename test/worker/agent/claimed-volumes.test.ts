@@ -8,7 +8,7 @@ import {
 } from '../../../proto/gen/swarm/objects.ts';
 import { AgentWorld } from './harness.ts';
 
-test("a node's claimed volumes are those of existing services and of active moves", async () => {
+test("a node's claimed volumes are those of services, removed ones too, and of moves", async () => {
   const world = await AgentWorld.start();
   await world.manager.store.update((tx) => {
     tx.create('service', Service.fromPartial({ id: 's', spec: { annotations: { name: 'db' } } }));
@@ -25,7 +25,7 @@ test("a node's claimed volumes are those of existing services and of active move
     move('incoming', Phase.INSTALLING);
     move('failed', Phase.FAILED);
   });
-  assert.deepEqual(await world.agent.claimedVolumes(), ['data', 'incoming']);
+  assert.deepEqual(await world.agent.claimedVolumes(), ['data', 'orphan', 'incoming']);
   world.cutLine();
   await assert.rejects(world.agent.claimedVolumes());
   await world.agent.stop({ leave: false });
