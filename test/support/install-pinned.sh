@@ -9,7 +9,8 @@ declare -A PACKAGES=(
   [traefik]=traefik=3.7.1
   [docker]=docker-cli=29.5.2
   [docker-buildx]=docker-buildx=0.34.1
-  [docker-compose]=docker-compose=5.5.1
+  # Newer versions require buildx 0.17, and conda-forge's build reports v0.0.0.
+  [docker-compose]=docker-compose=2.40.1
   [buildkitd]=buildkit=0.35.1
 )
 
