@@ -38,7 +38,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
 };
 /** Their recorded state has IPv4 addresses. */
-const IPV4_ONLY = ['released-state'];
+const IPV4_ONLY = ['released-state', 'upgraded-state'];
 /** .ci/run relies on this bound. */
 const FILE_TIMEOUT_MS = 1_200_000;
 
