@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { Placement, TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
 import { satisfies } from '../scheduler/satisfies.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 
@@ -32,12 +33,19 @@ function differsInMetConstraints(
   return satisfies(node, constraints);
 }
 
-/** How an image is fetched says nothing about what runs. */
+/** Ignores how an image is fetched, and the empty messages that clients add to any update. */
 function comparable(spec: TaskSpec): TaskSpec {
   const { runtime } = spec;
   if (runtime?.$case !== 'container') return spec;
-  const container = { ...runtime.container, pullOptions: undefined };
-  return { ...spec, runtime: { $case: 'container', container } };
+  const { dnsConfig = { nameservers: [], search: [], options: [] } } = runtime.container;
+  const container = { ...runtime.container, dnsConfig, pullOptions: undefined };
+  const { limits = {}, reservations = {} } = spec.resources ?? {};
+  return {
+    ...spec,
+    runtime: { $case: 'container', container },
+    resources: ResourceRequirements.fromPartial({ ...spec.resources, limits, reservations }),
+    placement: spec.placement ?? Placement.fromPartial({}),
+  };
 }
 
 function unconstrained(spec: TaskSpec): TaskSpec {
