@@ -2,6 +2,7 @@ import { seededRandom } from '../support/seeded-random.ts';
 import {
   HOSTS,
   type HostChoice,
+  isBind,
   type Operation,
   type Order,
   type Scenario,
@@ -87,7 +88,7 @@ class Generator {
       this.#add({ kind: 'remove-containers' });
       this.#create(SOLO);
     }
-    this.#deploy('deploy', [DB, ...STACK_EXTRAS.filter(() => this.#chance(0.25))]);
+    this.#deploy('deploy', [DB, ...STACK_EXTRAS.filter(() => this.#chance(0.2))]);
     while (this.#queue.length > 0 && this.#steps.length < steps) this.#queue.pop()?.();
     return { seed: this.#seed, managers, steps: this.#steps };
   }
@@ -187,12 +188,13 @@ class Generator {
     return this.#pick(this.#workloads().filter(({ isCron }) => !isCron)).name;
   }
 
-  #volume(): string {
-    const mount = this.#pick(this.#workloads().flatMap(({ mounts }) => mounts));
+  #volume({ orBind = false } = {}): string {
+    const mounts = this.#workloads().flatMap((workload) => workload.mounts);
+    const mount = this.#pick(mounts.filter((each) => orBind || !isBind(each)));
     return volumeOf(mount, this.#pick([1, 1, 2]));
   }
 
-  #host(volume = this.#volume()): HostChoice {
+  #host(volume = this.#volume({ orBind: true })): HostChoice {
     return this.#chance(0.65) ? { homeOf: volume } : this.#pick(HOSTS);
   }
 

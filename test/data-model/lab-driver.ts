@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { converges, inUrl, type Lab, lines } from '../e2e/lab.ts';
@@ -5,6 +6,7 @@ import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
 import { openJournal, PROGRAM } from './lab-journal.ts';
 import { composeFile, serviceArguments, standaloneArguments } from './lab-specs.ts';
 import { HOSTS, type Operation, STACK } from './steps.ts';
+import { BIND_SOURCE } from './workloads.ts';
 
 class Refusal extends Error {}
 
@@ -65,9 +67,12 @@ export class LabDriver implements Driver {
     const copies: Copy[] = [];
     for (const host of HOSTS) {
       const dir = this.#lab.stateFile(hostnameOf(host), 'volumes');
-      for (const volume of await readdir(dir).catch(ifMissing([]))) {
-        const text = await readFile(`${dir}/${volume}/_data/log`, 'utf8').catch(ifMissing(''));
-        const log = lines(text);
+      const names = await readdir(dir).catch(ifMissing([]));
+      const paths = new Map(names.map((name) => [name, `${dir}/${name}/_data`]));
+      paths.set(BIND_SOURCE, this.#lab.file(hostnameOf(host), BIND_SOURCE));
+      for (const [volume, path] of paths) {
+        if (!existsSync(path)) continue;
+        const log = lines(await readFile(`${path}/log`, 'utf8').catch(ifMissing('')));
         copies.push({ host, volume, origin: log[0] ?? '', length: log.length });
       }
     }
@@ -120,6 +125,8 @@ export class LabDriver implements Driver {
         return this.#service('rebalance');
       case 'remove-old-nodes':
         return this.#removeOldNodes();
+      case 'release':
+        return this.#manage('volume', 'release', operation.copy);
       case 'failover':
         return this.#failOver();
       case 'backup':

@@ -10,7 +10,7 @@ import type { Access, BeginAccess } from './driver.ts';
  * for /data/0, /data/1 and so on. It keeps writing for a second after SIGTERM.
  */
 export const PROGRAM = `
-id=\${TASK:-$(cat /proc/sys/kernel/random/uuid)}
+id=$TASK@$(head -c 8 /proc/sys/kernel/random/uuid)
 exec 3>/model/journal
 access() {
   index=0

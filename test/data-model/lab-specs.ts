@@ -1,32 +1,39 @@
 import { image } from '../e2e/lab.ts';
-import { NEVER, STACK, type StackFile, type Workload } from './steps.ts';
+import { isBind, type Mount, NEVER, STACK, type StackFile, type Workload } from './steps.ts';
 
 // In all of these, `dir` is the directory with the program and the journal.
 
 const COMMAND = ['sh', '/model/program'];
 
 export function composeFile({ services, version, order }: StackFile, dir: string): string {
-  const keyOf = (name: string) => name.slice(STACK.length + 1).replace(/-.*/, '');
   const deploy = { update_config: { order, monitor: '500ms' }, restart_policy: { delay: '1s' } };
   const serviceOf = (workload: Workload) => ({
     image: image('busybox'),
     command: COMMAND,
     environment: [...environment(workload), `VERSION=${version}`],
-    volumes: [
-      `${dir}:/model:ro`,
-      ...workload.mounts.map(
-        ({ volume, isReadOnly }, index) => `${keyOf(volume)}:/data/${index}:${modeOf(isReadOnly)}`,
-      ),
-    ],
+    volumes: [`${dir}:/model:ro`, ...workload.mounts.map(volumeLine)],
     ...(workload.isCron
       ? { deploy: { mode: 'replicated-job', labels: { 'swarm.cron.schedule': NEVER } } }
       : { deploy }),
   });
-  const mounts = services.flatMap((workload) => workload.mounts);
+  const mounts = services
+    .flatMap((workload) => workload.mounts)
+    .filter((mount) => !mount.isAnonymous && !isBind(mount));
   return JSON.stringify({
     services: Object.fromEntries(services.map((each) => [keyOf(each.name), serviceOf(each)])),
     volumes: Object.fromEntries(mounts.map(({ volume }) => [keyOf(volume), { name: volume }])),
   });
+}
+
+function volumeLine(mount: Mount, index: number): string {
+  const { volume, isAnonymous, isReadOnly } = mount;
+  if (isAnonymous) return `/data/${index}`;
+  return `${isBind(mount) ? volume : keyOf(volume)}:/data/${index}:${modeOf(isReadOnly)}`;
+}
+
+/** The key of a service or a volume in the Compose file. */
+function keyOf(name: string): string {
+  return name.slice(STACK.length + 1).replace(/-.*/, '');
 }
 
 /** The arguments of `service create`. */
@@ -46,7 +53,7 @@ export function standaloneArguments(hostname: string, volume: string, dir: strin
   return containerArguments([{ volume }], [`HOST=${hostname}`, `VOLUMES=${volume}:rw`], dir);
 }
 
-function containerArguments(mounts: Workload['mounts'], env: readonly string[], dir: string) {
+function containerArguments(mounts: readonly Mount[], env: readonly string[], dir: string) {
   return [
     ...env.map((variable) => `--env=${variable}`),
     `--mount=type=bind,src=${dir},dst=/model,ro`,

@@ -48,6 +48,7 @@ export class Oracle {
   readonly active = new Set<string>();
   /** A recovered manager may know nothing of a move that its loss interrupted. */
   #moves: 'none' | 'known' | 'forgotten' = 'none';
+  #hasHostLeft = false;
   accesses = 0;
   /** The first one. */
   violation: DataViolation | undefined;
@@ -59,6 +60,7 @@ export class Oracle {
 
   /** Before the cluster gets the request. */
   onRequest(operation: Operation): void {
+    this.#hasHostLeft ||= operation.kind === 'leave';
     const mayMove = operation.kind === 'move' || operation.kind === 'drain';
     if (mayMove && this.#moves === 'none') this.#moves = 'known';
     if (operation.kind === 'recover' && this.#moves === 'known') this.#moves = 'forgotten';
@@ -111,7 +113,19 @@ export class Oracle {
     const isGone = (volume: string) =>
       !this.#pinned.has(volume) && this.#named(volume).some(({ isGivenUp }) => isGivenUp);
     if (/volume (release|adopt)/.test(message) && named.some(isGone)) return 'wait';
-    const volume = /volume adopt \S+\/([\w.-]+)/.exec(message)?.[1] ?? '';
+    // A manager must assume that a task has written, if its node left before reporting on it.
+    const [, copy, unused = ''] =
+      /which (?:is down|was removed).*?volume release ([^/]+\/([\w./-]+))/.exec(message) ?? [];
+    if (
+      copy &&
+      named.includes(unused) &&
+      !this.#pinned.has(unused) &&
+      !this.#named(unused).some(({ isPrepared }) => isPrepared) &&
+      this.#hasHostLeft
+    ) {
+      return { kind: 'release', copy };
+    }
+    const volume = /volume adopt [^/]+\/([\w./-]+)/.exec(message)?.[1] ?? '';
     if (named.includes(volume) && isAmbiguous(volume)) {
       const data = this.#dataOf(volume);
       const [host] = data ? hostsOf(data, copies) : copiesOf(volume).map((copy) => copy.host);
@@ -192,7 +206,7 @@ export class Oracle {
     if (origin === '') return undefined;
     const known = this.#named(volume).find((data) => data.origin === origin);
     if (known) return known;
-    const isPrepared = !this.#requested.has(volume.replace(/\d+$/, SLOT_TEMPLATE));
+    const isPrepared = !this.#requested.has(volume.replace(/\d+/, SLOT_TEMPLATE));
     const flags = { isPrepared, isUsedByTask: false, isGivenUp: false };
     this.#datasets.push({ volume, origin, host, length: 0, writers: [], ...flags });
     return this.#datasets.at(-1);

@@ -194,7 +194,7 @@ export class ScenarioRun {
     return false;
   }
 
-  /** Where the cluster rightly asks a user to choose a copy, the choice must end the wait. */
+  /** Where the cluster rightly asks for a decision, the decision must end the wait. */
   async #mayWait(message: string, volumes: readonly string[]): Promise<boolean> {
     const { driver, oracle } = this.#components;
     const response = oracle.responseTo(message, volumes, await driver.copies());

@@ -58,9 +58,10 @@ export class SimContainers {
   }
 
   #report(host: string, access: VolumeAccess, begin: BeginAccess): void {
-    const { taskName: id, volume, found, isWritable: isWrite } = access;
+    const { entry, volume, found, isWritable: isWrite } = access;
+    const id = `${entry}/${host}`;
     const [service = '', slot = '0'] = id.includes('.') ? id.split('.') : [];
-    const copy = copyOf(host, volume, isWrite ? [...found, id] : found);
+    const copy = copyOf(host, volume, isWrite ? [...found, entry] : found);
     this.#cluster.world.log(host, 'access', `${id} finds ${found.length} writes in ${volume}`);
     begin()({ ...copy, isWrite, by: { id, service, slot: Number(slot) || 0 } });
   }

@@ -1,4 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
+import { resolveClaim } from '../../manager/store/resolve-claim.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
 import type { ControlApi } from '../../manager/types.ts';
 import {
@@ -100,6 +101,8 @@ export class SimDriver implements Driver {
         return control.rebalanceServices(RebalanceRequest.fromPartial({}));
       case 'remove-old-nodes':
         return this.#removeOldNodes();
+      case 'release':
+        return control.releaseVolume(this.#view((tx) => resolveClaim(tx, operation.copy)));
       case 'failover':
         return this.#failOver(this.#leader);
       case 'backup':

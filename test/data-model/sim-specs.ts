@@ -2,7 +2,7 @@ import { CRON_LABELS } from '../../common/cron/labels.ts';
 import { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
 import { Mount_MountType, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig, UpdateConfig_UpdateOrder } from '../../proto/gen/swarm/types.ts';
-import { NEVER, type Order, STACK, type StackFile, type Workload } from './steps.ts';
+import { isBind, NEVER, type Order, STACK, type StackFile, type Workload } from './steps.ts';
 
 export function serviceSpec(
   { name, mounts, isCron }: Workload,
@@ -11,11 +11,11 @@ export function serviceSpec(
   const container = {
     image: 'busybox',
     env: [`VERSION=${version}`],
-    mounts: mounts.map(({ volume, isReadOnly = false }, index) => ({
-      type: Mount_MountType.VOLUME,
-      source: volume,
+    mounts: mounts.map((mount, index) => ({
+      type: isBind(mount) ? Mount_MountType.BIND : Mount_MountType.VOLUME,
+      source: mount.isAnonymous ? '' : mount.volume,
       target: `/data/${index}`,
-      readonly: isReadOnly,
+      readonly: mount.isReadOnly,
     })),
   };
   return ServiceSpec.fromPartial({

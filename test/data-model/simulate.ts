@@ -8,6 +8,7 @@ import { ScenarioRun } from './scenario-run.ts';
 import { shrink } from './shrink.ts';
 import { SimDriver } from './sim-driver.ts';
 import { HOSTS, type Scenario } from './steps.ts';
+import { traceRecords } from './trace-records.ts';
 
 export interface ScenarioResult extends RunResult {
   /** The operations as they were performed. */
@@ -24,6 +25,7 @@ export async function simulate(
   const world = new World({ trace }, { seed });
   const init = { managers, workers: HOSTS.length, drift: 0.01, tickMs: managers > 1 ? 200 : 500 };
   const cluster = new SimCluster({ world }, init);
+  traceRecords(cluster);
   const oracle = new Oracle();
   const history: string[] = [];
   const log = (line: string) => {

@@ -9,8 +9,10 @@ export const NEVER = '0 0 29 2 *';
 export type Order = 'stop-first' | 'start-first';
 
 export interface Mount {
-  /** May contain `SLOT_TEMPLATE`. */
+  /** A name, which may contain `SLOT_TEMPLATE`, or the path of a bind source. */
   readonly volume: string;
+  /** The spec has no source, and `volume` is the name under which a stack keeps it. */
+  readonly isAnonymous?: boolean;
   readonly isReadOnly?: boolean;
 }
 
@@ -36,6 +38,7 @@ export type Operation<Host = string> =
   | { readonly kind: 'failover' | 'backup' | 'recover' }
   /** `node rm` of the node IDs that hosts had before they joined again. */
   | { readonly kind: 'remove-old-nodes' }
+  | { readonly kind: 'release'; readonly copy: string }
   | { readonly kind: 'create'; readonly workload: Workload }
   | { readonly kind: 'remove' | 'cron-run'; readonly service: string }
   | { readonly kind: 'scale'; readonly service: string; readonly replicas: number }
@@ -66,6 +69,10 @@ export interface Scenario {
   readonly seed: number;
   readonly managers: number;
   readonly steps: readonly Step[];
+}
+
+export function isBind({ volume }: Mount): boolean {
+  return volume.startsWith('/');
 }
 
 export function volumeOf({ volume }: Mount, slot: number): string {

@@ -10,6 +10,12 @@ export const SHARD: Workload = {
   name: 'app_shard',
   mounts: [{ volume: `app_part-${SLOT_TEMPLATE}` }],
 };
+export const BIND_SOURCE = '/srv/pages';
+export const WIKI: Workload = { name: 'app_wiki', mounts: [{ volume: BIND_SOURCE }] };
+export const SCRATCH: Workload = {
+  name: 'app_scratch',
+  mounts: [{ volume: `app_scratch.${SLOT_TEMPLATE}-data-0-15642871`, isAnonymous: true }],
+};
 /** Reads the volumes of two services. */
 export const DUMP: Workload = {
   name: 'app_dump',
@@ -27,6 +33,6 @@ export const REPORT: Workload = {
 export const TALLY: Workload = { name: 'tally', isCron: true, mounts: [{ volume: 'counts' }] };
 
 /** A stack file has `DB` or `PG`, and any of these. */
-export const STACK_EXTRAS = [SIDECAR, FILES, SHARD, DUMP];
+export const STACK_EXTRAS = [SIDECAR, FILES, SHARD, WIKI, SCRATCH, DUMP];
 export const OUTSIDE_STACK = [SOLO, REPORT, TALLY];
 export const WORKLOADS = [DB, PG, ...STACK_EXTRAS, ...OUTSIDE_STACK];

@@ -47,7 +47,7 @@ export class VolumeOracle {
     }
   }
 
-  onStart(node: string, { volume, taskName, found }: VolumeAccess): void {
+  onStart(node: string, { volume, taskName, entry, found }: VolumeAccess): void {
     const [service = '', , taskId = ''] = taskName.split('.');
     const slot = this.#slot(slotOf(taskName));
     if (!this.#isPinned(service) || !slot.tasks.has(taskId)) return;
@@ -56,7 +56,7 @@ export class VolumeOracle {
         `${taskName} starts on ${node}/${volume}, which lacks the data of ${slot.lastWriter}`,
       );
     }
-    slot.lastWriter = taskName;
+    slot.lastWriter = entry;
   }
 
   /** A user asks to release a copy. It takes effect with the commit. */

@@ -8,6 +8,8 @@ export interface VolumeAccess {
   readonly volume: string;
   /** `<service>.<slot>.<task id>` */
   readonly taskName: string;
+  /** What it appends. Unlike the name it is unique, since a recovered manager can start a task twice. */
+  readonly entry: string;
   /** The volume's contents before the access. */
   readonly found: readonly string[];
   readonly isWritable: boolean;
@@ -17,7 +19,7 @@ export interface VolumeAccess {
 export class SimVolumes {
   /** The volumes, under the product's stamp table. */
   readonly disk: FakeVolumes;
-  /** By volume name, its data: each task that starts with a writable mount appends its name. */
+  /** By volume name, its data: each task that starts with a writable mount appends an entry. */
   readonly contents: Map<string, string[]>;
   /** Containers write once more at the end of their grace period. */
   writesOnStop = false;
@@ -61,12 +63,14 @@ export class SimVolumes {
     this.#listeners.push(listener);
   }
 
-  #access({ mounts, name: taskName }: Container): void {
+  #access({ id, mounts, name: taskName }: Container): void {
+    const entry = `${taskName}@${Number(id)}`;
     for (const { name, source, readWrite: isWritable } of mounts) {
       const volume = name || source;
       const found = this.contents.get(volume) ?? [];
-      for (const listener of this.#listeners) listener({ volume, taskName, found, isWritable });
-      if (isWritable) this.contents.set(volume, [...found, taskName]);
+      for (const listener of this.#listeners)
+        listener({ volume, taskName, entry, found, isWritable });
+      if (isWritable) this.contents.set(volume, [...found, entry]);
     }
   }
 }
