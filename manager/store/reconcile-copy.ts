@@ -4,8 +4,23 @@ import { isSameVersion, isStale } from '../../common/volume-stamp.ts';
 import { VolumeMove_Phase as Phase, type VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../proto/gen/swarm/volumes.ts';
 import { isConfirmed } from './claim-lifecycle.ts';
-import { claimVolume, handOver, includesOwner, ownedCopy, restamp, useOf } from './claims.ts';
-import { copyState, currentCopyOf, generationsOf, isOnLostNode, stampOf } from './copy-state.ts';
+import {
+  claimVolume,
+  handOver,
+  includesOwner,
+  ownedCopy,
+  restamp,
+  useOf,
+  without,
+} from './claims.ts';
+import {
+  copyState,
+  currentCopyOf,
+  generationsOf,
+  isOnLostNode,
+  pinnedUsers,
+  stampOf,
+} from './copy-state.ts';
 import { learnFromStamp } from './learned-mounts.ts';
 import { isActive, moveOfTransfer } from './moves.ts';
 import type { ReadTx, WriteTx } from './types.ts';
@@ -22,6 +37,7 @@ const STEPS: readonly Step[] = [
   settleTransfer,
   supersede,
   followData,
+  resolveUnstamped,
   bindUsers,
   recordUse,
   learnFromStamp,
@@ -108,6 +124,19 @@ function followData(tx: WriteTx, claim: VolumeClaim): void {
   if (!stamp || !isStale(stamp) || claim.isReplaced || claim.owners.length === 0) return;
   const current = currentCopyOf(tx, claim);
   if (current) handOver(tx, claim, current);
+}
+
+/** A node was lost, or a backup taken, before a new volume was reported: only its users identify it. */
+function resolveUnstamped(tx: WriteTx, claim: VolumeClaim): void {
+  if (claim.isReleased || copyState(claim) !== 'current') return;
+  for (const user of without(pinnedUsers(claim), claim.owners)) {
+    const former = ownedCopy(tx, claim.volume, user);
+    if (!former || former.stamp) continue;
+    // A confirmed owner without a stamp has real data, on a node of an earlier release.
+    if (former.owners.some((owner) => isConfirmed(former, owner))) continue;
+    claimVolume(tx, claim, former.owners);
+    tx.remove('claim', former.id);
+  }
 }
 
 /** The disk remembers slots that a restored store does not know, and those of new image volumes. */

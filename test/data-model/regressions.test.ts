@@ -75,3 +75,21 @@ scenario('a standalone container does not restart on the copy that a move left b
   MOVE,
   { kind: 'start-containers' },
 ]);
+
+scenario('a volume that is newer than its record in a backup is recognized after a rejoin', [
+  { kind: 'activate', host: 'n1' },
+  { ...deploy([DB]), delayMs: 0 },
+  { kind: 'backup' },
+  { kind: 'leave', host: HOME, removesNode: false },
+  { kind: 'recover' },
+]);
+
+scenario('a first task that a backup has as assigned does not create its moved volume again', [
+  { kind: 'activate', host: 'n1' },
+  { ...deploy([DB]), delayMs: 0 },
+  { kind: 'backup' },
+  MOVE,
+  { kind: 'remove-stack' },
+  { kind: 'prune', host: 'n1' },
+  { kind: 'recover' },
+]);
