@@ -11,6 +11,7 @@ import {
   narrow,
   pinnedUsers,
   rivalsOf,
+  wasReleased,
 } from '../store/copy-state.ts';
 import type { SlotTask } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -93,7 +94,7 @@ function search(tx: ReadTx, task: SlotTask, volume: TaskVolume): VolumeLocation 
 function candidates(tx: ReadTx, { name, owner, isPerNode }: TaskVolume): Copies {
   return tx.find('claim', { volume: name }).filter((claim) => {
     const { owners, formerOwners, nodeId } = claim;
-    if (claim.isReleased && owners.length === 0) return false;
+    if (wasReleased(tx, claim)) return false;
     if (includesOwner(formerOwners, owner) && !isChosen(claim)) return false;
     if (owners.length > 0) return !isPerNode || owners.some((one) => one.service !== owner.service);
     // Any node may have a directory of that path, so only its use makes it a slot's data.

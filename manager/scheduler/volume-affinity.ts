@@ -1,6 +1,6 @@
 import type { Node, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
-import { copyState, narrow } from '../store/copy-state.ts';
+import { copyState, narrow, wasReleased } from '../store/copy-state.ts';
 import { mountsData, volumeNames } from '../store/holds.ts';
 import { nodeName } from '../store/node-name.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -88,7 +88,8 @@ function groupAnchor(tx: ReadTx, task: Task, { volumes }: VolumeGroup): VolumeCl
     const usable = tx
       .find('claim', { volume })
       .filter(
-        (claim) => !claim.isReleased && !claim.stamp?.isRemote && tx.get('node', claim.nodeId),
+        (claim) =>
+          !wasReleased(tx, claim) && !claim.stamp?.isRemote && tx.get('node', claim.nodeId),
       )
       .filter((claim) => claim.owners.length > 0 || copyState(claim) === 'current');
     const [only, other] = narrow(usable, ({ owners }) => owners.length > 0);

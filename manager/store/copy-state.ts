@@ -62,6 +62,15 @@ export function isOnLostNode(tx: ReadTx, { nodeId }: VolumeClaim): boolean {
   return !node || node.status?.state === NodeState.DOWN;
 }
 
+/** Without a stamp, only its former owners show a release. No slot waits for the node of such a copy. */
+export function wasReleased(tx: ReadTx, claim: VolumeClaim): boolean {
+  const { isReleased, isRestored, stamp, owners, formerOwners } = claim;
+  if (owners.length > 0) return false;
+  return (
+    isReleased || (!stamp && !isRestored && formerOwners.length > 0 && isOnLostNode(tx, claim))
+  );
+}
+
 /** Whether the node stamps its volumes, and all managers can store that. */
 export function hasStamps(tx: ReadTx, nodeId: string): boolean {
   const level = levelOf(tx.get('node', nodeId)?.description) ?? 0;

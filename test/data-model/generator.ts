@@ -73,22 +73,22 @@ class Generator {
   subset(): Scenario {
     const enabled = this.#shuffled().slice(0, this.#pick([4, 8, 20]));
     this.#queue = Array.from({ length: STEPS }, () => this.#pick(enabled));
-    return this.#draw(this.#chance(0.1) ? 3 : 1, STEPS);
+    return this.#draw(this.#chance(0.1) ? 3 : 1, STEPS, 0.2);
   }
 
   tour(): Scenario {
     this.#queue = this.#shuffled();
-    return this.#draw(1, Infinity);
+    return this.#draw(1, Infinity, 0.7);
   }
 
-  #draw(managers: number, steps: number): Scenario {
+  #draw(managers: number, steps: number, shareOfExtras: number): Scenario {
     if (this.#chance(0.15)) this.#add({ kind: 'backup' });
     if (this.#chance(0.25)) {
       this.#add({ kind: 'run-container', host: this.#pick(HOSTS), volume: 'ext' });
       this.#add({ kind: 'remove-containers' });
       this.#create(SOLO);
     }
-    this.#deploy('deploy', [DB, ...STACK_EXTRAS.filter(() => this.#chance(0.2))]);
+    this.#deploy('deploy', [DB, ...STACK_EXTRAS.filter(() => this.#chance(shareOfExtras))]);
     while (this.#queue.length > 0 && this.#steps.length < steps) this.#queue.pop()?.();
     return { seed: this.#seed, managers, steps: this.#steps };
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from './simulate.ts';
 import type { Step, Workload } from './steps.ts';
-import { DB, PG, REPORT, SOLO } from './workloads.ts';
+import { DB, DUMP, PG, REPORT, SOLO } from './workloads.ts';
 
 type Scripted = Step['operation'] & { readonly delayMs?: number };
 
@@ -92,4 +92,11 @@ scenario('a first task that a backup has as assigned does not create its moved v
   { kind: 'remove-stack' },
   { kind: 'prune', host: 'n1' },
   { kind: 'recover' },
+]);
+
+scenario('releasing a volume that was never reported also frees services of other names', [
+  { kind: 'activate', host: 'n1' },
+  { ...deploy([DB]), delayMs: 0 },
+  { kind: 'leave', host: 'n1', removesNode: false },
+  deploy([PG, DUMP]),
 ]);
