@@ -69,19 +69,27 @@ function resolveDuplicate(tx: WriteTx, claim: VolumeClaim, now: number): void {
   const twins = tx
     .find('claim', { dataId: stamp.id })
     .filter((other) => other.id !== claim.id && other.volume === volume)
-    .filter((other) => [other.stamp, other.desiredStamp].some((one) => isSameVersion(one, stamp)));
+    .filter((other) => [other.stamp, other.desiredStamp].some((one) => isSameCopy(one, stamp)));
   const isRecent = now - createdAt(claim) <= REJOIN_WINDOW_MS;
   const isGone = (one: VolumeClaim) => one.isMissing || isOnLostNode(tx, one);
   const former = isRecent && !isGone(claim) ? twins.find(isGone) : undefined;
   if (former) {
     handOver(tx, former, claim);
-    if (former.desiredStamp) restamp(tx, claim.id, former.desiredStamp);
+    const { desiredStamp } = former;
+    if (desiredStamp && isSameVersion(former.stamp, stamp)) restamp(tx, claim.id, desiredStamp);
     tx.remove('claim', former.id);
   } else if (!isRecent && stamp.state === State.ACTIVE) {
     if (!twins.some((other) => createdAt(other) < createdAt(claim))) return;
     const id = createHash('sha256').update(`${stamp.id}/${claim.nodeId}`).digest('hex');
     restamp(tx, claim.id, { id: id.slice(0, stamp.id.length) });
   }
+}
+
+/** A restored store may have missed the start or the failure of a move, which keep the generation. */
+function isSameCopy(recorded: VolumeStamp | undefined, reported: VolumeStamp): boolean {
+  if (recorded?.id !== reported.id || recorded.generation !== reported.generation) return false;
+  const isHome = ({ state }: VolumeStamp) => state === State.ACTIVE || state === State.OUTGOING;
+  return isSameVersion(recorded, reported) || (isHome(recorded) && isHome(reported));
 }
 
 /** Ends the state that a move left, once the store or the other copy's stamp proves the outcome. */

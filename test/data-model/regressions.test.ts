@@ -16,10 +16,10 @@ function deploy(services: readonly Workload[], prune = true): Scripted {
   return { kind: 'deploy', file: { services, version: 1, order: 'stop-first' }, prune };
 }
 
-function scenario(name: string, script: readonly Scripted[], seeds = SEEDS): void {
+function scenario(name: string, script: readonly Scripted[]): void {
   const steps = script.map(({ delayMs = 4_000, ...operation }) => ({ operation, delayMs }));
   test(name, async () => {
-    for (const seed of seeds) {
+    for (const seed of SEEDS) {
       const { failure, history } = await simulate({ seed, managers: 1, steps });
       assert.ok(!failure, [`seed ${seed}: ${failure?.message}`, ...history].join('\n'));
     }
@@ -99,4 +99,18 @@ scenario('releasing a volume that was never reported also frees services of othe
   { ...deploy([DB]), delayMs: 0 },
   { kind: 'leave', host: 'n1', removesNode: false },
   deploy([PG, DUMP]),
+]);
+
+scenario('a node that leaves in the final pass of a move is recognized after a recovery', [
+  deploy([DB]),
+  { kind: 'backup' },
+  { ...MOVE, delayMs: 2_500 },
+  { kind: 'leave', host: 'n1', removesNode: false },
+  { kind: 'recover' },
+]);
+
+scenario('a task that needs a volume on a lost node is not told to move it', [
+  deploy([DB, DUMP]),
+  { kind: 'cron-run', service: DUMP.name, delayMs: 0 },
+  { kind: 'leave', host: HOME, removesNode: false },
 ]);

@@ -152,9 +152,10 @@ export class SimDriver implements Driver {
   }
 
   async #removeOldNodes(): Promise<void> {
-    for (const { id, description } of this.#view((tx) => [...tx.all('node')])) {
-      const isOld = description && this.#worker(description.hostname).nodeId !== id;
-      if (isOld) await this.#control.removeNode(id, true);
+    const { managers, workers } = this.#cluster;
+    const current = [...managers.map(({ name }) => name), ...workers.map(({ nodeId }) => nodeId)];
+    for (const { id } of this.#view((tx) => [...tx.all('node')])) {
+      if (!current.includes(id)) await this.#control.removeNode(id, true);
     }
   }
 

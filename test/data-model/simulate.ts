@@ -24,7 +24,7 @@ export async function simulate(
   const trace = new Trace(print);
   const world = new World({ trace }, { seed });
   const init = { managers, workers: HOSTS.length, drift: 0.01, tickMs: managers > 1 ? 200 : 500 };
-  const cluster = new SimCluster({ world }, init);
+  const cluster = new SimCluster({ world }, { ...init, trustsRaft: true });
   traceRecords(cluster);
   const oracle = new Oracle();
   const history: string[] = [];

@@ -18,6 +18,14 @@ export const volumeClaimFilter: Filter = {
       explain(reasonOf) {
         const [first] = pins;
         if (obstacle || !first) return obstacle;
+        // A move needs both nodes, so a lost one is the first problem.
+        const lost = pins.find(({ node }) => !node || node.status?.state === NodeState.DOWN);
+        if (lost)
+          return unavailableData(
+            lost,
+            pins.filter(({ nodeId }) => nodeId === lost.nodeId),
+            reasonOf,
+          );
         const other = pins.find(({ nodeId }) => nodeId !== first.nodeId);
         return other ? splitData(first, other) : unavailableData(first, pins, reasonOf);
       },

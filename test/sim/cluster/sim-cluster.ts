@@ -26,6 +26,8 @@ export interface SimClusterInit {
   readonly drift: number;
   /** Of Raft, milliseconds; a second is an election timeout in any case. The product's by default. */
   readonly tickMs?: number;
+  /** Saves the CPU time of tracing and checking each message, for runs that are not about Raft. */
+  readonly trustsRaft?: boolean;
 }
 
 /** Snapshots are small, so that a run sees many of them, and so is the history of tasks. */
@@ -80,9 +82,10 @@ export class SimCluster {
     this.transfers = new SimTransfers(this.network, this.workers);
     this.raftOracle = new RaftOracle(world);
     this.storeOracle = new StoreOracle(world);
-    this.grpc.tap = (tapped) => this.#onMessage(tapped);
     for (let i = 0; i < init.managers; i++) this.#addManager();
     for (let i = 1; i <= init.workers; i++) this.#addWorker(`n${i}`);
+    if (init.trustsRaft) return;
+    this.grpc.tap = (tapped) => this.#onMessage(tapped);
     world.addCheck(() => this.#inspect());
   }
 
