@@ -37,6 +37,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
       await cluster.readRoutes();
       await readEngineObjects(cluster);
       await diagnoseHealthy(cluster);
+      await fetchFromWorker(lab);
       await blockHeartbeats(lab);
     }
     entries.push(...(await formatKeys(lab)), ...(await metrics(lab, node)));
@@ -88,6 +89,17 @@ async function createEngineObjects(node: RecordingClient): Promise<void> {
   await node.send('POST /containers/{box}/update', { CpuShares: 512 });
   await node.send('POST /commit?container=box&repo=committed&pause=false');
   await node.send(`POST /images/${NGINX}/tag?repo=spare`);
+}
+
+/** Only the worker's incoming calls are observed, and a pull from the registry involves it by chance. */
+async function fetchFromWorker(lab: Lab): Promise<void> {
+  const onWorker = (line: string) => lab.swarmctl('worker-1', ...line.split(' '));
+  const name = image('only-on-worker');
+  await onWorker(`create --name source ${image('nginx')}`);
+  await onWorker(`commit source ${name}`);
+  const [{ RepoDigests }] = JSON.parse(await onWorker(`image inspect ${name}`));
+  const create = 'service create --name fetched --no-resolve-image --constraint node.role==manager';
+  await lab.swarmctl(lab.manager, ...create.split(' '), RepoDigests[0]);
 }
 
 /** The stopped backup takes a hold. */
