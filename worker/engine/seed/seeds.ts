@@ -4,7 +4,6 @@ import { DIRECTORY_BIT, seedTarget } from '../../../common/docker/volume-seed.ts
 import { groupBy } from '../../../common/group-by.ts';
 import * as is from '../../../common/storage/shape.ts';
 import type { InjectedFile } from '../types.ts';
-import type { MountRequest } from '../volume/mounts.ts';
 
 export interface Owner {
   readonly uid: number;
@@ -29,6 +28,12 @@ export interface Seed {
   readonly entries: readonly SeedEntry[];
 }
 
+interface SeedMount {
+  readonly source: string;
+  readonly subpath: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
 export const seedShape = is.object<Seed>({
   volume: is.string,
   label: is.string,
@@ -46,7 +51,7 @@ export const seedShape = is.object<Seed>({
 
 /** Separates the files to seed from those to mount. `written` has the host path of each of `files`. */
 export function splitSeeds<Written extends { readonly source: string }>(
-  mounts: readonly Pick<MountRequest, 'labels' | 'source' | 'subpath'>[],
+  mounts: readonly SeedMount[],
   files: readonly InjectedFile[],
   written: readonly Written[],
 ): { seeds: Seed[]; injected: Written[] } {
