@@ -7,6 +7,7 @@ import {
   taskScope,
 } from '../../common/docker/task-template.ts';
 import {
+  hasRemoteOptions,
   VOLUME_POLICIES,
   VOLUME_POLICY_LABEL,
   type VolumePolicy,
@@ -76,7 +77,7 @@ export function slotVolumesOf(service: Service, task: SlotTask): LocalVolume[] {
 /** `any` if the service's anonymous and image volumes are new for every task. */
 export function slotVolumePolicy(service: Service): VolumePolicy {
   if (!service.spec?.annotations?.labels[STACK_LABEL]) return 'any';
-  const byDefault = service.volumeDefaults?.pinsSlotVolumes ? 'pin' : upgradedPolicy(service);
+  const byDefault = service.volumeDefaults?.pinsSlotVolumes ? 'pin' : 'prefer';
   return servicePolicy(service) ?? byDefault;
 }
 
@@ -156,15 +157,12 @@ export function stableName({ source }: Mount, task: SlotTask): string | undefine
   return name && name === expand(source, task, 'b') ? name : undefined;
 }
 
-/** A plain directory, a bind or a block device, as opposed to NFS, CIFS, tmpfs and the like. */
 export function isOnNodeDisk({ volumeOptions }: Mount): boolean {
   const { name = '', options = {} } = volumeOptions?.driverConfig ?? {};
-  if (name !== '' && name !== 'local') return false;
-  const { type = '', device = '' } = options;
-  return ['', 'none', 'bind'].includes(type) || device.startsWith('/dev/');
+  return (name === '' || name === 'local') && !hasRemoteOptions(options);
 }
 
-/** For mounts that 0.2.0 did not track: they keep their freedom to move, and to start first. */
+/** For binds that 0.2.0 did not track: they keep their freedom to move, and to start first. */
 export function upgradedPolicy({ spec }: Service): VolumePolicy {
   return spec?.update?.order === Order.START_FIRST ? 'any' : 'prefer';
 }

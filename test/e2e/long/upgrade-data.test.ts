@@ -129,6 +129,13 @@ for (const { commit, client, pinsVolumes } of ORIGINS) {
       await assertData(IN_NAMED_VOLUMES, 'test ! -e /replaced');
     });
 
+    test('a start-first update finds the data of an anonymous volume', async () => {
+      await inTasks(lab, 'app_scratch', 'touch /replaced');
+      await swarmctl('service update --force --update-order start-first app_scratch');
+      const app_scratch = { hosts: ['worker-1'], directories: ['/anonymous'] };
+      await assertData({ app_scratch }, 'test ! -e /replaced');
+    });
+
     test('tasks on NFS, a bind, a socket or an anonymous volume leave a drained node', async () => {
       await setAvailability('pause', 'worker-2');
       await setAvailability('drain', 'worker-1');

@@ -50,3 +50,10 @@ test('a job is pinned if it has one completion, and a global service never', () 
   assert.equal(inMode(job(2)), 'data prefer');
   assert.equal(inMode({ $case: 'global', global: {} }), '');
 });
+
+test('an upgraded stack keeps its anonymous volumes, although 0.2.0 gave it start-first', () => {
+  assert.equal(
+    policies({ spec: volumeService({ stack: 's', volumes: [''], startsFirst: true }) }),
+    'db.1-mnt-0-ebf8bce3 prefer',
+  );
+});

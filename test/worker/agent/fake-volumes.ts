@@ -1,3 +1,4 @@
+import { hasRemoteOptions } from '../../../common/docker/volume-policy.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import { silentLogger } from '../../../common/logger.ts';
@@ -5,11 +6,7 @@ import type { Random } from '../../../common/random.ts';
 import { cleanPath, isBindName } from '../../../common/volume-stamp.ts';
 import type { MountPoint, VolumeInfo, VolumesApi } from '../../../worker/engine/types.ts';
 import type { MountRequest } from '../../../worker/engine/volume/mounts.ts';
-import {
-  checkActive,
-  hasRemoteOptions,
-  type StampEntry,
-} from '../../../worker/engine/volume/stamp-rules.ts';
+import { checkActive, type StampEntry } from '../../../worker/engine/volume/stamp-rules.ts';
 import {
   type StampStorage,
   StampTable,

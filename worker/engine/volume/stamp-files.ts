@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { open, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { hasRemoteOptions } from '../../../common/docker/volume-policy.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import {
@@ -25,7 +26,7 @@ import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen
 import { syncFilesystemAsync } from '../../runtime/file-syscalls.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
-import { hasRemoteOptions, type StampEntry } from './stamp-rules.ts';
+import type { StampEntry } from './stamp-rules.ts';
 import type { Presence, StampStorage } from './stamp-table.ts';
 
 const STAMP_FILE = 'stamp.json';

@@ -65,11 +65,3 @@ export function isPrunable(
   if (!entry || entry.isProvisional || entry.stamp.state === State.MOVED) return true;
   return !entry.isRebuilt && !isProtected(entry.stamp) && !(STACK_LABEL in labels);
 }
-
-/** NFS, CIFS, tmpfs and the like, as opposed to a plain directory, a bind or a block device. */
-export function hasRemoteOptions({
-  type = '',
-  device = '',
-}: Readonly<Record<string, string>>): boolean {
-  return !['', 'none', 'bind'].includes(type) && !device.startsWith('/dev/');
-}
