@@ -6,7 +6,9 @@ import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
+import { locateVolumes, otherWriters } from '../scheduler/locate-volume.ts';
 import { describeData } from '../scheduler/volume-obstacles.ts';
+import { stackOf } from '../store/index-keys.ts';
 import {
   dataMounts,
   firstTask,
@@ -29,7 +31,11 @@ export function* volumePolicyViolations(spec: ServiceSpec): Violations {
 export function* volumePolicyWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   const labels = spec.annotations?.labels;
   const hasBinds = dataMounts(spec.task).some(({ source }) => isBindName(source));
-  const applies = servicePolicy({ spec }) && (hasBinds || labels?.[STACK_LABEL]);
+  const applies = hasBinds || labels?.[STACK_LABEL];
+  const label = labels?.[VOLUME_POLICY_LABEL];
+  if (applies && label !== undefined && !servicePolicy({ spec })) {
+    yield `The label ${VOLUME_POLICY_LABEL}=${abbreviate(label, SHOWN_LENGTH)} is ignored: it must be pin, prefer or any`;
+  }
   const misplaced = [applies ? undefined : labels, containerLabels(spec)];
   if (misplaced.some((each) => each?.[VOLUME_POLICY_LABEL] !== undefined)) {
     yield `The label ${VOLUME_POLICY_LABEL} is ignored here: set it on the mount, with volume-label=`;
@@ -44,11 +50,23 @@ export function* volumePolicyWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<s
     );
     yield isNamed
       ? `The order start-first is ignored: two tasks would write to the same pinned volume. To allow that, mount it with volume-label=${VOLUME_POLICY_LABEL}=prefer`
-      : `The order start-first is ignored while the service keeps data on a node's disk, in a bind or an anonymous volume. If it needs none of that data, label the service ${VOLUME_POLICY_LABEL}=any`;
+      : `Updates stop the old task first while a bind, anonymous or image volume keeps data on a node's disk. If that data is disposable, label the service ${VOLUME_POLICY_LABEL}=any`;
   }
   for (const { name, policy, isPerNode } of serviceVolumes(service)) {
     if (policy !== 'pin' || !isPerNode) continue;
     yield `Only slot 1 is sure to have the data of ${describeData(name)}: slots on other nodes get copies of their own, which start empty`;
+  }
+  yield* secondWriterWarnings(tx, service);
+}
+
+/** Only a stack's file shows that two writers are intended: otherwise one may be the other's old name. */
+function* secondWriterWarnings(tx: ReadTx, service: Service): Iterable<string> {
+  const isPlannedWith = (other: Service) =>
+    service.stackStamp && stackOf('service', other) === stackOf('service', service);
+  for (const located of locateVolumes(tx, firstTask(service))) {
+    const other = otherWriters(tx, service, located).find((one) => !isPlannedWith(one));
+    if (!other) continue;
+    yield `Service ${other.spec?.annotations?.name} also writes to ${describeData(located.volume.name)}. Two writers can corrupt a database: if this service replaces it, remove it`;
   }
 }
 

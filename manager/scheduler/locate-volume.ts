@@ -1,6 +1,6 @@
 // Finds the data that a task is to run with.
 import { isBindName, isSameSlot, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
-import type { Node, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import type { Node, Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { includesOwner, type TaskVolume, taskVolumes, usesOf } from '../store/claims.ts';
 import { supportsLevel } from '../store/cluster-level.ts';
@@ -49,6 +49,22 @@ export function mayRunAt(tx: ReadTx, { spec }: SlotTask, { nodeId }: VolumeClaim
 
 export function hasWriter(tx: ReadTx, claim: VolumeClaim): boolean {
   return usesOf(tx, claim).some(({ volume }) => volume.isWritable);
+}
+
+/** The other services that keep writing to the copy that `service` is going to write to. */
+export function otherWriters(
+  tx: ReadTx,
+  service: Service,
+  { volume, location }: LocatedVolume,
+): Service[] {
+  const keepsRunning = ({ spec }: Service) =>
+    spec?.mode?.$case === 'replicated' && spec.mode.replicated.replicas > 0;
+  if (!volume.isWritable || location.kind !== 'at' || !keepsRunning(service)) return [];
+  return location.copies
+    .flatMap((claim) => usesOf(tx, claim))
+    .filter((use) => use.volume.isWritable && use.volume.policy === 'pin')
+    .map((use) => use.service)
+    .filter((other) => other.id !== service.id && keepsRunning(other));
 }
 
 function atCopy(tx: ReadTx, { policy, name }: TaskVolume, claim: VolumeClaim): VolumeLocation {

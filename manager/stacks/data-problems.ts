@@ -1,12 +1,16 @@
 // Finds the services that could never run with their data. A node's state and availability play no part,
 // since waiting cures those.
+
+import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { isBindName } from '../../common/volume-stamp.ts';
-import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { bindName, isBindName } from '../../common/volume-stamp.ts';
+import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { isGlobal } from '../orchestrator/facts.ts';
 import type { Steps } from '../orchestrator/plan.ts';
-import { mayRunAt } from '../scheduler/locate-volume.ts';
+import { mayRunAt, otherWriters } from '../scheduler/locate-volume.ts';
 import { describeData } from '../scheduler/volume-obstacles.ts';
+import { stackOf } from '../store/index-keys.ts';
+import { volumeMounts } from '../store/local-volumes.ts';
 import { nodeName } from '../store/node-name.ts';
 import { claimName } from '../store/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -19,6 +23,8 @@ import {
   type Split,
 } from './colocation.ts';
 import type { Survey, SurveyedSlot } from './data-survey.ts';
+import { serviceKey } from './revisions.ts';
+import { containerOf, nameOf } from './specs.ts';
 import { writtenData } from './writers.ts';
 
 interface Problem {
@@ -52,9 +58,18 @@ function* problemsOf({ tx, services }: Survey): Steps<Map<string, Problem>> {
   const perNode = new Set(
     services.flatMap(({ service }) => (isGlobal(service) ? writtenData(service.spec) : [])),
   );
+  const pinnedBinds = new Set(
+    services
+      .flatMap(({ slots }) => slots[0]?.volumes ?? [])
+      .flatMap(({ volume: { name, policy } }) =>
+        policy === 'pin' && isBindName(name) ? name : [],
+      ),
+  );
   const members: Member[] = [];
   for (const { name, service, slots, isScaledToZero } of services) {
+    for (const problem of strayReaders(service, pinnedBinds)) add(name, problem);
     if (isScaledToZero || !slots[0]?.volumes.length) continue;
+    for (const problem of duplicateWriters(tx, service, slots[0])) add(name, problem);
     const eligible = eligibleNodes(tx, service.spec);
     for (const slot of slots) {
       const { nodes, found } = examineSlot(tx, slot);
@@ -68,6 +83,35 @@ function* problemsOf({ tx, services }: Survey): Steps<Map<string, Problem>> {
   }
   for (const split of (yield* colocate(members)).splits) add(split.service, splitProblem(split));
   return problems;
+}
+
+/** The same service under another stack's name, as after a project was renamed. */
+function duplicateWriters(tx: ReadTx, service: Service, { volumes }: SurveyedSlot): Problem[] {
+  const keyOf = (one: Service) => serviceKey(stackOf('service', one) ?? '', nameOf(one.spec));
+  // An external volume lacks the stack's label.
+  const declared = volumeMounts(service.spec?.task)
+    .filter(({ volumeOptions }) => volumeOptions?.labels[STACK_LABEL])
+    .map(({ source }) => source);
+  return volumes.flatMap((located) => {
+    const volume = located.volume.name;
+    const writers = declared.includes(volume) ? otherWriters(tx, service, located) : [];
+    const other = writers.find((one) => keyOf(one) === keyOf(service));
+    if (!other) return [];
+    const message = `service ${nameOf(other.spec)} also writes to volume ${volume}: remove that one first or, to share the volume, declare it external`;
+    return { volume, message, isFatal: true };
+  });
+}
+
+/** A read-only bind ties a task to no node. */
+function strayReaders(service: Service, pinnedBinds: ReadonlySet<string>): Problem[] {
+  if (isGlobal(service) || service.spec?.task?.placement?.constraints.length) return [];
+  return (containerOf(service.spec)?.mounts ?? [])
+    .flatMap(({ source, readonly }) => (readonly ? (bindName(source) ?? []) : []))
+    .filter((volume) => pinnedBinds.has(volume))
+    .map((volume) => {
+      const message = `it may run on another node than the writer of ${describeData(volume)}, and not see its files: use a named volume, or constrain both to one node`;
+      return { volume, message, isFatal: false };
+    });
 }
 
 function volumesToCreate({ volumes }: SurveyedSlot): Member['volumes'] {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { describeStackData } from '../../../common/docker/stack-data-text.ts';
 import { SEED_LABEL, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -8,6 +9,7 @@ import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability, Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { stackDataToApi } from '../../../swarmd/api/convert/stack-changes.ts';
+import { volumeService } from '../store/volume-service.ts';
 import { StackBench } from './bench.ts';
 import { BIND, mount, NFS, service } from './models.ts';
 
@@ -251,5 +253,24 @@ describe('a service that runs while another copy has writes of its slot', () => 
     await bench.plane.during(control.adoptVolume({ volume: 'vol', nodeId: 'n1' }));
     await bench.deploy(services);
     assert.equal(await bench.state(), 'deployed 1');
+  });
+});
+
+describe('data that another service writes to', () => {
+  it('is refused to its namesake in another stack, and shared with a warning if external', async (t) => {
+    const bench = await StackBench.start(t);
+    await bench.plane.control.createService(volumeService({ name: 'old_db', stack: 'old' }));
+    await bench.plane.run(5_000);
+    const declared = service('db', { mounts: [labelled('data', { [STACK_LABEL]: 'app' })] });
+    await assert.rejects(dryRun(bench, [declared]), /old_db also writes .* declare it external/);
+    const { warnings } = await dryRun(bench, [service('db', { volume: 'data' })]);
+    assert.match(warnings, /Service old_db also writes to volume data/);
+  });
+
+  it('gets a warning as a read-only bind, which any node satisfies', async (t) => {
+    const reader = service('backup', { mounts: [{ ...BIND, readonly: true }] });
+    const services = [service('db', { mounts: [BIND] }), reader];
+    const { warnings } = await dryRun(await StackBench.start(t), services);
+    assert.match(warnings, /app_backup: it may run on another node/);
   });
 });
