@@ -63,7 +63,7 @@ export { isFrozen } from './store/footprint.ts';
 export { stackOf } from './store/index-keys.ts';
 export { byLastWrite, phaseName } from './store/moves.ts';
 export { nodeName } from './store/node-name.ts';
-export { resolveObject } from './store/resolve.ts';
+export { resolveLiveNode, resolveObject } from './store/resolve.ts';
 export { claimName, resolveClaim } from './store/resolve-claim.ts';
 export { taskName } from './store/task-name.ts';
 export type { Commit, Kind, ObjectTypes, ReadTx, Selector, StoreChange } from './store/types.ts';

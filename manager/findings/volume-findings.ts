@@ -60,7 +60,7 @@ function moveFinding(
     object,
     since: timestamp(endedAt),
     summary: `the move of ${what} failed`,
-    details: [move.error],
+    details: move.error.split('\n'),
     advice: `The data is still on ${from}. Fix the cause and repeat the move.`,
   };
 }

@@ -58,7 +58,9 @@ export function volumeStep(
     };
   }
   if (move && !options.isPreview) {
-    const Message = move.error ? `the move failed: ${move.error}` : 'the move was cancelled';
+    const Message = move.error
+      ? `the move failed: ${move.error.replaceAll('\n', '. ')}`
+      : 'the move was cancelled';
     return { ...step, State: 'blocked', Message, Hint: `To try again, run "${again}".` };
   }
   const target = volumeTarget(tx, volume, options.nodes());

@@ -22,6 +22,14 @@ export function resolveObject<K extends Kind>(tx: ReadTx, kind: K, ref: string):
   return single(kind, ref, tx.find(kind, { idPrefix: ref }), 'ID prefix');
 }
 
+/** A machine that joined again shares its host name with its old node, which is down. */
+export function resolveLiveNode(tx: ReadTx, ref: string): Node {
+  const [live, other] = byName(tx, 'node', ref).filter(
+    ({ status }) => status?.state !== NodeState.DOWN,
+  );
+  return tx.get('node', ref) ?? (live && !other ? live : resolveObject(tx, 'node', ref));
+}
+
 function byName<K extends Kind>(tx: ReadTx, kind: K, name: string): readonly ObjectTypes[K][] {
   if (kind === 'node') {
     const nodes = [...tx.all('node')].filter((node) => nodeNames(node).includes(name));

@@ -3,7 +3,7 @@ import { VolumeMove_Phase as Phase } from '../../proto/gen/swarm/objects.ts';
 import { claimId } from '../store/claims.ts';
 import { copyState } from '../store/copy-state.ts';
 import { byLastWrite, isActive } from '../store/moves.ts';
-import { resolveObject } from '../store/resolve.ts';
+import { resolveLiveNode } from '../store/resolve.ts';
 import { resolveClaim, separatorOf } from '../store/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Copy } from './holds.ts';
@@ -23,7 +23,7 @@ export function resolveMoveSource(tx: ReadTx, reference: string, toNodeId: strin
     return Boolean(claim?.stamp && !claim.isReleased && copyState(claim) === 'current');
   };
   if (slash >= 0) {
-    const { id } = resolveObject(tx, 'node', reference.slice(0, slash));
+    const { id } = resolveLiveNode(tx, reference.slice(0, slash));
     const hasMoved = last?.fromNodeId === id && last.toNodeId === toNodeId && !isHome(id);
     return { volume, nodeId: hasMoved && isHome(toNodeId) ? toNodeId : id };
   }

@@ -18,6 +18,10 @@ async function adopt(context: Context, name: string): Promise<void> {
   );
   print(context, Volume);
   if (Owners.length > 0) context.err.write(`This copy is now the data of ${slotsText(Owners)}.\n`);
+  else
+    context.err.write(
+      'Tasks without a copy will use this one. No service has left its own: check the constraints of any that should.\n',
+    );
   if (Superseded.length > 0) {
     context.err.write(`Now stale: ${Superseded.join(', ')}. No files were removed or merged.\n`);
   }

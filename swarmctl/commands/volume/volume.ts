@@ -87,11 +87,12 @@ export function register(volume: Command, context: Context): void {
     .command('rm')
     .alias('remove')
     .description('Remove volumes')
-    .argument('<volume...>')
+    .argument('<volume...>', 'NAME or, on a manager, NODE/NAME')
     .option('-f, --force', 'do not fail if the volume does not exist')
     .action((names: string[], flags: { force?: boolean }) =>
       forEachName(context, names, async (name) => {
-        await context.api.delete(volumePath(name), { force: flags.force ? 1 : undefined });
+        const api = name.includes('/') ? await context.api.ofCluster() : context.api;
+        await api.delete(volumePath(name), { force: flags.force ? 1 : undefined });
         print(context, name);
       }),
     );

@@ -1,6 +1,11 @@
 import { Trigger } from '../../../common/async/trigger.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { byLastWrite, type ManagerApi, resolveMoveSource } from '../../../manager/index.ts';
+import {
+  byLastWrite,
+  type ManagerApi,
+  resolveLiveNode,
+  resolveMoveSource,
+} from '../../../manager/index.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../components.ts';
 import { volumeMoveToApi } from '../convert/volume-move.ts';
@@ -32,7 +37,7 @@ export const volumeMoveRoutes: RouteGroup = (app, { node }) => {
     const [reference, to] = [json.string('Volume'), json.string('To')];
     if (!reference || !to) throw badRequest('a move requires a Volume and a target node in To');
     const wanted = await manager.read((tx) => {
-      const toNodeId = lookUp(tx, 'node', to).id;
+      const toNodeId = resolveLiveNode(tx, to).id;
       const { volume, nodeId } = resolveMoveSource(tx, reference, toNodeId);
       return { volume, fromNodeId: nodeId, toNodeId };
     });

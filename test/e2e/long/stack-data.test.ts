@@ -146,6 +146,15 @@ for (const [name, keys] of Object.entries(SLOT_VOLUMES)) {
   });
 }
 
+test('volume rm accepts the names that stack rm prints', { skip }, async () => {
+  const { stderr } = await lab.trySwarmctl(lab.manager, 'stack', 'rm', 'anonymous');
+  const copy = stderr.trim().split(/\s+/).at(-1) ?? '';
+  await converges(() => lab.swarmctl(lab.manager, 'volume', 'rm', copy));
+  const plan = await deploy('anonymous', { db: writer('4', SLOT_VOLUMES.anonymous) });
+  assert.match(plan, /created empty/);
+  assert.equal(await journalOf('anonymous_db'), 'start 4');
+});
+
 test('services with several replicas share one copy', { skip }, async () => {
   await deploy('shared', { a: writer('a', V), b: writer('b', { ...V, deploy: { replicas: 2 } }) });
   assert.deepEqual((await journalOf('shared_b')).split(', ').sort(), [

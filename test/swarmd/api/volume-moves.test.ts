@@ -5,7 +5,8 @@ import { silentLogger } from '../../../common/logger.ts';
 import { claimVolume } from '../../../manager/store/claims.ts';
 import type { VolumeCopier } from '../../../manager/volumes/copier.ts';
 import { VolumeMover } from '../../../manager/volumes/mover.ts';
-import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import { Node } from '../../../proto/gen/swarm/objects.ts';
+import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
 import { addNode } from '../../manager/control/fixture.ts';
 import { hangs } from '../../manager/volumes/move-bench.ts';
@@ -63,4 +64,20 @@ test('bad requests are refused, and a volume on its target is left alone', async
     assert.equal(answer.status, status, answer.text);
     assert.match(answer.text, text);
   }
+});
+
+test('a host name means the node that is up, after a machine joined again', async (t) => {
+  const { create, store } = await benchWith(t, { copy: hangs });
+  await store.update((tx) => {
+    for (const [id, state] of [
+      ['old', NodeState.DOWN],
+      ['new', NodeState.READY],
+    ] as const) {
+      tx.create(
+        'node',
+        Node.fromPartial({ id, description: { hostname: 'w' }, status: { state } }),
+      );
+    }
+  });
+  assert.equal((await create('data', 'w')).json.To?.ID, 'new');
 });
