@@ -136,7 +136,7 @@ function followData(tx: WriteTx, claim: VolumeClaim): void {
 
 /** A node was lost, or a backup taken, before a new volume was reported: only its users identify it. */
 function resolveUnstamped(tx: WriteTx, claim: VolumeClaim): void {
-  if (claim.isReleased || copyState(claim) !== 'current') return;
+  if (claim.isReleased || currentCopyOf(tx, claim)?.id !== claim.id) return;
   for (const user of without(pinnedUsers(claim), claim.owners)) {
     const former = ownedCopy(tx, claim.volume, user);
     if (!former || former.stamp) continue;

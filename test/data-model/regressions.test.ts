@@ -114,3 +114,21 @@ scenario('a task that needs a volume on a lost node is not told to move it', [
   { kind: 'cron-run', service: DUMP.name, delayMs: 0 },
   { kind: 'leave', host: HOME, removesNode: false },
 ]);
+
+scenario('the sealed source of a move replaces a record that never had a stamp', [
+  { kind: 'activate', host: 'n1' },
+  { ...deploy([DB]), delayMs: 0 },
+  { kind: 'backup' },
+  { ...MOVE, delayMs: 2_500 },
+  { kind: 'leave', host: 'n1', removesNode: false },
+  { kind: 'recover' },
+]);
+
+scenario('a node that a backup has as never registered does not move a volume without stamps', [
+  { kind: 'backup' },
+  deploy([DB]),
+  { kind: 'power-off', host: 'n1' },
+  { kind: 'recover', delayMs: 1_000 },
+  { ...MOVE, delayMs: 0 },
+  { kind: 'power-on', host: 'n1', delayMs: 12_000 },
+]);

@@ -8,7 +8,7 @@ import { ScenarioRun } from './scenario-run.ts';
 import { shrink } from './shrink.ts';
 import { SimDriver } from './sim-driver.ts';
 import { HOSTS, type Scenario } from './steps.ts';
-import { traceRecords } from './trace-records.ts';
+import { traceRecords } from '../sim/cluster/trace-records.ts';
 
 export interface ScenarioResult extends RunResult {
   /** The operations as they were performed. */

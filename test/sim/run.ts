@@ -8,6 +8,7 @@ import { RegisterClients } from './cluster/register-clients.ts';
 import { ServiceClients } from './cluster/service-clients.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
 import { StackClients } from './cluster/stack-clients.ts';
+import { traceRecords } from './cluster/trace-records.ts';
 import { VolumeClients } from './cluster/volume-clients.ts';
 import { createWebhook } from './cluster/webhook-client.ts';
 import { Trace } from './world/trace.ts';
@@ -52,6 +53,7 @@ export async function runSimulation(init: RunInit): Promise<RunResult> {
   const tickMs = [100, 200][randomInt(random, 0, 1)]!;
   const workers = randomInt(random, all ? 1 : 0, 3);
   const cluster = new SimCluster({ world }, { managers, workers, drift, tickMs });
+  traceRecords(cluster);
   const clients = new RegisterClients({
     world,
     network: cluster.network,
@@ -164,6 +166,7 @@ async function converge(cast: Cast): Promise<void> {
     faults.keepAlive();
     users.activateAll();
     cast.cron.removeAll();
+    cast.volumeUsers.adoptWanted();
     cast.volumeUsers.releaseLost(faults.lost);
     const store = cluster.leader()?.life?.store;
     missing = store ? cast.stacks.windUp(cluster.leader()!.life!) : 'a leader';

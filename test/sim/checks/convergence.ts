@@ -36,7 +36,9 @@ function* differences(tx: ReadTx, workers: readonly SimWorker[]): Generator<stri
     const tasks = tx.find('task', { serviceId: service.id }).filter(isUp).length;
     const running = containers.filter((id) => id === service.id).length;
     if (tasks !== wanted || running !== wanted) {
-      yield `${service.id} wants ${wanted}, has ${tasks} tasks and ${running} containers`;
+      const waiting = tx.find('task', { serviceId: service.id }).findLast(({ nodeId }) => !nodeId);
+      const reason = waiting?.status?.err ? ` (${waiting.status.err})` : '';
+      yield `${service.id} wants ${wanted}, has ${tasks} tasks and ${running} containers${reason}`;
     }
   }
   const strays = containers.filter((id) => !tx.get('service', id));

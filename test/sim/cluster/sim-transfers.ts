@@ -9,7 +9,7 @@ import {
 } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
-import type { World } from '../world/world.ts';
+import { Violation, type World } from '../world/world.ts';
 import type { SimVolumes } from './sim-volumes.ts';
 import type { SimWorker } from './sim-worker.ts';
 
@@ -129,6 +129,7 @@ export class SimTransfers {
   }
 
   #check(transfer: Transfer): void {
+    if (!transfer.isStamped) throw new Violation(`${transfer.id} ignores the nodes' stamps`);
     const { id, volume, toNodeId } = transfer;
     const stamp = this.#source(transfer).disk.stamps.get(volume);
     checkSendable(volume, stamp, id);

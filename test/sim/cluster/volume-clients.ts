@@ -1,5 +1,9 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
+import { hasWriter, locateVolumes } from '../../../manager/scheduler/locate-volume.ts';
+import { narrow } from '../../../manager/store/copy-state.ts';
+import type { ReadTx } from '../../../manager/store/types.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { claimId } from '../../../manager/store/claims.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type VolumeServiceInit, volumeService } from '../../manager/store/volume-service.ts';
@@ -56,12 +60,22 @@ export class VolumeClients {
   releaseLost(lost: ReadonlySet<unknown>): void {
     const life = this.#cluster.leader()?.life;
     if (!life) return;
-    for (const claim of ownedClaims(life)) {
+    for (const claim of life.store.view((tx) => [...tx.all('claim')])) {
+      if (claim.owners.length === 0 && (claim.isReleased || !claim.stamp)) continue;
       const worker = this.#cluster.workers.find(({ name }) => name === claim.nodeId);
       if (lost.has(worker) || !worker?.engine.volumes.contents.has(claim.volume)) {
         this.#release(life, claim);
       }
     }
+  }
+
+  /** Chooses a copy for the slots that wait among several. To be repeated like `releaseLost`. */
+  adoptWanted(): void {
+    const life = this.#cluster.leader()?.life;
+    const chosen = life?.store.view(copyToAdopt);
+    if (!life || !chosen) return;
+    const { id, volume, nodeId } = chosen;
+    this.#log(life, `adopt ${id}`, life.manager?.control.adoptVolume({ volume, nodeId }));
   }
 
   #actAndRepeat(): void {
@@ -117,6 +131,15 @@ export class VolumeClients {
   #pick<T>(from: readonly T[]): T | undefined {
     return from[randomInt(this.#random, 0, from.length - 1)];
   }
+}
+
+/** Prefers a copy that has a writer, whose adoption takes no other slot away from its data. */
+function copyToAdopt(tx: ReadTx): VolumeClaim | undefined {
+  const { location } = tx.find('task', { nodeId: '' })
+    .filter(({ desiredState }) => desiredState <= TaskState.RUNNING)
+    .flatMap((task) => locateVolumes(tx, task))
+    .find(({ location }) => location.kind === 'blocked' && location.copies.length > 1) ?? {};
+  return narrow(location?.copies ?? [], (claim) => hasWriter(tx, claim))[0];
 }
 
 function ownedClaims({ store }: ManagerLife): VolumeClaim[] {

@@ -1,7 +1,7 @@
-import { ownerName } from '../../manager/store/claims.ts';
-import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { type VolumeStamp, VolumeStamp_State } from '../../proto/gen/swarm/volumes.ts';
-import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
+import { ownerName } from '../../../manager/store/claims.ts';
+import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { type VolumeStamp, VolumeStamp_State } from '../../../proto/gen/swarm/volumes.ts';
+import type { SimCluster } from './sim-cluster.ts';
 
 /** Adds each change of a volume record to the trace. */
 export function traceRecords({ storeOracle, world }: SimCluster): void {
