@@ -98,6 +98,8 @@ export function requireUp(tx: ReadTx, nodeId: string): Node {
   if (!node) throw notFound('node', nodeId);
   const name = nodeName(tx, nodeId);
   if (isDown(node)) throw refusal(`node ${name} is down`);
+  // Its feature level is unknown, so a move would not use its stamps.
+  if (!node.description) throw refusal(`node ${name} has not registered yet`, 'Wait for the node.');
   const level = levelOf(node.description) ?? TRANSFER_LEVEL;
   if (level >= TRANSFER_LEVEL) return node;
   const message = `node ${name} has feature level ${level}, and volume transfers require level ${TRANSFER_LEVEL}`;

@@ -109,7 +109,8 @@ export class Oracle {
     const copiesOf = (volume: string) => copies.filter((copy) => copy.volume === volume);
     const isAmbiguous = (volume: string) =>
       new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1 ||
-      (message.includes('replaced by other data') && this.#named(volume).some(({ isGivenUp }) => isGivenUp)) ||
+      (message.includes('replaced by other data') &&
+        this.#named(volume).some(({ isGivenUp }) => isGivenUp)) ||
       (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
     const isGone = (volume: string) =>
       !this.#pinned.has(volume) && this.#named(volume).some(({ isGivenUp }) => isGivenUp);

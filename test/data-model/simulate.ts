@@ -1,4 +1,5 @@
 import { SimCluster } from '../sim/cluster/sim-cluster.ts';
+import { traceRecords } from '../sim/cluster/trace-records.ts';
 import { outcomeOf, type RunInit, type RunResult } from '../sim/run.ts';
 import { Trace } from '../sim/world/trace.ts';
 import { World } from '../sim/world/world.ts';
@@ -8,7 +9,6 @@ import { ScenarioRun } from './scenario-run.ts';
 import { shrink } from './shrink.ts';
 import { SimDriver } from './sim-driver.ts';
 import { HOSTS, type Scenario } from './steps.ts';
-import { traceRecords } from '../sim/cluster/trace-records.ts';
 
 export interface ScenarioResult extends RunResult {
   /** The operations as they were performed. */

@@ -1,11 +1,11 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import { hasWriter, locateVolumes } from '../../../manager/scheduler/locate-volume.ts';
+import { claimId } from '../../../manager/store/claims.ts';
 import { narrow } from '../../../manager/store/copy-state.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { claimId } from '../../../manager/store/claims.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { type VolumeServiceInit, volumeService } from '../../manager/store/volume-service.ts';
 import { VolumeOracle } from '../checks/volume-oracle.ts';
 import type { World } from '../world/world.ts';
@@ -135,10 +135,12 @@ export class VolumeClients {
 
 /** Prefers a copy that has a writer, whose adoption takes no other slot away from its data. */
 function copyToAdopt(tx: ReadTx): VolumeClaim | undefined {
-  const { location } = tx.find('task', { nodeId: '' })
-    .filter(({ desiredState }) => desiredState <= TaskState.RUNNING)
-    .flatMap((task) => locateVolumes(tx, task))
-    .find(({ location }) => location.kind === 'blocked' && location.copies.length > 1) ?? {};
+  const { location } =
+    tx
+      .find('task', { nodeId: '' })
+      .filter(({ desiredState }) => desiredState <= TaskState.RUNNING)
+      .flatMap((task) => locateVolumes(tx, task))
+      .find(({ location }) => location.kind === 'blocked' && location.copies.length > 1) ?? {};
   return narrow(location?.copies ?? [], (claim) => hasWriter(tx, claim))[0];
 }
 
