@@ -167,6 +167,7 @@ async function converge(cast: Cast): Promise<void> {
     users.activateAll();
     cast.cron.removeAll();
     cast.volumeUsers.adoptWanted();
+    cast.volumeUsers.removeStale();
     cast.volumeUsers.releaseLost(faults.lost);
     const store = cluster.leader()?.life?.store;
     missing = store ? cast.stacks.windUp(cluster.leader()!.life!) : 'a leader';

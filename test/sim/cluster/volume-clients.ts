@@ -1,5 +1,6 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
+import { isStale } from '../../../common/volume-stamp.ts';
 import { hasWriter, locateVolumes } from '../../../manager/scheduler/locate-volume.ts';
 import { claimId } from '../../../manager/store/claims.ts';
 import { narrow } from '../../../manager/store/copy-state.ts';
@@ -76,6 +77,19 @@ export class VolumeClients {
     if (!life || !chosen) return;
     const { id, volume, nodeId } = chosen;
     this.#log(life, `adopt ${id}`, life.manager?.control.adoptVolume({ volume, nodeId }));
+  }
+
+  /** A stale copy keeps tasks off its node, which may be the only one left. To be repeated too. */
+  removeStale(): void {
+    for (const { engine } of this.#cluster.workers.filter(({ running }) => running)) {
+      const { disk } = engine.volumes;
+      for (const { name, stamp } of disk.stamps.inventory()) {
+        if (!stamp || !isStale(stamp) || engine.volumes.isMounted(name)) continue;
+        const [user] = disk.users(name);
+        if (user) void engine.volumes.api().remove(user, { force: false, volumes: false });
+        else void disk.remove(name, false);
+      }
+    }
   }
 
   #actAndRepeat(): void {

@@ -8,7 +8,6 @@ import { VolumeMover } from '../../../manager/volumes/mover.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
-import { addNode } from '../../manager/control/fixture.ts';
 import { hangs } from '../../manager/volumes/move-bench.ts';
 import { apiBench, NODE_ID } from './bench.ts';
 
@@ -16,7 +15,14 @@ import { apiBench, NODE_ID } from './bench.ts';
 async function benchWith(t: TestContext, steps: Partial<VolumeCopier>) {
   const bench = await apiBench();
   const { store, clock } = bench.control.context;
-  await addNode(bench.control, 'other', NodeRole.WORKER);
+  const other = Node.fromPartial({
+    id: 'other',
+    role: NodeRole.WORKER,
+    spec: {},
+    description: { hostname: 'other' },
+    status: { state: NodeState.READY },
+  });
+  await store.update((tx) => tx.create('node', other));
   await store.update((tx) =>
     claimVolume(tx, { volume: 'data', nodeId: NODE_ID }, [{ service: 'db', slot: 1 }]),
   );
