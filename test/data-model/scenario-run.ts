@@ -217,6 +217,9 @@ function workloadOf(service: string) {
   return WORKLOADS.find(({ name }) => name === service);
 }
 
+/** With the volumes that some service mounts beside them, since a new volume is created at those. */
 function volumesOf(service: string, slot: number): string[] {
-  return workloadOf(service)?.mounts.map((mount) => volumeOf(mount, slot)) ?? [];
+  const own = workloadOf(service)?.mounts.map(({ volume }) => volume) ?? [];
+  const group = WORKLOADS.filter(({ mounts }) => mounts.some(({ volume }) => own.includes(volume)));
+  return [...new Set(group.flatMap(({ mounts }) => mounts.map((mount) => volumeOf(mount, slot))))];
 }
