@@ -96,10 +96,10 @@ async function fetchFromWorker(lab: Lab): Promise<void> {
   const onWorker = (line: string) => lab.swarmctl('worker-1', ...line.split(' '));
   const name = image('only-on-worker');
   await onWorker(`create --name source ${image('nginx')}`);
-  await onWorker(`commit source ${name}`);
-  const [{ RepoDigests }] = JSON.parse(await onWorker(`image inspect ${name}`));
+  await lab.exec('worker-1', 'docker', 'commit', 'source', name);
+  const [{ Descriptor }] = JSON.parse(await onWorker(`image inspect ${name}`));
   const create = 'service create --name fetched --no-resolve-image --constraint node.role==manager';
-  await lab.swarmctl(lab.manager, ...create.split(' '), RepoDigests[0]);
+  await lab.swarmctl(lab.manager, ...create.split(' '), `${name}@${Descriptor.digest}`);
 }
 
 /** The stopped backup takes a hold. */
