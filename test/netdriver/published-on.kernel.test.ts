@@ -137,7 +137,7 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     await second.kernel.deleteLinks('', ['up1']);
     await second.kernel.apply('', [{ op: 'add-address', dev: 'up2', address }]);
     await eventually(bind);
-    await refused(ask(second.kernel, '', ip, 81));
+    await eventually(() => refused(ask(second.kernel, '', ip, 81)));
     await second.kernel.deleteLinks('', ['up2']);
   });
 
