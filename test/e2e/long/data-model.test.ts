@@ -5,11 +5,10 @@ import { LabDriver } from '../../data-model/lab-driver.ts';
 import { Oracle } from '../../data-model/oracle.ts';
 import { ScenarioRun } from '../../data-model/scenario-run.ts';
 import { HOSTS } from '../../data-model/steps.ts';
-import { commitSeed } from '../../sim/batch/commit-seed.ts';
 import { Lab, noLab } from '../lab.ts';
 
 test('real containers keep their data through a drawn scenario', { skip: noLab }, async (t) => {
-  const seed = Number(process.env['SWARM_TEST_SEED'] ?? commitSeed(process.cwd()));
+  const seed = Number(process.env['SWARM_TEST_SEED'] ?? 1);
   t.diagnostic(`SWARM_TEST_SEED=${seed} npm run test:long -- data-model`);
   const lab = await Lab.up({ workers: HOSTS.length, initFlags: ['--dispatcher-heartbeat=2s'] });
   t.after(() => lab.down());
