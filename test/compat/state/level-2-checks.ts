@@ -39,7 +39,11 @@ export async function assertUnusedVolumesKept(lab: Lab): Promise<void> {
     const rows = await run(
       'swarmctl volume ls --cluster --format "{{.Name}} {{.Node}} {{.State}}"',
     );
-    assert.deepEqual(rows.match(/^.*?(?= stale)/gm), ['moved manager'], rows);
+    // Not stale: 0.2.0 let containers write to the old copy, so it is not provably superseded.
+    assert.deepEqual(rows.match(/^moved .*/gm), [
+      'moved manager unclaimed',
+      'moved worker-1 owned',
+    ]);
   });
   await prints(lab, 'removed', READ, 'worker-1: orphan');
 }
