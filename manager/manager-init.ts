@@ -13,7 +13,7 @@ import type { RpcListener, RpcServerComponents } from './rpc/rpc-server.ts';
 import type { AcceptApiTunnel } from './server/api-tunnel.ts';
 import type { AcceptGossipTunnel } from './server/gossip-tunnel.ts';
 import type { SecurityConfigApi } from './types.ts';
-import type { VolumeCopier } from './volumes/copier.ts';
+import type { VolumeCopier } from './volumes/moves/copier.ts';
 
 /** What a manager asks of the identity of its node: `SecurityConfig` in the daemon. */
 export interface ManagerSecurity

@@ -4,6 +4,7 @@ import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
 import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService as MembershipService } from '../proto/gen/swarm/raft.ts';
+import type { ControlContext } from './admission/write.ts';
 import { writeBackup } from './backup/write-backup.ts';
 import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import {
@@ -17,22 +18,19 @@ import {
   type Validity,
 } from './ca/index.ts';
 import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
-import {
-  type ControlContext,
-  forwardingControl,
-  guardOlderLeader,
-  LeaderCalls,
-  LeaderLink,
-  leaderControl,
-  routedControl,
-} from './control/index.ts';
-import { leaderLogs } from './leader/leader-logs.ts';
 import { LeaderRole } from './leader/leader-role.ts';
 import { waitForLeader, waitForNextLeader } from './leader/leader-wait.ts';
 import { LeadershipFollower } from './leader/leadership-follower.ts';
 import type { ManagerComponents, ManagerInit } from './manager-init.ts';
 import type { RpcListener } from './rpc/rpc-server.ts';
 import { callUnary } from './rpc/unary.ts';
+import { forwardingControl } from './server/control/forwarding-control.ts';
+import { LeaderCalls } from './server/control/leader-calls.ts';
+import { leaderControl } from './server/control/leader-control.ts';
+import { LeaderLink } from './server/control/leader-link.ts';
+import { guardOlderLeader } from './server/control/older-leader.ts';
+import { routedControl } from './server/control/routing.ts';
+import { leaderLogs } from './server/leader-logs.ts';
 import { createManagerServer } from './server/manager-server.ts';
 import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
 import { kinds } from './store/kinds.ts';

@@ -8,6 +8,9 @@ export interface Pacing {
   readonly yieldTurn?: YieldTurn | undefined;
 }
 
+/** Work that yields wherever it may be paused; `TimeSlices.run` runs it. */
+export type Steps<T = void> = Generator<void, T, void>;
+
 /** Milliseconds of work before yielding to the event loop. */
 const SLICE_MS = 5;
 

@@ -11,10 +11,10 @@ import {
 import { ordinalsOf, pairedIpv4Of, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
-import { describeTask } from '../store/task-name.ts';
+import { networkName } from '../model/networks.ts';
+import { describeTask } from '../model/task-name.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { AddressesExhausted, addressTaken, invalidRequest } from './errors.ts';
-import { networkName } from './networks.ts';
 import { readPosition, writePosition } from './position.ts';
 
 /** A subnet of a network, IPv4 where it has any, with what of it may be handed out. */

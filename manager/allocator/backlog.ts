@@ -1,7 +1,7 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isAllocated, isIngress } from '../model/networks.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
-import { isAllocated, isIngress } from './networks.ts';
 import { positionedNetworks } from './position.ts';
 
 /** What the allocator has to look at, as sets of ids. */

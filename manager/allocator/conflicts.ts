@@ -1,7 +1,7 @@
 import { overlaps, parseSubnet, type Subnet } from '../../common/net/cidr.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
+import { networkName } from '../model/networks.ts';
 import type { ReadTx } from '../store/types.ts';
-import { networkName } from './networks.ts';
 
 /** A prefix that hosts have a route to, and on which nodes. */
 interface NodeRoute {

@@ -1,6 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
-import { describeNetwork, networkName } from './networks.ts';
+import { describeNetwork, networkName } from '../model/networks.ts';
 
 /** A request for addresses or ids that can never be met as it is. */
 export function invalidRequest(message: string, hint?: string): SwarmError {

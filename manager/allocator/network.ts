@@ -10,10 +10,10 @@ import {
 import { canPairAll, isOrdinal, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
+import { driverOf, isOverlay } from '../model/networks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { hosts, rangeOf } from './addresses.ts';
 import { invalidRequest, poolOverlap } from './errors.ts';
-import { driverOf, isOverlay } from './networks.ts';
 import { nextSubnet, refuseOverlap } from './subnets.ts';
 import { takeVxlanIds, VXLAN_IDS_OPTION } from './vni.ts';
 

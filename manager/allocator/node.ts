@@ -1,8 +1,8 @@
 import type { Network, Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { findIngress, isAllocated, isIngress, isOverlay } from '../model/networks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { takeAddresses } from './addresses.ts';
-import { findIngress, isAllocated, isIngress, isOverlay } from './networks.ts';
 import { attachmentTo } from './task.ts';
 
 /**

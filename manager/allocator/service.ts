@@ -5,10 +5,10 @@ import {
   type NetworkAttachmentConfig,
   EndpointSpec_ResolutionMode as ResolutionMode,
 } from '../../proto/gen/swarm/specs.ts';
+import { findIngress, findNetwork, isAllocated, isOverlay } from '../model/networks.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { heldAddressOf, takeAddresses, takeRequested } from './addresses.ts';
-import { findIngress, findNetwork, isAllocated, isOverlay } from './networks.ts';
 import { allocatePorts, hasIngressPorts } from './ports.ts';
 
 /**

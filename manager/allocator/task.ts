@@ -1,9 +1,9 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { Network, NetworkAttachment, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig } from '../../proto/gen/swarm/specs.ts';
+import { findNetwork, isOverlay } from '../model/networks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { takeRequested } from './addresses.ts';
-import { findNetwork, isOverlay } from './networks.ts';
 import { hasIngressPorts } from './ports.ts';
 import { isServiceAllocated, requireAllocated, requireIngress } from './service.ts';
 

@@ -1,7 +1,7 @@
 import { contains, formatIp, parseIp } from '../../common/net/cidr.ts';
 import type { Network, NetworkAttachment } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { taskName } from '../store/task-name.ts';
+import { taskName } from '../model/task-name.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type Pool, poolsOf } from './addresses.ts';
 

@@ -1,7 +1,7 @@
 import type { Network } from '../../proto/gen/swarm/objects.ts';
+import { describeNetwork } from '../model/networks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { invalidRequest } from './errors.ts';
-import { describeNetwork } from './networks.ts';
 import { readPosition, writePosition } from './position.ts';
 
 /** The option of the overlay driver that holds a network's VXLAN ids, one per IPv4 subnet. */

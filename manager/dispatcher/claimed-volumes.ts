@@ -1,10 +1,10 @@
 import { isBindName } from '../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
-import { currentCopyOf, isOnLostNode } from '../store/copy-state.ts';
-import { volumeNames } from '../store/holds.ts';
-import { firstTask, stableName, volumeMounts } from '../store/local-volumes.ts';
-import { isActive } from '../store/moves.ts';
+import { currentCopyOf, isOnLostNode } from '../model/volumes/copy-state.ts';
+import { volumeNames } from '../model/volumes/holds.ts';
+import { firstTask, stableName, volumeMounts } from '../model/volumes/local-volumes.ts';
+import { isActive } from '../model/volumes/moves.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** A node's volumes that a service has used or is going to, or that are being moved. */

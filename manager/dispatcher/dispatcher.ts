@@ -21,7 +21,7 @@ import type {
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
-import { forgetVolume } from '../store/claim-lifecycle.ts';
+import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { belongsTo } from './assignment-set.ts';
 import { assignmentStream } from './assignment-stream.ts';

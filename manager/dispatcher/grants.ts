@@ -13,7 +13,7 @@ import type {
   Task,
 } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
-import { taskName } from '../store/task-name.ts';
+import { taskName } from '../model/task-name.ts';
 import type { Store } from '../store/types.ts';
 import { signingSeed } from './grant-keys.ts';
 import { findCluster } from './session-message.ts';

@@ -3,8 +3,8 @@ import { SwarmError } from '../../common/errors.ts';
 import { isSameReport } from '../../common/task-status.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
-import { confirmClaims, withdrawClaims } from '../store/claim-lifecycle.ts';
-import { supportsLevel } from '../store/cluster-level.ts';
+import { supportsLevel } from '../model/cluster-level.ts';
+import { confirmClaims, withdrawClaims } from '../model/volumes/claim-lifecycle.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
 

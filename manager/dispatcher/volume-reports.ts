@@ -18,11 +18,11 @@ import {
   VolumeStamp_State as State,
   type VolumeStamp,
 } from '../../proto/gen/swarm/volumes.ts';
-import { forgetVolume } from '../store/claim-lifecycle.ts';
-import { claimId, includesOwner } from '../store/claims.ts';
-import { raiseRequiredLevel, supportsLevel } from '../store/cluster-level.ts';
-import { stampOf } from '../store/copy-state.ts';
-import { reconcileData } from '../store/reconcile-copy.ts';
+import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
+import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
+import { claimId, includesOwner } from '../model/volumes/claims.ts';
+import { stampOf } from '../model/volumes/copy-state.ts';
+import { reconcileData } from '../model/volumes/reconcile-copy.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import type { Session } from './session.ts';

@@ -1,8 +1,9 @@
 import type { ObjectRef, TaskEvidence } from '../../common/findings.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { hasEnded, isGlobal, stateOf } from '../orchestrator/facts.ts';
-import { nodeName } from '../store/node-name.ts';
+import { isGlobal } from '../model/modes.ts';
+import { nodeName } from '../model/node-name.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 
 const NAMES_SHOWN = 3;

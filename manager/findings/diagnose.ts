@@ -3,7 +3,7 @@ import { type Diagnosis, type Finding, SEVERITIES } from '../../common/findings.
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import { stateOf } from '../orchestrator/facts.ts';
+import { stateOf } from '../model/tasks.ts';
 import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { ReadTx } from '../store/types.ts';

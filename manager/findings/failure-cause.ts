@@ -2,7 +2,7 @@ import { isOomKill, isUnhealthy } from '../../common/docker/task-errors.ts';
 import type { FindingKind } from '../../common/findings.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { stateOf } from '../orchestrator/facts.ts';
+import { stateOf } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { splitRemedy } from './describe.ts';
 

@@ -1,7 +1,7 @@
 import type { Finding, ObjectRef } from '../../common/findings.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
-import { findIngress, isAllocated, networkName } from '../allocator/networks.ts';
+import { findIngress, isAllocated, networkName } from '../model/networks.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, plural } from './describe.ts';
 

@@ -6,14 +6,18 @@ import {
   type Task,
   type VolumeClaim,
 } from '../../proto/gen/swarm/objects.ts';
-import { byAge, isRunnable } from '../orchestrator/facts.ts';
-import { mayRunAt } from '../scheduler/locate-volume.ts';
-import { describeData } from '../scheduler/volume-obstacles.ts';
-import { includesOwner, type TaskVolume, taskVolumes } from '../store/claims.ts';
-import { copyState, pinnedUsers, rivalsOf } from '../store/copy-state.ts';
-import { type LocalVolume, localVolumesOf, serviceVolumes } from '../store/local-volumes.ts';
-import { nodeName } from '../store/node-name.ts';
-import { claimName } from '../store/resolve-claim.ts';
+import { nodeName } from '../model/node-name.ts';
+import { byAge, isRunnable } from '../model/tasks.ts';
+import { includesOwner, type TaskVolume, taskVolumes } from '../model/volumes/claims.ts';
+import { copyState, pinnedUsers, rivalsOf } from '../model/volumes/copy-state.ts';
+import {
+  type LocalVolume,
+  localVolumesOf,
+  serviceVolumes,
+} from '../model/volumes/local-volumes.ts';
+import { mayRunAt } from '../model/volumes/locate-volume.ts';
+import { describeData } from '../model/volumes/obstacles.ts';
+import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Context } from './context.ts';
 import { createdAt, listOf } from './describe.ts';

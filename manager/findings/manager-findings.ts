@@ -1,7 +1,7 @@
 import type { Finding } from '../../common/findings.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { Reachability } from '../../proto/gen/swarm/types.ts';
-import { nodeName } from '../store/node-name.ts';
+import { nodeName } from '../model/node-name.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, plural, SWARM } from './describe.ts';
 

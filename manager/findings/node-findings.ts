@@ -8,7 +8,7 @@ import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/spe
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { isConntrackFull } from '../dispatcher/node-condition.ts';
 import { drainStatus } from '../maintenance/drain-steps.ts';
-import { mayBeRunning, stateOf } from '../orchestrator/facts.ts';
+import { mayBeRunning, stateOf } from '../model/tasks.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, plural, timestamp } from './describe.ts';

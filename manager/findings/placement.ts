@@ -1,9 +1,9 @@
 import { groupBy } from '../../common/group-by.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
+import { nodeName } from '../model/node-name.ts';
+import { suggestAttribute, unknownAttributes } from '../model/unknown-attributes.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { explainTask } from '../scheduler/schedule.ts';
-import { suggestAttribute, unknownAttributes } from '../scheduler/unknown-attributes.ts';
-import { nodeName } from '../store/node-name.ts';
 import type { Context } from './context.ts';
 import { listOf, plural } from './describe.ts';
 

@@ -1,8 +1,8 @@
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { OBJECT_TYPES, type ObjectType } from '../../common/findings.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { isRunnable } from '../orchestrator/facts.ts';
-import { resolveObject } from '../store/resolve.ts';
+import { resolveObject } from '../model/resolve.ts';
+import { isRunnable } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { nodeRef, serviceRef, slotName } from './describe.ts';
 import { slotsOf } from './slot-problems.ts';

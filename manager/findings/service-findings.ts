@@ -1,7 +1,8 @@
 import type { Diagnosis, Finding } from '../../common/findings.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isGlobal, isJob, isRunnable, stateOf } from '../orchestrator/facts.ts';
+import { isGlobal, isJob } from '../model/modes.ts';
+import { isRunnable, stateOf } from '../model/tasks.ts';
 import { acceptsTasks } from '../orchestrator/global.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';

@@ -7,17 +7,10 @@ import {
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import {
-  byAge,
-  endedByItself,
-  isGlobal,
-  isJob,
-  isRunnable,
-  restartOf,
-  slotKey,
-  stateOf,
-  stateSince,
-} from '../orchestrator/facts.ts';
+import { isGlobal, isJob } from '../model/modes.ts';
+import { restartOf } from '../model/restart-policy.ts';
+import { slotKey } from '../model/slots.ts';
+import { byAge, endedByItself, isRunnable, stateOf, stateSince } from '../model/tasks.ts';
 import { acceptsTasks } from '../orchestrator/global.ts';
 import { iterationOf } from '../orchestrator/jobs.ts';
 import { isExhausted } from '../orchestrator/restart.ts';

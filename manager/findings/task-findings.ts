@@ -2,8 +2,9 @@ import type { Diagnosis, Finding, ObjectRef } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { endedByItself, isJob, isRunnable, stateOf, stateSince } from '../orchestrator/facts.ts';
-import { nodeName } from '../store/node-name.ts';
+import { isJob } from '../model/modes.ts';
+import { nodeName } from '../model/node-name.ts';
+import { endedByItself, isRunnable, stateOf, stateSince } from '../model/tasks.ts';
 import type { Context } from './context.ts';
 import {
   evidenceOf,

@@ -1,7 +1,7 @@
 import type { Finding } from '../../common/findings.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
-import { byAge, endedByItself } from '../orchestrator/facts.ts';
+import { byAge, endedByItself } from '../model/tasks.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 import { failureCause } from './failure-cause.ts';

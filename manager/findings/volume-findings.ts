@@ -6,10 +6,10 @@ import {
   type Service,
   type VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
-import { claimId } from '../store/claims.ts';
-import { volumeMounts } from '../store/local-volumes.ts';
-import { byLastWrite, isActive, phaseName } from '../store/moves.ts';
-import { nodeName } from '../store/node-name.ts';
+import { nodeName } from '../model/node-name.ts';
+import { claimId } from '../model/volumes/claims.ts';
+import { volumeMounts } from '../model/volumes/local-volumes.ts';
+import { byLastWrite, isActive, phaseName } from '../model/volumes/moves.ts';
 import type { Context } from './context.ts';
 import { serviceRef, timestamp } from './describe.ts';
 

@@ -1,13 +1,13 @@
 import { type Finding, START_BLOCKERS } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { isRunnable, isRunning } from '../orchestrator/facts.ts';
+import { isRunnable, isRunning } from '../model/tasks.ts';
+import { holdAgainst } from '../model/volumes/holds.ts';
+import { firstTask } from '../model/volumes/local-volumes.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import { isComplete, iterationOf } from '../orchestrator/jobs.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { volumeClaimFilter } from '../scheduler/filters/volume-claim.ts';
-import { holdAgainst } from '../store/holds.ts';
-import { firstTask } from '../store/local-volumes.ts';
 import type { Context } from './context.ts';
 import { activeRuns } from './cron-findings.ts';
 import { serviceRef, splitRemedy } from './describe.ts';

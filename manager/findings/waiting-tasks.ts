@@ -1,8 +1,8 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { stateOf } from '../orchestrator/facts.ts';
+import { stateOf } from '../model/tasks.ts';
+import { holdAgainst } from '../model/volumes/holds.ts';
 import { volumeAffinity } from '../scheduler/volume-affinity.ts';
-import { holdAgainst } from '../store/holds.ts';
 import type { Context } from './context.ts';
 import { createdAt, splitRemedy, stateName } from './describe.ts';
 import type { SlotProblem } from './slot-problem.ts';

@@ -11,29 +11,29 @@ import {
   JoinReaper,
   RootRotator,
 } from '../ca/index.ts';
+import { LimitLog } from '../cluster/limit-log.ts';
+import { type ClusterSetup, setUpCluster } from '../cluster/setup.ts';
 import type { Consensus } from '../consensus/index.ts';
-import { CronScheduler } from '../cron/cron-scheduler.ts';
+import { CronScheduler } from '../cron/controller.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
+import { isHostUp } from '../dispatcher/host-probe.ts';
 import { LogBroker } from '../logbroker/log-broker.ts';
 import { AutoRebalancer } from '../maintenance/auto-rebalancer.ts';
 import { Drainer } from '../maintenance/drainer.ts';
 import type { ManagerComponents } from '../manager-init.ts';
+import { ManagerStatusWriter } from '../nodes/manager-status.ts';
+import { RoleManager } from '../nodes/role-manager.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
-import { StackReconciler } from '../rollout/stack-reconciler.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
+import { StackReconciler } from '../stacks/controller.ts';
 import type { Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
-import { holdExpiry } from '../volumes/hold-expiry.ts';
-import { VolumeMover } from '../volumes/mover.ts';
-import { type ClusterSetup, setUpCluster } from './cluster-setup.ts';
-import { isHostUp } from './host-probe.ts';
-import { LimitLog } from './limit-log.ts';
-import { ManagerStatusWriter } from './manager-status.ts';
-import { RoleManager } from './role-manager.ts';
+import { holdExpiry } from '../volumes/holds/expiry.ts';
+import { VolumeMover } from '../volumes/moves/mover.ts';
 
 export interface LeaderRoleComponents extends ManagerComponents {
   readonly store: Store;

@@ -11,7 +11,7 @@ import type {
   SubscriptionMessage,
 } from '../../proto/gen/swarm/logs.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
-import { nodeName } from '../store/node-name.ts';
+import { nodeName } from '../model/node-name.ts';
 import type { Commit, Store } from '../store/types.ts';
 import { LineQueue } from './line-queue.ts';
 import { LogSources } from './log-sources.ts';

@@ -4,7 +4,8 @@ import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts'
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { isActive, isDown, modeOf } from '../orchestrator/facts.ts';
+import { modeOf } from '../model/modes.ts';
+import { isActive, isDown } from '../model/nodes.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';

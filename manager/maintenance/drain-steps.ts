@@ -2,29 +2,18 @@ import type { DrainStatus, DrainStep } from '../../common/docker/api-maintenance
 import { groupBy } from '../../common/group-by.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
-import { budgetLeft, isUpdatePaused, isUpdating } from '../orchestrator/budget.ts';
-import { isDirty } from '../orchestrator/dirty.ts';
-import {
-  byAge,
-  endedByItself,
-  isDraining,
-  isJob,
-  isRunnable,
-  isRunning,
-  isUnplaced,
-  moveIn,
-} from '../orchestrator/facts.ts';
-import {
-  asReplacement,
-  canStartFirst,
-  hasLocalData,
-  staysForVolumes,
-} from '../orchestrator/mobility.ts';
+import { isDirty } from '../model/dirty.ts';
+import { asReplacement, canStartFirst, hasLocalData, staysForVolumes } from '../model/mobility.ts';
+import { isJob } from '../model/modes.ts';
+import { nodeName } from '../model/node-name.ts';
+import { isDraining } from '../model/nodes.ts';
+import { moveIn } from '../model/slots.ts';
+import { byAge, endedByItself, isRunnable, isRunning, isUnplaced } from '../model/tasks.ts';
+import { budgetLeft, isUpdatePaused, isUpdating } from '../model/update-config.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
-import { nodeName } from '../store/node-name.ts';
 import type { ReadTx } from '../store/types.ts';
 import { remainingOn } from './remaining.ts';
 import { volumeStep } from './volume-steps.ts';

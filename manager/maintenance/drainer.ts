@@ -6,21 +6,16 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
-import { beginMove } from '../control/volume-moves.ts';
-import { budgetLeft, isUpdating, monitorMs } from '../orchestrator/budget.ts';
-import {
-  isDraining,
-  isJob,
-  isRunnable,
-  isRunning,
-  isUnplaced,
-  stateSince,
-} from '../orchestrator/facts.ts';
+import { isJob } from '../model/modes.ts';
+import { isDraining } from '../model/nodes.ts';
+import { isRunnable, isRunning, isUnplaced, stateSince } from '../model/tasks.ts';
+import { budgetLeft, isUpdating, monitorMs } from '../model/update-config.ts';
+import { isActive } from '../model/volumes/moves.ts';
 import { loadNodes } from '../orchestrator/placement.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
-import { isActive } from '../store/moves.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
+import { beginMove } from '../volumes/moves/operations.ts';
 import { type RemainingVolume, remainingOn } from './remaining.ts';
 import { moveOf, volumeTarget } from './volume-steps.ts';
 

@@ -1,9 +1,11 @@
 import { isBindName } from '../../common/volume-stamp.ts';
 import type { Node, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { hasEnded, isDown, isGlobal, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
-import { locateVolumes } from '../scheduler/locate-volume.ts';
-import { type SlotUse, usesOf } from '../store/claims.ts';
-import { firstTask, serviceVolumes } from '../store/local-volumes.ts';
+import { isGlobal } from '../model/modes.ts';
+import { isDown } from '../model/nodes.ts';
+import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
+import { type SlotUse, usesOf } from '../model/volumes/claims.ts';
+import { firstTask, serviceVolumes } from '../model/volumes/local-volumes.ts';
+import { locateVolumes } from '../model/volumes/locate-volume.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** A volume that keeps the drain from finishing, with a slot that needs it. */

@@ -10,18 +10,18 @@ import {
 } from '../../proto/gen/swarm/objects.ts';
 import { Placement } from '../../proto/gen/swarm/specs.ts';
 import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
-import { asReplacement } from '../orchestrator/mobility.ts';
+import { asReplacement } from '../model/mobility.ts';
+import { nodeName } from '../model/node-name.ts';
+import { ownerName } from '../model/volumes/claims.ts';
+import { stampOf } from '../model/volumes/copy-state.ts';
+import { firstTask } from '../model/volumes/local-volumes.ts';
+import { byLastWrite, isActive, phaseName } from '../model/volumes/moves.ts';
+import { describeData } from '../model/volumes/obstacles.ts';
 import { contextAfterMove } from '../scheduler/context.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
-import { describeData } from '../scheduler/volume-obstacles.ts';
-import { ownerName } from '../store/claims.ts';
-import { stampOf } from '../store/copy-state.ts';
-import { firstTask } from '../store/local-volumes.ts';
-import { byLastWrite, isActive, phaseName } from '../store/moves.ts';
-import { nodeName } from '../store/node-name.ts';
 import type { ReadTx } from '../store/types.ts';
-import { BIND_HINT, moveGroup, planMove } from '../volumes/move-plan.ts';
+import { BIND_HINT, moveGroup, planMove } from '../volumes/moves/plan.ts';
 import type { RemainingVolume } from './remaining.ts';
 
 export type VolumeTarget = { readonly nodeId: string } | { readonly problem: string };

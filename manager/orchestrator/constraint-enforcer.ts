@@ -5,10 +5,10 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isRelevantNodeChange } from '../model/relevance.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
 import { misplacedTasks } from './misplaced.ts';
-import { isRelevantNodeChange } from './relevance.ts';
 
 export interface ConstraintEnforcerComponents extends Pacing {
   readonly store: Store;

@@ -1,9 +1,10 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { satisfies } from '../scheduler/satisfies.ts';
-import { isInvalid } from './facts.ts';
-import type { Placement, Plan, Steps } from './plan.ts';
+import { isInvalid } from '../model/nodes.ts';
+import { satisfies } from '../model/satisfies.ts';
+import type { Placement, Plan } from './plan.ts';
 import { isExhausted } from './restart.ts';
 
 /** One task on every node that takes part, none elsewhere. */

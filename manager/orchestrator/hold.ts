@@ -1,6 +1,8 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isJob, mayBeRunning } from './facts.ts';
-import type { Plan, Steps } from './plan.ts';
+import { isJob } from '../model/modes.ts';
+import { mayBeRunning } from '../model/tasks.ts';
+import type { Plan } from './plan.ts';
 import { placementOf } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
 

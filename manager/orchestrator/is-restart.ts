@@ -1,6 +1,6 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { byAge, endedByItself } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
-import { byAge, endedByItself } from './facts.ts';
 import { iterationOf } from './jobs.ts';
 
 /** Whether a new task replaces one that exited or failed, rather than one that was stopped. */

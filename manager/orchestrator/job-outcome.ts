@@ -1,8 +1,9 @@
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { nodeName } from '../store/node-name.ts';
+import { nodeName } from '../model/node-name.ts';
+import { slotKey } from '../model/slots.ts';
+import { byAge, isRunnable } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
-import { byAge, isRunnable, slotKey } from './facts.ts';
 import { acceptsTasks } from './global.ts';
 import { isComplete, iterationOf } from './jobs.ts';
 import { isExhausted } from './restart.ts';

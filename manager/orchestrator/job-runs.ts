@@ -1,11 +1,14 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import { CRON_LABELS } from '../../common/cron/labels.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { JobRun_State as RunState, type Task } from '../../proto/gen/swarm/objects.ts';
 import { RestartPolicy_RestartCondition, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isGlobal, slotKey, stateOf } from './facts.ts';
+import { isGlobal } from '../model/modes.ts';
+import { slotKey } from '../model/slots.ts';
+import { stateOf } from '../model/tasks.ts';
 import { iterationOf, runGlobalJob, runReplicatedJob } from './jobs.ts';
-import type { Plan, Steps } from './plan.ts';
+import type { Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTasks } from './start-times.ts';
 
 const DEFAULT_RETRIES = 2;

@@ -1,8 +1,9 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import { hasEnded, isRunnable, stateOf } from './facts.ts';
+import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
 import { acceptsTasks, mayRestartOn } from './global.ts';
-import type { Plan, Steps } from './plan.ts';
+import type { Plan } from './plan.ts';
 import { isExhausted, restartTasks } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
 

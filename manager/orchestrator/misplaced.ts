@@ -1,10 +1,10 @@
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { satisfies } from '../model/satisfies.ts';
+import { byAge, stateOf } from '../model/tasks.ts';
+import { pinsVolumes } from '../model/volumes/local-volumes.ts';
 import { findShortage, noneReserved, type Reserved } from '../scheduler/resources.ts';
-import { satisfies } from '../scheduler/satisfies.ts';
-import { pinsVolumes } from '../store/local-volumes.ts';
-import { byAge, stateOf } from './facts.ts';
 
 /**
  * The tasks of a node that must leave it: those whose service's constraints it does not meet, and,

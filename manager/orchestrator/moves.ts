@@ -1,5 +1,18 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { isDirty } from '../model/dirty.ts';
+import { canStartFirst, staysForVolumes } from '../model/mobility.ts';
+import { isActive, isDraining, isInvalid } from '../model/nodes.ts';
+import { type Move, moveIn } from '../model/slots.ts';
+import {
+  endedByItself,
+  hasEnded,
+  isRunnable,
+  isRunning,
+  isUnplaced,
+  stateOf,
+} from '../model/tasks.ts';
 import {
   budgetLeft,
   delayMs,
@@ -7,23 +20,8 @@ import {
   isUpdating,
   monitorMs,
   PROGRESS_DEADLINE_MS,
-} from './budget.ts';
-import { isDirty } from './dirty.ts';
-import {
-  endedByItself,
-  hasEnded,
-  isActive,
-  isDraining,
-  isInvalid,
-  isRunnable,
-  isRunning,
-  isUnplaced,
-  type Move,
-  moveIn,
-  stateOf,
-} from './facts.ts';
-import { canStartFirst, staysForVolumes } from './mobility.ts';
-import type { Plan, Steps } from './plan.ts';
+} from '../model/update-config.ts';
+import type { Plan } from './plan.ts';
 import { Spread } from './spread.ts';
 import { mustWait, type StartTimes, stopTimeoutMs } from './start-times.ts';
 

@@ -1,19 +1,21 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
+import type { Steps } from '../../common/async/time-slices.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
-import { copyState } from '../store/copy-state.ts';
-import { isHeld } from '../store/holds.ts';
-import { removedReferences } from '../store/references.ts';
+import { isGlobal } from '../model/modes.ts';
+import { isDraining } from '../model/nodes.ts';
+import { removedReferences } from '../model/references.ts';
+import { isRelevantNodeChange, isRelevantTaskChange } from '../model/relevance.ts';
+import { copyState } from '../model/volumes/copy-state.ts';
+import { isHeld } from '../model/volumes/holds.ts';
 import type { Commit, ReadTx, Store, StoreChange } from '../store/types.ts';
 import { applyAction } from './apply.ts';
-import { isDraining, isGlobal } from './facts.ts';
-import type { Plan, ServiceView, Steps } from './plan.ts';
+import type { Plan, ServiceView } from './plan.ts';
 import { reconcileService, removeService, ServiceMemory } from './reconcile.ts';
-import { isRelevantNodeChange, isRelevantTaskChange } from './relevance.ts';
 import { SlotQuota } from './slot-quota.ts';
 
 export interface OrchestratorComponents extends Pacing {

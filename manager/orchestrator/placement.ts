@@ -1,10 +1,10 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { Pipeline } from '../scheduler/pipeline.ts';
 import type { Store } from '../store/types.ts';
-import type { Steps } from './plan.ts';
 
 /** Asks the scheduler's filters about placements that are not in the store. */
 

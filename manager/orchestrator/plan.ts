@@ -1,12 +1,14 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import { newId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';
 import type { Cluster, Endpoint, Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { nextLogicalTime } from '../store/logical-time.ts';
+import { nextLogicalTime } from '../model/logical-time.ts';
+import { slotKey } from '../model/slots.ts';
+import { byAge, isRunnable, stateSince } from '../model/tasks.ts';
 import type { Store } from '../store/types.ts';
-import { byAge, isRunnable, slotKey, stateSince } from './facts.ts';
 
 /** What one service looks like, as its reconciliation sees it. */
 export interface ServiceView {
@@ -31,9 +33,6 @@ export interface ServiceView {
   /** Whether a volume of the task is held on its node. Absent while there are no holds. */
   readonly isHeld?: ((task: Task) => boolean) | undefined;
 }
-
-/** Work over all slots of a service. It yields after each, where its caller may give the event loop a turn. */
-export type Steps<T = void> = Generator<void, T, void>;
 
 export type Action =
   | { readonly kind: 'create'; readonly task: Task }

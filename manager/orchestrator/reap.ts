@@ -1,6 +1,7 @@
 import type { Cluster, Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { byAge, hasEnded, isGlobal, isRunnable, stateOf } from './facts.ts';
+import { isGlobal } from '../model/modes.ts';
+import { byAge, hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
 import { restartHistory } from './restart.ts';
 
 const DEFAULT_HISTORY_LIMIT = 5;

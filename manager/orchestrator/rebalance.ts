@@ -1,16 +1,18 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { RebalanceMove, SkippedService } from '../../proto/gen/swarm/control.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';
+import { isDirty } from '../model/dirty.ts';
+import { asReplacement, canStartFirst, hasLocalData } from '../model/mobility.ts';
+import { isActive } from '../model/nodes.ts';
+import { moveIn } from '../model/slots.ts';
+import { isRunnable, isRunning } from '../model/tasks.ts';
+import { isUpdating } from '../model/update-config.ts';
 import { filterContext } from '../scheduler/context.ts';
 import type { FilterContext } from '../scheduler/filters/filter.ts';
 import { type NodeInfo, occupies } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
-import { isUpdating } from './budget.ts';
-import { isDirty } from './dirty.ts';
-import { isActive, isRunnable, isRunning, moveIn } from './facts.ts';
-import { asReplacement, canStartFirst, hasLocalData } from './mobility.ts';
 import { loadNodes, type View } from './placement.ts';
-import type { Steps } from './plan.ts';
 import { Spread } from './spread.ts';
 
 export interface RebalanceInit {

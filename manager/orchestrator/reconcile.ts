@@ -1,11 +1,12 @@
+import { type Steps } from '../../common/async/time-slices.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { modeOf } from './facts.ts';
+import { modeOf } from '../model/modes.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
 import { holdTasks } from './hold.ts';
 import { reconcileRuns } from './job-runs.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
 import { advanceMoves, MoveMemory, startMoves } from './moves.ts';
-import { type MonotonicTimes, Plan, type ServiceView, type Steps } from './plan.ts';
+import { type MonotonicTimes, Plan, type ServiceView } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
 import { type StartTimes, startTasks } from './start-times.ts';

@@ -1,6 +1,7 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import type { Plan, Steps } from './plan.ts';
+import type { Plan } from './plan.ts';
 import { isExhausted } from './restart.ts';
 import { slotsToKeep } from './scale-down.ts';
 

@@ -1,23 +1,15 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order, TaskState } from '../../proto/gen/swarm/types.ts';
-import { mustStopFirst } from '../store/local-volumes.ts';
-import { isUpdatePaused } from './budget.ts';
-import { isDirty } from './dirty.ts';
-import {
-  endedByItself,
-  hasEnded,
-  isDown,
-  isGlobal,
-  isInvalid,
-  isJob,
-  isRunnable,
-  restartOf,
-  stateOf,
-  stateSince,
-  targetStateOf,
-} from './facts.ts';
-import type { Placement, Plan, Steps } from './plan.ts';
+import { isDirty } from '../model/dirty.ts';
+import { isGlobal, isJob, targetStateOf } from '../model/modes.ts';
+import { isDown, isInvalid } from '../model/nodes.ts';
+import { restartOf } from '../model/restart-policy.ts';
+import { endedByItself, hasEnded, isRunnable, stateOf, stateSince } from '../model/tasks.ts';
+import { isUpdatePaused } from '../model/update-config.ts';
+import { mustStopFirst } from '../model/volumes/local-volumes.ts';
+import type { Placement, Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
 
 /**

@@ -1,11 +1,12 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { attributeOf } from '../scheduler/constraint.ts';
+import { attributeOf } from '../model/constraint.ts';
+import { stateOf } from '../model/tasks.ts';
+import { pinsVolumes, serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { Heap } from '../scheduler/heap.ts';
 import { spreadLabels } from '../scheduler/spread-tree.ts';
-import { pinsVolumes, serviceVolumes } from '../store/local-volumes.ts';
-import { stateOf } from './facts.ts';
-import type { Plan, Steps } from './plan.ts';
+import type { Plan } from './plan.ts';
 
 const WORST_RANK = 2;
 

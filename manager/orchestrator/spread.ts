@@ -1,5 +1,5 @@
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
-import { attributeOf } from '../scheduler/constraint.ts';
+import { attributeOf } from '../model/constraint.ts';
 import { spreadLabels } from '../scheduler/spread-tree.ts';
 
 /**

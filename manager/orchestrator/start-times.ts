@@ -1,20 +1,14 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import { durationMs } from '../../common/docker/duration.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isUpdating } from './budget.ts';
-import {
-  endedByItself,
-  hasHostPorts,
-  isDown,
-  isRunnable,
-  mayBeRunning,
-  moveIn,
-  restartOf,
-  slotKey,
-  stateOf,
-  targetStateOf,
-} from './facts.ts';
-import type { Plan, Steps } from './plan.ts';
+import { hasHostPorts, targetStateOf } from '../model/modes.ts';
+import { isDown } from '../model/nodes.ts';
+import { restartOf } from '../model/restart-policy.ts';
+import { moveIn, slotKey } from '../model/slots.ts';
+import { endedByItself, isRunnable, mayBeRunning, stateOf } from '../model/tasks.ts';
+import { isUpdating } from '../model/update-config.ts';
+import type { Plan } from './plan.ts';
 
 /**
  * When tasks in desired state READY may start, by task id, on the monotonic clock. In memory

@@ -7,8 +7,9 @@ import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isGlobal } from '../model/modes.ts';
+import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
 import type { Commit, ReadTx, Store } from '../store/types.ts';
-import { hasEnded, isGlobal, isRunnable, stateOf } from './facts.ts';
 import { reapSlot } from './reap.ts';
 
 export interface TaskReaperComponents extends Pacing {

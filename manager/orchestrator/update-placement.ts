@@ -1,16 +1,11 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import {
-  isGlobal,
-  isInvalid,
-  isOfThisUpdate,
-  isRunnable,
-  isRunning,
-  isUnplaced,
-  stateOf,
-} from './facts.ts';
+import { isGlobal } from '../model/modes.ts';
+import { isInvalid } from '../model/nodes.ts';
+import { isOfThisUpdate, isRunnable, isRunning, isUnplaced, stateOf } from '../model/tasks.ts';
 import { fitsWithout } from './placement.ts';
-import type { Plan, Steps } from './plan.ts';
+import type { Plan } from './plan.ts';
 
 /** How a rolling update deals with tasks for which the scheduler has no node. */
 

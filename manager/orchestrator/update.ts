@@ -1,3 +1,4 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
 import {
@@ -7,8 +8,19 @@ import {
   UpdateStatus_UpdateState as UpdateState,
   type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
-import { mustStopFirst } from '../store/local-volumes.ts';
-import { updateTime } from '../store/logical-time.ts';
+import { isDirty } from '../model/dirty.ts';
+import { updateTime } from '../model/logical-time.ts';
+import { hasHostPorts } from '../model/modes.ts';
+import { restartOf } from '../model/restart-policy.ts';
+import { moveIn } from '../model/slots.ts';
+import {
+  endedByItself,
+  hasEnded,
+  isOfThisUpdate,
+  isRunnable,
+  isUnplaced,
+  stateOf,
+} from '../model/tasks.ts';
 import {
   budgetLeft,
   configOf,
@@ -16,20 +28,9 @@ import {
   isUpdating,
   monitorMs,
   PROGRESS_DEADLINE_MS,
-} from './budget.ts';
-import { isDirty } from './dirty.ts';
-import {
-  endedByItself,
-  hasEnded,
-  hasHostPorts,
-  isOfThisUpdate,
-  isRunnable,
-  isUnplaced,
-  moveIn,
-  restartOf,
-  stateOf,
-} from './facts.ts';
-import type { Plan, Steps } from './plan.ts';
+} from '../model/update-config.ts';
+import { mustStopFirst } from '../model/volumes/local-volumes.ts';
+import type { Plan } from './plan.ts';
 import { isBeingReplaced, isExhausted, placementOf } from './restart.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';

@@ -1,6 +1,6 @@
 import type { Volume } from '../../proto/gen/swarm/objects.ts';
 import { hasFreeAddress } from '../allocator/addresses.ts';
-import { holdAgainst, mountsData } from '../store/holds.ts';
+import { holdAgainst, mountsData } from '../model/volumes/holds.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { FilterContext } from './filters/filter.ts';
 import { NO_AFFINITY, volumeAffinity } from './volume-affinity.ts';

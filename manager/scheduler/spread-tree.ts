@@ -1,6 +1,6 @@
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Placement } from '../../proto/gen/swarm/specs.ts';
-import { attributeOf } from './constraint.ts';
+import { attributeOf } from '../model/constraint.ts';
 import { Heap } from './heap.ts';
 import type { NodeInfo } from './node-info.ts';
 

@@ -1,11 +1,11 @@
 import type { Node, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
-import { copyState, narrow, wasReleased } from '../store/copy-state.ts';
-import { mountsData, volumeNames } from '../store/holds.ts';
-import { nodeName } from '../store/node-name.ts';
+import { nodeName } from '../model/node-name.ts';
+import { satisfies } from '../model/satisfies.ts';
+import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
+import { mountsData, volumeNames } from '../model/volumes/holds.ts';
+import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
 import type { ReadTx } from '../store/types.ts';
-import { locateVolumes, mayRunAt } from './locate-volume.ts';
-import { satisfies } from './satisfies.ts';
 
 /** A copy of a volume, with its node. */
 export interface Pin {

@@ -2,16 +2,16 @@
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import { type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
 import { VolumeUse } from '../../proto/gen/swarm/volumes.ts';
-import { isConfirmed } from '../store/claim-lifecycle.ts';
-import { claimId } from '../store/claims.ts';
-import { raiseRequiredLevel } from '../store/cluster-level.ts';
-import { copyState, hasStamps, stampOf } from '../store/copy-state.ts';
+import { raiseRequiredLevel } from '../model/cluster-level.ts';
+import { nodeName } from '../model/node-name.ts';
+import { isConfirmed } from '../model/volumes/claim-lifecycle.ts';
+import { claimId } from '../model/volumes/claims.ts';
+import { copyState, hasStamps, stampOf } from '../model/volumes/copy-state.ts';
+import { ownerOf, slotVolumePolicy, slotVolumesOf } from '../model/volumes/local-volumes.ts';
+import { type LocatedVolume, locateVolumes } from '../model/volumes/locate-volume.ts';
+import { describeData } from '../model/volumes/obstacles.ts';
 import { stackOf } from '../store/index-keys.ts';
-import { ownerOf, slotVolumePolicy, slotVolumesOf } from '../store/local-volumes.ts';
-import { nodeName } from '../store/node-name.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { type LocatedVolume, locateVolumes } from './locate-volume.ts';
-import { describeData } from './volume-obstacles.ts';
 
 /** For a task that is being assigned, before it claims its volumes. */
 export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | undefined {

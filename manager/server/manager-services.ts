@@ -7,6 +7,8 @@ import { GossipTunnelService } from '../../proto/gen/swarm/gossip.ts';
 import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { checkRaftJoin } from '../admission/feature-gate.ts';
+import type { ControlContext } from '../admission/write.ts';
 import {
   type Caller,
   callerOf,
@@ -20,22 +22,18 @@ import {
   createRaftMembershipService,
   createRaftService,
 } from '../consensus/index.ts';
-import {
-  type ControlContext,
-  checkRaftJoin,
-  controlService,
-  resourceAllocatorService,
-} from '../control/index.ts';
 import { dispatcherService } from '../dispatcher/service.ts';
 import type { LeaderRole } from '../leader/leader-role.ts';
 import { waitForNextLeader } from '../leader/leader-wait.ts';
 import { logBrokerService, logsService } from '../logbroker/service.ts';
 import type { ManagerComponents } from '../manager-init.ts';
+import { resourceAllocatorService } from '../networks/attachments.ts';
 import type { RpcListener } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
 import type { ControlApi } from '../types.ts';
 import { apiTunnelService } from './api-tunnel.ts';
 import type { CatchUp } from './catch-up.ts';
+import { controlService } from './control/service.ts';
 import { gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
 import { retryingService } from './retrying-service.ts';

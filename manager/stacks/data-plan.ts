@@ -1,4 +1,6 @@
 // Says for each writable mount of a stack where its data is, and what a rollout does with it.
+
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { DataOutcome } from '../../common/docker/api-stack.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
@@ -6,11 +8,10 @@ import { bindName, cleanPath, isBindName } from '../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../proto/gen/swarm/specs.ts';
 import type { StackData } from '../../proto/gen/swarm/stacks.ts';
-import { isActive, isInvalid } from '../orchestrator/facts.ts';
-import type { Steps } from '../orchestrator/plan.ts';
-import { type LocatedVolume, mayRunAt } from '../scheduler/locate-volume.ts';
-import { copyState } from '../store/copy-state.ts';
-import { dataName, isOnNodeDisk, type SlotTask } from '../store/local-volumes.ts';
+import { isActive, isInvalid } from '../model/nodes.ts';
+import { copyState } from '../model/volumes/copy-state.ts';
+import { dataName, isOnNodeDisk, type SlotTask } from '../model/volumes/local-volumes.ts';
+import { type LocatedVolume, mayRunAt } from '../model/volumes/locate-volume.ts';
 import type { ReadTx } from '../store/types.ts';
 import { checkPlacement } from './data-problems.ts';
 import {

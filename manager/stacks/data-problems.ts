@@ -1,18 +1,18 @@
 // Finds the services that could never run with their data. A node's state and availability play no part,
 // since waiting cures those.
 
+import type { Steps } from '../../common/async/time-slices.ts';
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { bindName, isBindName } from '../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { isGlobal } from '../orchestrator/facts.ts';
-import type { Steps } from '../orchestrator/plan.ts';
-import { mayRunAt, otherWriters } from '../scheduler/locate-volume.ts';
-import { describeData } from '../scheduler/volume-obstacles.ts';
+import { isGlobal } from '../model/modes.ts';
+import { nodeName } from '../model/node-name.ts';
+import { volumeMounts } from '../model/volumes/local-volumes.ts';
+import { mayRunAt, otherWriters } from '../model/volumes/locate-volume.ts';
+import { describeData } from '../model/volumes/obstacles.ts';
+import { claimName } from '../model/volumes/resolve-claim.ts';
 import { stackOf } from '../store/index-keys.ts';
-import { volumeMounts } from '../store/local-volumes.ts';
-import { nodeName } from '../store/node-name.ts';
-import { claimName } from '../store/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
   colocate,

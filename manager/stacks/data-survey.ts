@@ -1,20 +1,21 @@
 // Where the data of a stack's slots is, by the volume records. A plan compares two surveys: of the
 // store, and of a draft with the rollout's writes.
+
+import type { Steps } from '../../common/async/time-slices.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import type { Steps } from '../orchestrator/plan.ts';
-import { type LocatedVolume, locateVolumes } from '../scheduler/locate-volume.ts';
-import { copyState } from '../store/copy-state.ts';
+import { nodeName } from '../model/node-name.ts';
+import { copyState } from '../model/volumes/copy-state.ts';
 import {
   dataMounts,
   dataName,
   firstTask,
   type SlotTask,
   serviceVolumes,
-} from '../store/local-volumes.ts';
-import { nodeName } from '../store/node-name.ts';
-import { claimName } from '../store/resolve-claim.ts';
+} from '../model/volumes/local-volumes.ts';
+import { type LocatedVolume, locateVolumes } from '../model/volumes/locate-volume.ts';
+import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
 import { preStartOf } from './pre-start.ts';
 import { nameOf } from './specs.ts';

@@ -1,26 +1,26 @@
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
-import { isUpdatePaused, isUpdating } from '../orchestrator/budget.ts';
-import { isDirty } from '../orchestrator/dirty.ts';
+import { isDirty } from '../model/dirty.ts';
+import { isJob } from '../model/modes.ts';
+import { slotKey } from '../model/slots.ts';
 import {
   byAge,
   endedByItself,
-  isJob,
   isRunnable,
   isRunning,
   isUnplaced,
-  slotKey,
   stateOf,
   stateSince,
-} from '../orchestrator/facts.ts';
+} from '../model/tasks.ts';
+import { isUpdatePaused, isUpdating } from '../model/update-config.ts';
+import { pinningClaims } from '../model/volumes/claims.ts';
+import { rivalsOf } from '../model/volumes/copy-state.ts';
+import { severalCopies } from '../model/volumes/obstacles.ts';
 import { acceptsTasks } from '../orchestrator/global.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import { iterationOf } from '../orchestrator/jobs.ts';
 import { isExhausted } from '../orchestrator/restart.ts';
-import { severalCopies } from '../scheduler/volume-obstacles.ts';
-import { pinningClaims } from '../store/claims.ts';
-import { rivalsOf } from '../store/copy-state.ts';
 import type { ReadTx } from '../store/types.ts';
 import { containerOf } from './specs.ts';
 

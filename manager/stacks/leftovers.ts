@@ -1,10 +1,11 @@
 // The objects that a stack no longer needs. Volumes are never among them.
+
+import type { Steps } from '../../common/async/time-slices.ts';
 import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
 import type { Stack, StackContent } from '../../proto/gen/swarm/stacks.ts';
-import { hasEnded, isRunnable } from '../orchestrator/facts.ts';
-import type { Steps } from '../orchestrator/plan.ts';
+import { describeTask } from '../model/task-name.ts';
+import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
-import { describeTask } from '../store/task-name.ts';
 import type { FileKind, Kind, ReadTx, Selector } from '../store/types.ts';
 import { FILE_KINDS, fileKey, versionIn } from './files.ts';
 import { preStartName, preStartOf } from './pre-start.ts';

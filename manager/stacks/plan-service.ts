@@ -7,9 +7,10 @@ import {
   StackChange,
   type StackEntry,
 } from '../../proto/gen/swarm/stacks.ts';
-import { isUpdatePaused } from '../orchestrator/budget.ts';
-import { isDirty } from '../orchestrator/dirty.ts';
-import { isJob, isRunnable } from '../orchestrator/facts.ts';
+import { isDirty } from '../model/dirty.ts';
+import { isJob } from '../model/modes.ts';
+import { isRunnable } from '../model/tasks.ts';
+import { isUpdatePaused } from '../model/update-config.ts';
 import type { ReadTx } from '../store/types.ts';
 import { healthOf } from './health.ts';
 import { findOwned } from './ownership.ts';

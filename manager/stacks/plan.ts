@@ -1,4 +1,6 @@
 // Plans are pure functions of a model and the store. They yield after each object, for `TimeSlices`.
+
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -10,7 +12,6 @@ import {
   type StackModel,
   StackService,
 } from '../../proto/gen/swarm/stacks.ts';
-import type { Steps } from '../orchestrator/plan.ts';
 import type { FileKind } from '../store/types.ts';
 import { FileVersions, type FileWrite, fileKey } from './files.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';

@@ -12,8 +12,8 @@ import {
   TaskSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
+import { servicePolicy } from '../model/volumes/local-volumes.ts';
 import { type JobOutcome, jobOutcome } from '../orchestrator/job-outcome.ts';
-import { servicePolicy } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { containerOf, findByName, nameOf, registryOf, withContainer } from './specs.ts';
 

@@ -9,7 +9,9 @@ import {
   type StackDependency,
   type StackEntry,
 } from '../../proto/gen/swarm/stacks.ts';
-import { hasEnded, isDown, isJob, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
+import { isJob } from '../model/modes.ts';
+import { isDown } from '../model/nodes.ts';
+import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type Health, healthOf } from './health.ts';
 import { preStartRun } from './pre-start.ts';

@@ -1,3 +1,4 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { StackState } from '../../common/docker/api-stack.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
@@ -15,7 +16,6 @@ import {
   type StackService,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
-import type { Steps } from '../orchestrator/plan.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';

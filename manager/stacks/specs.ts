@@ -11,7 +11,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
-import { findNetwork, networkName } from '../allocator/networks.ts';
+import { findNetwork, networkName } from '../model/networks.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
 
 type NamedKind = FileKind | 'service' | 'network';

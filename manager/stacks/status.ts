@@ -1,3 +1,4 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
 import {
   StackEntry_Action as Action,
@@ -5,7 +6,6 @@ import {
   type StackFailure,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
-import type { Steps } from '../orchestrator/plan.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { healthOf } from './health.ts';

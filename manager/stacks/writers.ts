@@ -5,11 +5,13 @@ import { bindName } from '../../common/volume-stamp.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
-import { isUpdating } from '../orchestrator/budget.ts';
-import { hasEnded, isDown, isJob, isRunnable, mayBeRunning } from '../orchestrator/facts.ts';
+import { isJob } from '../model/modes.ts';
+import { isDown } from '../model/nodes.ts';
+import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
+import { isUpdating } from '../model/update-config.ts';
+import { expandSource, firstTask } from '../model/volumes/local-volumes.ts';
+import { describeData } from '../model/volumes/obstacles.ts';
 import { jobOutcome } from '../orchestrator/job-outcome.ts';
-import { describeData } from '../scheduler/volume-obstacles.ts';
-import { expandSource, firstTask } from '../store/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { containerOf, nameOf } from './specs.ts';
 

@@ -2,7 +2,7 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
-import { hasWriter, mayRunAt } from '../scheduler/locate-volume.ts';
+import { nodeName } from '../model/node-name.ts';
 import {
   claimVolume,
   includesOwner,
@@ -10,7 +10,7 @@ import {
   updateClaim,
   usesOf,
   without,
-} from '../store/claims.ts';
+} from '../model/volumes/claims.ts';
 import {
   copyState,
   generationsOf,
@@ -18,12 +18,12 @@ import {
   pinnedUsers,
   rivalsOf,
   stampOf,
-} from '../store/copy-state.ts';
-import { firstTask } from '../store/local-volumes.ts';
-import { nodeName } from '../store/node-name.ts';
-import { claimName } from '../store/resolve-claim.ts';
+} from '../model/volumes/copy-state.ts';
+import { firstTask } from '../model/volumes/local-volumes.ts';
+import { hasWriter, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { requireIdle } from './move-plan.ts';
+import { requireIdle } from './moves/plan.ts';
 
 /** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
 export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {

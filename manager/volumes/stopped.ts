@@ -3,11 +3,11 @@ import { within } from '../../common/async/deadline.ts';
 import { Trigger } from '../../common/async/trigger.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import { taskName } from '../model/task-name.ts';
 import { stopTimeoutMs } from '../orchestrator/start-times.ts';
-import { taskName } from '../store/task-name.ts';
 import type { Store, StoreChange } from '../store/types.ts';
-import { type Copy, tasksMounting } from './holds.ts';
-import { isSealed } from './move-steps.ts';
+import { type Copy, tasksMounting } from './holds/holds.ts';
+import { isSealed } from './moves/steps.ts';
 
 interface Components {
   readonly store: Pick<Store, 'view' | 'subscribe'>;

@@ -6,7 +6,7 @@ import type { ManagerApi } from '../../manager/index.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
 import { planUpdate } from '../../worker/engine/container/update-plan.ts';
 import { bootstrapNode } from '../manager/cluster.ts';
-import { serviceSpec } from '../manager/control/fixture.ts';
+import { serviceSpec } from '../manager/control-fixture.ts';
 import { ClusterSim } from '../manager/orchestrator/cluster-sim.ts';
 import { replicated } from '../manager/orchestrator/specs.ts';
 import { eventually } from '../support/eventually.ts';

@@ -86,7 +86,7 @@ export const testedInSwarm: Tested = {
       [SWARM]: 'CAConfig.NodeCertExpiry',
     },
   },
-  'manager/control/cluster-root': {
+  'manager/cluster/cluster-root': {
     'a forced rotation has a new root, which the current one vouches for': {
       [SWARM]: 'CAConfig.ForceRotate',
     },
@@ -94,7 +94,7 @@ export const testedInSwarm: Tested = {
       [SWARM]: 'CAConfig.SigningCACert CAConfig.SigningCAKey',
     },
   },
-  'manager/control/cluster-secrets': {
+  'manager/cluster/cluster-secrets': {
     'of a secret only the labels change': {
       'POST /secrets/{id}/update': '?version Data Driver Labels Name Templating.Name',
     },
@@ -102,13 +102,13 @@ export const testedInSwarm: Tested = {
       'POST /configs/{id}/update': '?version Data Labels Name Templating.Name',
     },
   },
-  'manager/control/nodes': {
+  'manager/nodes/nodes': {
     'a manager that is unreachable can be demoted': { 'POST /nodes/{id}/update': 'Role' },
   },
-  'manager/control/networks': {
+  'manager/networks/networks': {
     'containers attach to attachable networks only': { 'POST /networks/create': 'Attachable' },
   },
-  'manager/control/services': {
+  'manager/services/services': {
     'ingress ports need an ingress network': { 'POST /networks/create': 'Ingress' },
     'the networks of each node serve services, with what they can do': {
       'POST /networks/create': 'Scope',

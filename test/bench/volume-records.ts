@@ -4,10 +4,10 @@ import { VOLUME_RECORD_LIMITS } from '../../common/limits/volume-records.ts';
 import { inventoryDigest } from '../../common/volume-stamp.ts';
 import { Session } from '../../manager/dispatcher/session.ts';
 import { needsFullReport, recordReport } from '../../manager/dispatcher/volume-reports.ts';
-import { reconcileData } from '../../manager/store/reconcile-copy.ts';
+import { reconcileData } from '../../manager/model/volumes/reconcile-copy.ts';
 import { ReportVolumesRequest } from '../../proto/gen/swarm/dispatcher.ts';
 import { StampedVolume } from '../../proto/gen/swarm/volumes.ts';
-import { controlBench } from '../manager/control/fixture.ts';
+import { controlBench } from '../manager/control-fixture.ts';
 import { type Figure, print } from './support/report.ts';
 
 const ROUNDS = 9;

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { checkTemplate, expandTemplate, sampleScope } from '../../common/docker/task-template.ts';
 import { Template, TemplateError } from '../../common/go-template/index.ts';
 import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
-import { templateViolations } from '../../manager/control/validate-templates.ts';
-import { refuseNew } from '../../manager/control/violations.ts';
+import { templateViolations } from '../../manager/admission/service/templates.ts';
+import { refuseNew } from '../../manager/admission/violations.ts';
 import { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
 import fc from '../support/fast-check.ts';
 

@@ -1,5 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
-import { resolveClaim } from '../../manager/store/resolve-claim.ts';
+import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
 import type { ControlApi } from '../../manager/types.ts';
 import {

@@ -13,7 +13,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { eventually } from '../support/eventually.ts';
 import fc from '../support/fast-check.ts';
 import { bootstrapNode } from './cluster.ts';
-import { serviceSpec } from './control/fixture.ts';
+import { serviceSpec } from './control-fixture.ts';
 import { TestAgent } from './hostile/agent.ts';
 import { type HostileCall, hostileCalls } from './hostile/messages.ts';
 

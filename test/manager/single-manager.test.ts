@@ -13,7 +13,7 @@ import {
 import { onEnd } from '../support/cleanup.ts';
 import { eventually } from '../support/eventually.ts';
 import { bootstrapNode, newManager, startNode } from './cluster.ts';
-import { networkSpec, serviceSpec } from './control/fixture.ts';
+import { networkSpec, serviceSpec } from './control-fixture.ts';
 
 test('a new cluster has its cluster, node and networks, the ingress first', async (t) => {
   const { manager, securityConfig, addr } = await bootstrapNode(t);

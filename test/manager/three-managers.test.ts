@@ -4,9 +4,9 @@ import { Client } from '@grpc/grpc-js';
 import { systemClock } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { Consensus } from '../../manager/consensus/index.ts';
-import { LeaderCalls } from '../../manager/control/index.ts';
 import { removeManagerState } from '../../manager/index.ts';
 import { callUnary } from '../../manager/rpc/unary.ts';
+import { LeaderCalls } from '../../manager/server/control/leader-calls.ts';
 import { ControlService } from '../../proto/gen/swarm/control.ts';
 import { DispatcherService, ResourceAllocatorClient } from '../../proto/gen/swarm/dispatcher.ts';
 import {
@@ -29,7 +29,7 @@ import {
   startNode,
   type TestNode,
 } from './cluster.ts';
-import { serviceSpec } from './control/fixture.ts';
+import { serviceSpec } from './control-fixture.ts';
 
 interface Cluster {
   readonly leader: TestNode;

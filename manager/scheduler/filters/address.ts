@@ -1,4 +1,4 @@
-import { isOverlay } from '../../allocator/networks.ts';
+import { isOverlay } from '../../model/networks.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /**

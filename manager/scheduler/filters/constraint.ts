@@ -6,8 +6,8 @@ import {
   formatConstraint,
   isAttribute,
   parseConstraints,
-} from '../constraint.ts';
-import { unknownAttributes, unknownAttributeText } from '../unknown-attributes.ts';
+} from '../../model/constraint.ts';
+import { unknownAttributes, unknownAttributeText } from '../../model/unknown-attributes.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** The node satisfies every placement constraint of the task. */

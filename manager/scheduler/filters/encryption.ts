@@ -1,4 +1,4 @@
-import { missingEncryption, networkName } from '../../allocator/networks.ts';
+import { missingEncryption, networkName } from '../../model/networks.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** The kernel of the node can encrypt as the networks of the task ask for. */

@@ -1,5 +1,5 @@
 import { PortConfig_Protocol as Protocol } from '../../../proto/gen/swarm/types.ts';
-import { taskName } from '../../store/task-name.ts';
+import { taskName } from '../../model/task-name.ts';
 import { hostPorts } from '../node-info.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 

@@ -1,8 +1,8 @@
 import { isBindName } from '../../../common/volume-stamp.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
+import { describeData } from '../../model/volumes/obstacles.ts';
 import { admitsNode, type Pin, type VolumeAffinity } from '../volume-affinity.ts';
-import { describeData } from '../volume-obstacles.ts';
 import { type Filter, type Mismatch, nodes } from './filter.ts';
 
 /** The node holds the data of the task's pinned volumes, and no stale copy of any volume. */

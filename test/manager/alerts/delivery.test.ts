@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { ALERT_LIMITS } from '../../../common/limits/alerts.ts';
 import { deliver } from '../../../manager/alerts/deliver.ts';
 import { alertNotification, testNotification } from '../../../manager/alerts/notification.ts';
-import { removeWebhook } from '../../../manager/control/webhooks.ts';
+import { removeWebhook } from '../../../manager/alerts/operations.ts';
 import { Alert, Webhook } from '../../../proto/gen/swarm/alerts.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import { deafServer, freeAddr, LOOPBACK } from '../../support/loopback.ts';

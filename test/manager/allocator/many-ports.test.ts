@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withSettledPorts } from '../../../manager/admission/service/settled-ports.ts';
 import { allocatePorts } from '../../../manager/allocator/ports.ts';
-import { withSettledPorts } from '../../../manager/control/settled-ports.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { PortConfig_PublishMode as Mode, PortConfig } from '../../../proto/gen/swarm/types.ts';

@@ -12,7 +12,7 @@ import { eventually } from '../../support/eventually.ts';
 import { localStore } from '../../support/local-store.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
-import { member } from '../control/fixture.ts';
+import { member } from '../control-fixture.ts';
 
 const random = seededRandom(1);
 const OLD_KEY = Buffer.alloc(32, 1);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import { leaderControl } from '../../../manager/control/leader-control.ts';
-import { CronScheduler } from '../../../manager/cron/cron-scheduler.ts';
+import { CronScheduler } from '../../../manager/cron/controller.ts';
+import { leaderControl } from '../../../manager/server/control/leader-control.ts';
 import type { ControlApi } from '../../../manager/types.ts';
 import { type JobRun, JobRun_State, type Task } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drainSteps, loadNodes } from '../../../manager/index.ts';
-import { isRunnable } from '../../../manager/orchestrator/facts.ts';
+import { isRunnable } from '../../../manager/model/tasks.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
 import { global, withImage } from '../orchestrator/specs.ts';

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test';
 import { drainStatus } from '../../../manager/index.ts';
-import { isRunnable, isRunning } from '../../../manager/orchestrator/facts.ts';
+import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
 import type { RebalanceRequest } from '../../../proto/gen/swarm/control.ts';
 import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Steps } from '../../../manager/orchestrator/plan.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
 
 /** Runs sliced work to its end, and counts its steps. */
 export function finish<T>(work: Steps<T>): { value: T; steps: number } {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROGRESS_DEADLINE_MS } from '../../../manager/orchestrator/budget.ts';
-import { nextLogicalTime } from '../../../manager/store/logical-time.ts';
+import { nextLogicalTime } from '../../../manager/model/logical-time.ts';
+import { PROGRESS_DEADLINE_MS } from '../../../manager/model/update-config.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   NodeState,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { matches, parseConstraints } from '../../../manager/scheduler/constraint.ts';
+import { matches, parseConstraints } from '../../../manager/model/constraint.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { node } from './objects.ts';
 

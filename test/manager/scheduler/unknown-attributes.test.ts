@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { constraintWarnings, suggestAttribute } from '../../../manager/model/unknown-attributes.ts';
 import { explainTask } from '../../../manager/scheduler/schedule.ts';
-import {
-  constraintWarnings,
-  suggestAttribute,
-} from '../../../manager/scheduler/unknown-attributes.ts';
 import { infos, noContext, node, waiting } from './objects.ts';
 
 test('suggests the attribute that was meant', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { mayBeRunning } from '../../../manager/orchestrator/facts.ts';
+import { mayBeRunning } from '../../../manager/model/tasks.ts';
 import { withContainer } from '../../../manager/stacks/specs.ts';
 import { Mount } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_FailureAction as FailureAction } from '../../../proto/gen/swarm/types.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { randomInt } from '../../../common/random.ts';
-import { totalsOverLimits } from '../../../manager/control/service-limits.ts';
+import { totalsOverLimits } from '../../../manager/admission/service/limits.ts';
 import { addTotals, totalsOf } from '../../../manager/store/service-totals.ts';
 import { Table } from '../../../manager/store/table.ts';
 import type { ReadTx, WriteTx } from '../../../manager/store/types.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
-import { HOLD_LEASE_MS } from '../../../manager/volumes/hold-expiry.ts';
-import { holdVolume } from '../../../manager/volumes/leased-hold.ts';
+import { HOLD_LEASE_MS } from '../../../manager/volumes/holds/expiry.ts';
+import { holdVolume } from '../../../manager/volumes/holds/leased-hold.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { MoveBench } from './move-bench.ts';
 

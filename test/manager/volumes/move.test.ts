@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { claimVolume } from '../../../manager/store/claims.ts';
-import { resolveMoveSource } from '../../../manager/volumes/move-source.ts';
+import { claimVolume } from '../../../manager/model/volumes/claims.ts';
+import { resolveMoveSource } from '../../../manager/volumes/moves/source.ts';
 import { VolumeMove_Phase as Phase } from '../../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,

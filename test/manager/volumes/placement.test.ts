@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { slotVolumeName } from '../../../common/volume-stamp.ts';
 import { drainStatus } from '../../../manager/index.ts';
-import { mustStopFirst } from '../../../manager/store/local-volumes.ts';
+import { mustStopFirst } from '../../../manager/model/volumes/local-volumes.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { recordBench, USED_BY_DB } from './record-bench.ts';
 

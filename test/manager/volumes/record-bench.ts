@@ -3,7 +3,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import { FEATURE_LEVEL } from '../../../common/version.ts';
 import { Session } from '../../../manager/dispatcher/session.ts';
 import { recordReport } from '../../../manager/dispatcher/volume-reports.ts';
-import { copyState } from '../../../manager/store/copy-state.ts';
+import { copyState } from '../../../manager/model/volumes/copy-state.ts';
 import { ClaimKeeper } from '../../../manager/volumes/claim-keeper.ts';
 import { ReportVolumesRequest } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';

@@ -1,4 +1,4 @@
-import { ownerName, without } from '../../../manager/store/claims.ts';
+import { ownerName, without } from '../../../manager/model/volumes/claims.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';

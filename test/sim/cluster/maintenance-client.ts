@@ -1,6 +1,7 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
-import { isRunnable, moveIn } from '../../../manager/orchestrator/facts.ts';
+import { moveIn } from '../../../manager/model/slots.ts';
+import { isRunnable } from '../../../manager/model/tasks.ts';
 import type { ControlApi } from '../../../manager/types.ts';
 import type { RebalanceRequest } from '../../../proto/gen/swarm/control.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';

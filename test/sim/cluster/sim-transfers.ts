@@ -1,6 +1,6 @@
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
-import type { Transfer, VolumeCopier } from '../../../manager/volumes/copier.ts';
+import type { Transfer, VolumeCopier } from '../../../manager/volumes/moves/copier.ts';
 import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import {
   checkReplaceable,

@@ -1,4 +1,4 @@
-import { ownerName } from '../../../manager/store/claims.ts';
+import { ownerName } from '../../../manager/model/volumes/claims.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type VolumeStamp, VolumeStamp_State } from '../../../proto/gen/swarm/volumes.ts';
 import type { SimCluster } from './sim-cluster.ts';

@@ -1,9 +1,9 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import { isStale } from '../../../common/volume-stamp.ts';
-import { hasWriter, locateVolumes } from '../../../manager/scheduler/locate-volume.ts';
-import { claimId } from '../../../manager/store/claims.ts';
-import { narrow } from '../../../manager/store/copy-state.ts';
+import { claimId } from '../../../manager/model/volumes/claims.ts';
+import { narrow } from '../../../manager/model/volumes/copy-state.ts';
+import { hasWriter, locateVolumes } from '../../../manager/model/volumes/locate-volume.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';

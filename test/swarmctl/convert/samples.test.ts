@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
-import { validateService } from '../../../manager/control/validate-service.ts';
+import { validateService } from '../../../manager/admission/service/spec.ts';
 import type { FileAccess } from '../../../swarmctl/stack/convert/index.ts';
 import { serviceSpecFromApi } from '../../../swarmd/api/convert/service-spec.ts';
 import { noCorpus } from '../../support/skips.ts';

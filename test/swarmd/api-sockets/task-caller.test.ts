@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseApiSocket } from '../../../common/docker/api-socket.ts';
 import { hostOptions } from '../../../common/docker/service-option-labels.ts';
-import { optionViolations } from '../../../manager/control/service-options.ts';
+import { optionViolations } from '../../../manager/admission/service/options.ts';
 import { ContainerSpec, Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { taskCaller } from '../../../swarmd/api-sockets/task-caller.ts';

@@ -23,7 +23,7 @@ import type {
   SystemInfo,
 } from '../../../swarmd/api/node-api.ts';
 import { OciRuntimes } from '../../../worker/index.ts';
-import { type Bench as ControlBench, controlBench, member } from '../../manager/control/fixture.ts';
+import { type Bench as ControlBench, controlBench, member } from '../../manager/control-fixture.ts';
 import { noExternalCa } from '../../support/no-external-ca.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { FakeEngine } from './fake-engine.ts';

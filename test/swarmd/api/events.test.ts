@@ -12,7 +12,7 @@ import { PullEvents } from '../../../swarmd/api/events/arrival-events.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
 import { EventHub } from '../../../swarmd/api/events/event-hub.ts';
 import { EventSources } from '../../../swarmd/api/events/event-sources.ts';
-import { networkSpec, serviceSpec } from '../../manager/control/fixture.ts';
+import { networkSpec, serviceSpec } from '../../manager/control-fixture.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { apiBench } from './bench.ts';
 

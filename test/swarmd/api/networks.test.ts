@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import type { NetworkConfig, NetworkView } from '../../../netdriver/index.ts';
-import { addPredefined } from '../../manager/control/fixture.ts';
+import { addPredefined } from '../../manager/control-fixture.ts';
 import { type ApiBench, apiBench } from './bench.ts';
 import { localNetwork } from './fake-netdriver.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { addPredefined } from '../../manager/control/fixture.ts';
+import { addPredefined } from '../../manager/control-fixture.ts';
 import { type ApiBench, apiBench, NODE_ID } from './bench.ts';
 
 const WEB = {

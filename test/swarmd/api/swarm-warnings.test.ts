@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { swarmWarnings } from '../../../swarmd/api/convert/swarm-warnings.ts';
-import { member } from '../../manager/control/fixture.ts';
+import { member } from '../../manager/control-fixture.ts';
 
 /** `up` managers that can be reached, this one among them, and `down` that cannot. */
 function managers(up: number, down = 0) {

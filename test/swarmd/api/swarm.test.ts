@@ -4,7 +4,7 @@ import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { leaveWarning } from '../../../swarmd/api/leave-warning.ts';
 import type { InitRequest } from '../../../swarmd/api/node-api.ts';
-import { member } from '../../manager/control/fixture.ts';
+import { member } from '../../manager/control-fixture.ts';
 import { addNode, apiBench, NODE_ID } from './bench.ts';
 
 /** As the CLI sends `swarm init` without flags. */

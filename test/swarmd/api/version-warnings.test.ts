@@ -8,7 +8,7 @@ import {
   clusterVersionWarnings,
   sessionVersionWarnings,
 } from '../../../swarmd/api/convert/version-warnings.ts';
-import { controlBench, networkSpec } from '../../manager/control/fixture.ts';
+import { controlBench, networkSpec } from '../../manager/control-fixture.ts';
 import { localStore } from '../../support/local-store.ts';
 import { nodeOfRelease } from '../../support/releases.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';

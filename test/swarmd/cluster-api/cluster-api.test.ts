@@ -3,7 +3,7 @@ import http from 'node:http';
 import { test } from 'node:test';
 import { Endpoint, type Service } from '../../../proto/gen/swarm/objects.ts';
 import { type ImageSummary, mergeImages } from '../../../swarmd/cluster-api/merge/images.ts';
-import { serviceSpec } from '../../manager/control/fixture.ts';
+import { serviceSpec } from '../../manager/control-fixture.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { call, create } from './calls.ts';
 import { testCluster, WORKER_ID } from './cluster.ts';

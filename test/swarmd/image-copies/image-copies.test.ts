@@ -5,7 +5,7 @@ import { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { ImageCopies } from '../../../swarmd/image-copies/image-copies.ts';
 import { nodeOrder } from '../../../worker/index.ts';
-import { serviceSpec } from '../../manager/control/fixture.ts';
+import { serviceSpec } from '../../manager/control-fixture.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { addNode, apiBench, FakeNode } from '../api/bench.ts';

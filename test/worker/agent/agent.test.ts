@@ -4,7 +4,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeDescription, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { Reporter } from '../../../worker/agent/reporter.ts';
-import { member } from '../../manager/control/fixture.ts';
+import { member } from '../../manager/control-fixture.ts';
 import { task } from '../../manager/dispatcher/objects.ts';
 import { AgentWorld } from './harness.ts';
 

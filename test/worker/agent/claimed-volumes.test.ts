@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { claimVolume } from '../../../manager/store/claims.ts';
+import { claimVolume } from '../../../manager/model/volumes/claims.ts';
 import {
   VolumeMove_Phase as Phase,
   Service,

@@ -14,7 +14,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { serveExchange } from '../../../common/grpc/exchange.ts';
 import { unaryHandler } from '../../../common/grpc/stream.ts';
 import { setCaller } from '../../../manager/ca/caller.ts';
-import { LeaderLink } from '../../../manager/control/leader-link.ts';
+import { LeaderLink } from '../../../manager/server/control/leader-link.ts';
 import { leaderProxy } from '../../../manager/server/leader-proxy.ts';
 import {
   DispatcherClient,

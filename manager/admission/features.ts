@@ -1,0 +1,144 @@
+import { hasSchedule } from '../../common/cron/labels.ts';
+import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
+import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
+import {
+  SERVICE_OPTION_NAMES,
+  type ServiceOptionName,
+} from '../../common/docker/service-options.ts';
+import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
+import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
+import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
+import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
+import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
+import { volumeMounts } from '../model/volumes/local-volumes.ts';
+import type { Kind, ObjectTypes } from '../store/types.ts';
+import { hasNewLogOption, isNewLogDriver } from './log-driver.ts';
+import { networksOf } from './service/spec.ts';
+import { usesVolumePolicies } from './service/volume-policy.ts';
+
+/** Something that a stored object can use, and that releases below `level` do not implement. */
+export interface Feature {
+  readonly level: number;
+  /** `nodes` when agents or the data plane take part in it. */
+  readonly scope: 'managers' | 'nodes';
+  readonly kind: Kind;
+  /** The subject of "… requires feature level 1". */
+  readonly name: string;
+  readonly isUsedBy: (object: ObjectTypes[Kind]) => boolean;
+}
+
+/** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0, level 3 is 0.3.0. */
+export const FEATURES: readonly Feature[] = [
+  feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
+  feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
+  feature(1, 'nodes', 'service', 'a port with ip= or iface=', anyPort(hasAddresses)),
+  feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
+  feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),
+  feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
+  feature(2, 'managers', 'node', 'a graceful drain', ({ drain }) => drain !== undefined),
+  feature(2, 'managers', 'task', 'a rebalance', ({ plannedMove }) => plannedMove !== undefined),
+  feature(2, 'managers', 'service', 'automatic rebalancing', ({ spec }) =>
+    rebalancesAutomatically(spec?.annotations?.labels),
+  ),
+  ...logFeatures('a log driver other than json-file', isNewLogDriver),
+  ...logFeatures('a log size such as 1.5m, or a new log option', hasNewLogOption),
+  feature(2, 'managers', 'service', 'a cron job', ({ spec }) =>
+    hasSchedule(spec?.annotations?.labels),
+  ),
+  ...SERVICE_OPTION_NAMES.map((name) =>
+    feature(2, 'nodes', 'service', `the container option ${name}`, hasOption(name)),
+  ),
+  feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
+  feature(2, 'managers', 'stack', 'a stack', () => true),
+  feature(2, 'managers', 'user', 'a user', () => true),
+  feature(2, 'managers', 'move', 'a volume move', () => true),
+  feature(2, 'managers', 'webhook', 'a webhook', () => true),
+  feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
+  feature(2, 'managers', 'service', 'a volume policy', usesVolumePolicies),
+  feature(
+    3,
+    'managers',
+    'service',
+    'a default volume policy',
+    ({ volumeDefaults }) => volumeDefaults !== undefined,
+  ),
+  feature(3, 'managers', 'move', 'a move of stamped volumes', ({ isStamped }) => isStamped),
+  feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
+  feature(SEED_FEATURE_LEVEL, 'nodes', 'service', 'a seeded volume', hasSeededVolume),
+];
+
+export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
+  return object ? FEATURES.filter((each) => each.kind === kind && each.isUsedBy(object)) : [];
+}
+
+function feature<K extends Kind>(
+  level: number,
+  scope: Feature['scope'],
+  kind: K,
+  name: string,
+  isUsedBy: (object: ObjectTypes[K]) => boolean,
+): Feature {
+  return { level, scope, kind, name, isUsedBy: isUsedBy as Feature['isUsedBy'] };
+}
+
+function logFeatures(name: string, test: (driver: Driver | undefined) => boolean): Feature[] {
+  const asDefault = `${name} in the task defaults`;
+  return [
+    feature(2, 'nodes', 'service', name, ({ spec }) => test(spec?.task?.logDriver)),
+    feature(2, 'nodes', 'cluster', asDefault, ({ spec }) => test(spec?.taskDefaults?.logDriver)),
+  ];
+}
+
+function isEncrypted({ spec }: Network): boolean {
+  const { name, options = {} } = spec?.driverConfig ?? {};
+  return name !== 'bridge' && encryptionOf(options) !== undefined;
+}
+
+function hasIpv6({ spec }: Network): boolean {
+  return spec?.ipv6Enabled ?? false;
+}
+
+function anyPort(test: (port: PortConfig) => boolean): (service: Service) => boolean {
+  return ({ spec }) => spec?.endpoint?.ports.some(test) ?? false;
+}
+
+function hasAddresses({ on }: PortConfig): boolean {
+  return (on?.names.length ?? 0) > 0;
+}
+
+function hasProxyProtocol({ proxyProtocol }: PortConfig): boolean {
+  return Boolean(proxyProtocol);
+}
+
+function prefersLocal({ preferLocal }: PortConfig): boolean {
+  return preferLocal ?? false;
+}
+
+function hasTmpfsOptions({ spec }: Service): boolean {
+  const runtime = spec?.task?.runtime;
+  if (runtime?.$case !== 'container') return false;
+  return runtime.container.mounts.some(({ tmpfsOptions }) => tmpfsOptions?.options);
+}
+
+function hasSeededVolume({ spec }: Service): boolean {
+  return volumeMounts(spec?.task).some(
+    ({ volumeOptions }) => volumeOptions?.labels[SEED_LABEL] !== undefined,
+  );
+}
+
+function listsUnreadyTasks({ spec }: Service): boolean {
+  const runtime = spec?.task?.runtime;
+  return runtime?.$case === 'container' && includesUnready(runtime.container.labels);
+}
+
+function hasFixedVip({ spec }: Service): boolean {
+  const networks = spec ? networksOf(spec) : [];
+  return networks.some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
+}
+
+function hasOption(name: ServiceOptionName): (service: Service) => boolean {
+  return ({ spec }) => {
+    const runtime = spec?.task?.runtime;
+    return runtime?.$case === 'container' && runtime.container.enabledOptions.includes(name);
+  };
+}

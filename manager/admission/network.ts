@@ -1,0 +1,65 @@
+import { checkNetworkOptions } from '../../common/docker/network-options.ts';
+import { SwarmError } from '../../common/errors.ts';
+import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
+import { invalid, validateDnsName } from './names.ts';
+
+export const PREDEFINED_LABEL = 'com.docker.swarm.predefined';
+const INTERNAL_LABEL = 'com.docker.swarm.internal';
+const PREDEFINED = ['bridge', 'host', 'none', 'default'];
+const DRIVERS = ['', 'overlay', 'bridge'];
+
+/**
+ * What can be told from the spec alone; its subnets are checked when they are allocated.
+ * Throws SWM_INVALID_ARGUMENT or SWM_PERMISSION_DENIED.
+ */
+export function validateNetwork(spec: NetworkSpec): void {
+  const name = validateDnsName(spec.annotations);
+  if (PREDEFINED.includes(name)) {
+    throw forbidden(`${name} is a pre-defined network and cannot be created`);
+  }
+  for (const label of [PREDEFINED_LABEL, INTERNAL_LABEL]) {
+    if (spec.annotations?.labels[label] !== undefined) {
+      throw forbidden(`label ${label} is reserved for predefined networks`);
+    }
+  }
+  const driver = spec.driverConfig?.name ?? '';
+  if (!DRIVERS.includes(driver)) {
+    throw invalid(`network driver "${driver}" is not supported in swarm mode`);
+  }
+  if (spec.ipv4Disabled) validateIpv6Alone(spec);
+  if (driver === 'bridge') validateBridge(spec);
+  checkNetworkOptions(spec.driverConfig?.options ?? {}, { ipv6: spec.ipv6Enabled, driver });
+  if (spec.ingress && spec.attachable) throw invalid('ingress network cannot be attachable');
+  if (spec.ingress && spec.internal) {
+    throw invalid(
+      'the ingress network cannot be internal: tasks could not reply to their clients',
+      'Omit --internal.',
+    );
+  }
+  if (spec.configFrom)
+    throw invalid('a swarm network cannot take its configuration from another network');
+}
+
+function validateIpv6Alone({ driverConfig, ingress, ipv6Enabled }: NetworkSpec): void {
+  if (!ipv6Enabled) throw invalid('IPv4 or IPv6 must be enabled');
+  if (ingress) throw invalid('the ingress network requires IPv4: omit --ipv4=false');
+  if (driverConfig?.name === 'bridge') {
+    throw invalid('IPv4 cannot be disabled in a Swarm scoped network with the driver bridge');
+  }
+}
+
+/** Each node makes one for itself, chooses its subnet there, and has IPv4 only. */
+function validateBridge({ ingress, ipam, ipv6Enabled }: NetworkSpec): void {
+  if (ingress) throw invalid('the ingress network requires the overlay driver, not bridge');
+  const ipv6 = ipam?.configs.find(({ subnet }) => subnet.includes(':'));
+  if (ipv6Enabled && !ipv6)
+    throw invalid('swarm-scoped bridge networks support IPv4 only: omit --ipv6');
+  if (ipv6)
+    throw invalid(
+      `the subnet ${ipv6.subnet} is IPv6, and swarm-scoped bridge networks support IPv4 only`,
+    );
+}
+
+function forbidden(message: string): SwarmError {
+  return new SwarmError('SWM_PERMISSION_DENIED', message);
+}

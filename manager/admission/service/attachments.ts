@@ -1,0 +1,110 @@
+import { checkEndpointOptions, deviceSettings } from '../../../common/docker/endpoint-options.ts';
+import { VIP_OPTION } from '../../../common/docker/network-options.ts';
+import type { SwarmError } from '../../../common/errors.ts';
+import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
+import type { Network } from '../../../proto/gen/swarm/objects.ts';
+import {
+  type NetworkAttachmentConfig,
+  EndpointSpec_ResolutionMode as ResolutionMode,
+  type ServiceSpec,
+} from '../../../proto/gen/swarm/specs.ts';
+import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+import { driverOf, isIngress, networkName } from '../../model/networks.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { invalid } from '../names.ts';
+import { PREDEFINED_LABEL } from '../network.ts';
+import { attempt, type Violations, violation } from '../violations.ts';
+import { networksOf } from './spec.ts';
+
+export interface WantedAttachment {
+  readonly network: Network;
+  readonly config: NetworkAttachmentConfig;
+}
+
+/** The networks of a spec that names them by id. */
+export function attachmentsOf(tx: ReadTx, spec: ServiceSpec): WantedAttachment[] {
+  return networksOf(spec).flatMap((config) => {
+    const network = tx.get('network', config.target);
+    return network ? [{ network, config }] : [];
+  });
+}
+
+/** Why tasks cannot have these networks, together or with the service's ports. */
+export function* attachmentViolations(
+  { endpoint }: ServiceSpec,
+  attachments: readonly WantedAttachment[],
+): Violations {
+  for (const { network, config } of attachments) {
+    const name = networkName(network);
+    const options = config.driverAttachmentOpts;
+    if (isIngress(network)) {
+      const message = `Service cannot be explicitly attached to the ingress network "${name}"`;
+      yield violation(invalid(message));
+    }
+    yield* attempt(checkEndpointOptions, options);
+    if (isPredefined(network) && Object.keys(deviceSettings(options)).length > 0) {
+      const message = `the name and settings of a task's interface can be set only on user-defined networks, not on ${name}`;
+      yield violation(invalid(message), options);
+    }
+    const hasVip = driverOf(network) === 'overlay' && endpoint?.mode !== ResolutionMode.DNSRR;
+    if (options[VIP_OPTION] !== undefined && !hasVip) {
+      const message = `${VIP_OPTION} is given for network ${name}, where the service has no VIP`;
+      const hint = 'Omit the option, or use an overlay network and endpoint mode vip.';
+      yield violation(invalid(message, hint));
+    }
+  }
+  const networks = attachments.map(({ network }) => network);
+  if (new Set(networks.map(({ id }) => id)).size < networks.length) {
+    yield violation(invalid('the service is attached to the same network twice'));
+  }
+  if (!networks.some(isHost)) return;
+  for (const network of networks) if (!isHost(network)) yield violation(besideHost(network));
+  for (const port of endpoint?.ports ?? []) yield* attempt(refuseTranslated, port);
+}
+
+/** The settings that are accepted and have no effect. */
+export function attachmentWarnings(attachments: readonly WantedAttachment[]): string[] {
+  return attachments
+    .filter(({ network, config }) => isPredefined(network) && config.aliases.length > 0)
+    .map(
+      ({ network }) =>
+        `Aliases on network ${networkName(network)} are ignored: only user-defined networks resolve names`,
+    );
+}
+
+function isPredefined({ spec }: Network): boolean {
+  return spec?.annotations?.labels[PREDEFINED_LABEL] !== undefined;
+}
+
+function isHost(network: Network): boolean {
+  return driverOf(network) === 'host';
+}
+
+function besideHost(other: Network): SwarmError {
+  return invalid(
+    `a service on the host network cannot also be attached to network ${networkName(other)}`,
+    'Its tasks share the network namespace of their node.',
+  );
+}
+
+/** On the network host nothing stands between a port of the node and that of the task. */
+function refuseTranslated(port: PortConfig): void {
+  const { publishedPort, targetPort } = port;
+  if (isIngressPort(port)) {
+    throw invalid(
+      `port ${targetPort} cannot be published in ingress mode by a service on the host network`,
+      'The port is open on each node that runs a task of the service: publish it with mode=host, or not at all.',
+    );
+  }
+  if (bindTargetsOf(port)) {
+    throw invalid(
+      `port ${targetPort} cannot be published on specific addresses by a service on the host network`,
+      'Its tasks listen directly on their node: configure the listen address in the application.',
+    );
+  }
+  if (publishedPort === 0 || publishedPort === targetPort) return;
+  throw invalid(
+    `port ${targetPort} cannot be published as ${publishedPort} by a service on the host network`,
+    'Its tasks listen directly on their node: configure the port in the application.',
+  );
+}

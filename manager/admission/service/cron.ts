@@ -1,0 +1,36 @@
+import { CRON_LABELS } from '../../../common/cron/labels.ts';
+import { parseCronLabels } from '../../../common/cron/settings.ts';
+import { durationMs } from '../../../common/docker/duration.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { invalid } from '../names.ts';
+
+/** Throws SWM_INVALID_ARGUMENT for cron labels that are wrong, or that do not suit the rest of the spec. */
+export function validateCron({ annotations, mode, task }: ServiceSpec): void {
+  const settings = parseCronLabels(annotations?.labels);
+  if (!settings) return;
+  settings.schedule.requireInstants();
+  if (mode?.$case === 'replicatedJob') {
+    const { totalCompletions, maxConcurrent } = mode.replicatedJob;
+    if (totalCompletions === 0 || maxConcurrent === 0) {
+      throw invalid(
+        'a cron job needs at least one replica',
+        `Replicas are the tasks of each run. To pause the job, set ${CRON_LABELS.suspend}=true.`,
+      );
+    }
+    const kept = totalCompletions * settings.history;
+    checkLimit(CLUSTER_LIMITS.cronTasks, `replicas × ${CRON_LABELS.history}`, kept);
+  } else if (mode?.$case !== 'globalJob') {
+    throw invalid(
+      'only a job can have a schedule',
+      'Use --mode cron, or the mode replicated-job or global-job.',
+    );
+  }
+  if (durationMs(task?.restart?.window, 0) > 0) {
+    throw invalid(
+      'a cron job cannot have a restart window: a failing run might never end',
+      'Restart attempts are counted per run. Remove the window.',
+    );
+  }
+}

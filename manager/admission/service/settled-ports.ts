@@ -1,0 +1,34 @@
+import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/net/published-ports.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+
+/**
+ * The spec as it is kept. Clients of Docker read a spec, change something and send it back without the
+ * fields that they do not know. So what a port does not say of these stays as it was `before`, and an
+ * empty list of addresses, `false` or 0 removes it.
+ */
+export function withSettledPorts(spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
+  const { endpoint } = spec;
+  if (!endpoint) return spec;
+  // Reversed, so that the first of several with one identity is found.
+  const earlier = new Map(
+    before?.endpoint?.ports.toReversed().map((port) => [identity(port), port]),
+  );
+  const ports = endpoint.ports.map((port) => {
+    const same = earlier.get(identity(port));
+    const kept = isIngressPort(port) ? same : undefined;
+    const preferLocal = (port.preferLocal ?? kept?.preferLocal) || undefined;
+    const proxyProtocol = (port.proxyProtocol ?? kept?.proxyProtocol) || undefined;
+    const wanted = port.on?.names ?? (same && bindTargetsOf(same));
+    const isLifted = port.on?.names.length === 0;
+    return { ...publishedOn(port, isLifted ? undefined : wanted), preferLocal, proxyProtocol };
+  });
+  return { ...spec, endpoint: { ...endpoint, ports } };
+}
+
+/** Without a number in the spec, by where it leads. */
+function identity(port: PortConfig): string {
+  const { protocol, publishedPort, targetPort } = port;
+  if (publishedPort !== 0) return `${protocol}/${publishedPort}`;
+  return `${protocol}/0/${targetPort}/${isIngressPort(port)}`;
+}

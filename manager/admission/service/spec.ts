@@ -1,0 +1,146 @@
+import { checkAlias } from '../../../common/docker/container-names.ts';
+import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
+import { bindTargetsOf, isBindTarget, isIngressPort } from '../../../common/net/published-ports.ts';
+import {
+  type EndpointSpec,
+  EndpointSpec_ResolutionMode,
+  type ServiceSpec,
+} from '../../../proto/gen/swarm/specs.ts';
+import {
+  type PortConfig,
+  PortConfig_Protocol,
+  type UpdateConfig,
+} from '../../../proto/gen/swarm/types.ts';
+import { negative } from '../duration.ts';
+import { invalid, validateDnsName } from '../names.ts';
+import { attempt, refuseNew, type Violations, violation } from '../violations.ts';
+import { validateCron } from './cron.ts';
+import { specOverLimits } from './limits.ts';
+import { networkModeViolations } from './options.ts';
+import { taskViolations } from './task.ts';
+import { templateViolations } from './templates.ts';
+import { volumePolicyViolations } from './volume-policy.ts';
+
+const MAX_PORT = 65_535;
+
+/** What can be told from the spec alone, unless it is so in `stored` too. Throws SWM_INVALID_ARGUMENT. */
+export function validateService(spec: ServiceSpec, stored?: ServiceSpec): void {
+  refuseNew(serviceViolations(spec), stored && serviceViolations(stored));
+}
+
+/** Limits come first: they bound the work of the other checks, and what their messages quote. */
+export function* serviceViolations(spec: ServiceSpec): Violations {
+  yield* specOverLimits(spec);
+  yield* attempt(() => validateDnsName(spec.annotations));
+  yield* taskViolations(spec.task);
+  if (spec.task?.runtime?.$case === 'container') {
+    yield* templateViolations(spec.task.runtime.container, spec.annotations);
+  }
+  if (!spec.mode) {
+    yield violation(invalid('the service has no mode: specify replicated, global or a job mode'));
+  }
+  yield* attempt(validateUpdateConfig, 'update', spec.update);
+  yield* attempt(validateUpdateConfig, 'rollback', spec.rollback);
+  if (isJob(spec) && (spec.update || spec.rollback)) {
+    yield violation(invalid('Jobs may not have an update config'));
+  }
+  yield* volumePolicyViolations(spec);
+  yield* attempt(() => validateCron(spec));
+  const rebalance = spec.annotations?.labels[REBALANCE_LABEL];
+  yield* attempt(checkRebalanceLabel, rebalance, spec.mode?.$case === 'replicated');
+  yield* endpointViolations(spec.endpoint);
+  yield* networkTargetViolations(spec);
+  yield* networkModeViolations(spec);
+}
+
+export function isJob(spec: ServiceSpec): boolean {
+  return spec.mode?.$case === 'replicatedJob' || spec.mode?.$case === 'globalJob';
+}
+
+/** The networks that tasks of `spec` are attached to; the old field counts if the new one is empty. */
+export function networksOf(spec: ServiceSpec) {
+  return spec.task?.networks.length ? spec.task.networks : spec.networks;
+}
+
+function validateUpdateConfig(name: 'update' | 'rollback', config: UpdateConfig | undefined) {
+  if (!config) return;
+  if (negative(config.delay)) throw invalid(`TaskSpec: ${name}-delay cannot be negative`);
+  if (negative(config.monitor)) throw invalid(`TaskSpec: ${name}-monitor cannot be negative`);
+  const ratio = config.maxFailureRatio;
+  if (!(ratio >= 0 && ratio <= 1)) {
+    throw invalid(`TaskSpec: ${name}-maxfailureratio cannot be less than 0 or bigger than 1`);
+  }
+}
+
+function* endpointViolations(endpoint: EndpointSpec | undefined): Violations {
+  const published = new Set<string>();
+  for (const port of endpoint?.ports ?? []) {
+    yield* attempt(validatePort, port);
+    if (isIngressPort(port) && endpoint?.mode === EndpointSpec_ResolutionMode.DNSRR) {
+      const message =
+        "EndpointSpec: port published with ingress mode can't be used with dnsrr mode";
+      yield violation(invalid(message), port);
+    }
+    if (port.publishedPort === 0) continue;
+    const key = `${port.protocol}/${port.publishedPort}`;
+    if (published.has(key)) {
+      const hint =
+        'To publish a port on several addresses, list them in one entry: ip=10.0.0.5,ip=10.0.0.6.';
+      yield violation(invalid('EndpointSpec: duplicate published ports provided', hint), key);
+    }
+    published.add(key);
+  }
+}
+
+function validatePort(port: PortConfig): void {
+  const { targetPort, publishedPort } = port;
+  if (targetPort < 1 || targetPort > MAX_PORT) {
+    throw invalid(`EndpointSpec: invalid target port ${targetPort}: must be between 1 and 65535`);
+  }
+  if (publishedPort > MAX_PORT) {
+    throw invalid(`EndpointSpec: invalid published port ${publishedPort}: must be 65535 or less`);
+  }
+  if (port.preferLocal && !isIngressPort(port)) {
+    throw invalid(
+      `port ${targetPort} cannot have prefer=local in host mode: it always routes to the local task`,
+    );
+  }
+  if (port.proxyProtocol) validateProxied(port);
+  const places = bindTargetsOf(port) ?? [];
+  for (const place of places) validatePlace(place, targetPort);
+  if (places.length > 0 && publishedPort === 0 && !isIngressPort(port)) {
+    const what = `port ${targetPort} cannot be published on specific addresses without a fixed published port`;
+    throw invalid(what, 'Each address would get a different port: specify published=PORT.');
+  }
+}
+
+function validateProxied({ protocol, publishMode, targetPort }: PortConfig) {
+  const what = `port ${targetPort} cannot use the PROXY protocol`;
+  if (protocol !== PortConfig_Protocol.TCP) {
+    throw invalid(`${what}: it is supported for TCP only`);
+  }
+  if (!isIngressPort({ publishMode })) {
+    const hint =
+      'Publish it with mode=ingress; prefer=local keeps connections on the node that receives them.';
+    throw invalid(`${what} in host mode: there is no proxy to write the header`, hint);
+  }
+}
+
+function validatePlace(place: string, targetPort: number): void {
+  if (isBindTarget(place)) return;
+  const what = `port ${targetPort} cannot be published on "${place}"`;
+  throw invalid(
+    `${what}: it is not a valid node address or interface name`,
+    'Specify an address that is not link-local, or omit it to publish on all IPv4 and IPv6 addresses.',
+  );
+}
+
+function* networkTargetViolations(spec: ServiceSpec): Violations {
+  const targets = new Set<string>();
+  for (const { target, aliases } of networksOf(spec)) {
+    for (const alias of aliases) yield* attempt(checkAlias, alias);
+    if (target === '') yield violation(invalid('a network of the service has neither id nor name'));
+    if (targets.has(target)) yield violation(invalid(`network ${target} is given more than once`));
+    targets.add(target);
+  }
+}

@@ -1,0 +1,69 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { Placement, TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
+import { isSameEndpointSpec } from '../store/shared-parts.ts';
+import { satisfies } from './satisfies.ts';
+
+/** True when the task is not what the service asks for now, so that an update must replace it. */
+export function isDirty(service: Service, task: Task, node: Node | undefined): boolean {
+  if (sameVersion(service, task)) return false;
+  const wanted = service.spec?.task;
+  const endpoint = task.endpoint?.spec;
+  if (endpoint && !isSameEndpointSpec(service.spec?.endpoint, endpoint)) return true;
+  if (!wanted || !task.spec) return true;
+  if (isComparablySame(wanted, task.spec)) return false;
+  return !differsInMetConstraints(wanted, task.spec, node);
+}
+
+function sameVersion(service: Service, task: Task): boolean {
+  const wanted = service.specVersion?.index;
+  return wanted !== undefined && wanted === task.specVersion?.index;
+}
+
+/** Tighter or looser constraints are no reason to move a task from a node that meets them. */
+function differsInMetConstraints(
+  wanted: TaskSpec,
+  current: TaskSpec,
+  node: Node | undefined,
+): boolean {
+  const constraints = wanted.placement?.constraints ?? [];
+  if (!node || isDeepStrictEqual(constraints, current.placement?.constraints ?? [])) return false;
+  if (!isSameUnconstrained(wanted, current)) return false;
+  return satisfies(node, constraints);
+}
+
+/** Ignores how an image is fetched, and the empty messages that clients add to any update. */
+function comparable(spec: TaskSpec): TaskSpec {
+  const { runtime } = spec;
+  if (runtime?.$case !== 'container') return spec;
+  const { dnsConfig = { nameservers: [], search: [], options: [] } } = runtime.container;
+  const container = { ...runtime.container, dnsConfig, pullOptions: undefined };
+  const { limits = {}, reservations = {} } = spec.resources ?? {};
+  return {
+    ...spec,
+    runtime: { $case: 'container', container },
+    resources: ResourceRequirements.fromPartial({ ...spec.resources, limits, reservations }),
+    placement: spec.placement ?? Placement.fromPartial({}),
+  };
+}
+
+function unconstrained(spec: TaskSpec): TaskSpec {
+  const { preferences = [], platforms = [], maxReplicas = 0 } = spec.placement ?? {};
+  const placement = { constraints: [], preferences, platforms, maxReplicas };
+  return { ...comparable(spec), placement };
+}
+
+const isComparablySame = comparerOf(comparable);
+const isSameUnconstrained = comparerOf(unconstrained);
+
+/** Compares what `part` leaves of two specs. All tasks of a version share one, which is encoded once. */
+function comparerOf(part: (spec: TaskSpec) => TaskSpec): (a: TaskSpec, b: TaskSpec) => boolean {
+  const encodings = new WeakMap<TaskSpec, Uint8Array>();
+  const encode = (spec: TaskSpec) => {
+    const bytes = encodings.get(spec) ?? TaskSpec.encode(part(spec)).finish();
+    encodings.set(spec, bytes);
+    return bytes;
+  };
+  return (a, b) => a === b || Buffer.compare(encode(a), encode(b)) === 0;
+}

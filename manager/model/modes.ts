@@ -1,0 +1,30 @@
+import { isIngressPort } from '../../common/net/published-ports.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+
+export type Mode = 'replicated' | 'global' | 'replicatedJob' | 'globalJob';
+
+export function modeOf(service: Service): Mode {
+  return service.spec?.mode?.$case ?? 'replicated';
+}
+
+export function isJob(service: Service): boolean {
+  const mode = modeOf(service);
+  return mode === 'replicatedJob' || mode === 'globalJob';
+}
+
+/** What the tasks of a service are meant for once they may start. */
+export function targetStateOf(service: Service): TaskState {
+  return isJob(service) ? TaskState.COMPLETE : TaskState.RUNNING;
+}
+
+export function hasHostPorts({ spec }: Service): boolean {
+  return (
+    spec?.endpoint?.ports.some((port) => !isIngressPort(port) && port.publishedPort !== 0) ?? false
+  );
+}
+
+export function isGlobal(service: Service): boolean {
+  const mode = modeOf(service);
+  return mode === 'global' || mode === 'globalJob';
+}

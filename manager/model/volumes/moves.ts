@@ -1,0 +1,30 @@
+import type { VolumeMovePhase } from '../../../common/docker/api-volume-move.ts';
+import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+export function isActive({ phase }: VolumeMove): boolean {
+  return phase < Phase.COMPLETED;
+}
+
+/** The phase as the API and events name it: `copying`. */
+export function phaseName({ phase }: VolumeMove): VolumeMovePhase {
+  return Phase[phase].toLowerCase() as VolumeMovePhase;
+}
+
+/** Oldest first, by last write: unlike timestamps, versions compare across leaders. */
+export function byLastWrite(a: VolumeMove, b: VolumeMove): number {
+  return (a.meta?.version?.index ?? 0) - (b.meta?.version?.index ?? 0);
+}
+
+/** The id of the transfer of one of a move's volumes. */
+export function transferId({ id, volumes }: VolumeMove, volume: string): string {
+  return `${id}-${volumes.indexOf(volume)}`;
+}
+
+export function moveOfTransfer(
+  tx: ReadTx,
+  volume: string,
+  transfer: string,
+): VolumeMove | undefined {
+  return tx.find('move', { volume }).find((move) => transferId(move, volume) === transfer);
+}

@@ -1,0 +1,56 @@
+// Why a task cannot have its data, as "problem: remedy".
+import { isBindName } from '../../../common/volume-stamp.ts';
+import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../../proto/gen/swarm/types.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { nodeName } from '../node-name.ts';
+import { copyState } from './copy-state.ts';
+import { claimName } from './resolve-claim.ts';
+
+const NODES_SHOWN = 10;
+
+/** `volume data`, or `bind source /srv/data`. */
+export function describeData(name: string): string {
+  return `${isBindName(name) ? 'bind source' : 'volume'} ${name}`;
+}
+
+export function severalCopies(tx: ReadTx, name: string, copies: readonly VolumeClaim[]): string {
+  const nodes = copies.map(({ nodeId }) => nodeName(tx, nodeId)).sort();
+  const more = nodes.length > NODES_SHOWN ? ` and ${nodes.length - NODES_SHOWN} more` : '';
+  const where = `${nodes.slice(0, NODES_SHOWN).join(', ')}${more}`;
+  return `${describeData(name)} has several copies, on ${where}: choose one with "swarmctl volume adopt NODE/${name}"`;
+}
+
+export function unreportedNode(tx: ReadTx, name: string, { id, status }: Node): string {
+  const node = nodeName(tx, id);
+  const problem = `${describeData(name)} may be on ${node}, which has not reported its volumes`;
+  if (status?.state !== NodeState.DOWN) return `${problem}: wait for the node`;
+  const create = isBindName(name) ? '' : `, or start empty with "swarmctl volume create ${name}"`;
+  return `${problem} and is down: start the node, or run "swarmctl node rm ${id}"${create}`;
+}
+
+export function unusableCopy(
+  tx: ReadTx,
+  claim: VolumeClaim,
+  [rival]: readonly VolumeClaim[],
+): string {
+  const data = describeData(claim.volume);
+  const [node, copy] = [nodeName(tx, claim.nodeId), claimName(tx, claim)];
+  const adopt = `"swarmctl volume adopt ${rival ? claimName(tx, rival) : copy}"`;
+  const release = `or give up the data with "swarmctl volume release ${copy}"`;
+  const restore = isBindName(claim.volume)
+    ? 'restore its files'
+    : `restore it with "swarmctl volume restore ${copy}"`;
+  if (claim.isMissing) {
+    const other = rival ? `use another copy with ${adopt}, or ` : '';
+    return `${data} is missing on ${node}: ${other}${restore}, ${release}`;
+  }
+  if (claim.isReplaced) {
+    return `${data} on ${node} was replaced by other data: ${restore}, or run ${adopt}`;
+  }
+  const state =
+    copyState(claim) === 'moving'
+      ? 'is part of a move whose outcome is unknown'
+      : 'is stale, and no node has reported the current copy';
+  return `${data} on ${node} ${state}: start or join the other node, run ${adopt} and lose any later writes, ${release}`;
+}

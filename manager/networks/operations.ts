@@ -1,0 +1,106 @@
+import { SwarmError } from '../../common/errors.ts';
+import { newId } from '../../common/ids.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
+import { isIngressPort } from '../../common/net/published-ports.ts';
+import { Network } from '../../proto/gen/swarm/objects.ts';
+import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { PREDEFINED_LABEL, validateNetwork } from '../admission/network.ts';
+import { networkOverLimits } from '../admission/object-limits.ts';
+import { refuseNew } from '../admission/violations.ts';
+import {
+  type ControlContext,
+  requireObject,
+  type WriteContext,
+  writeObject,
+  writeOnce,
+} from '../admission/write.ts';
+import { allocateNetwork } from '../allocator/network.ts';
+import { findIngress, isIngress } from '../model/networks.ts';
+import { describeTask } from '../model/task-name.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+
+/**
+ * Makes a network, with its subnets and VXLAN ids. Throws SWM_INVALID_ARGUMENT, also for a subnet that
+ * overlaps another, and SWM_CONFLICT for a taken name or a second ingress network.
+ */
+export async function createNetwork(context: ControlContext, spec: NetworkSpec): Promise<Network> {
+  return writeObject(context, 'network', (tx) => insertNetwork(context, tx, spec));
+}
+
+/** The write of `createNetwork`. */
+export function insertNetwork(context: WriteContext, tx: WriteTx, spec: NetworkSpec): Network {
+  refuseNew(networkOverLimits(spec));
+  validateNetwork(spec);
+  const ingress = spec.ingress ? findIngress(tx) : undefined;
+  if (ingress) {
+    throw new SwarmError(
+      'SWM_CONFLICT',
+      `ingress network (${ingress.spec?.annotations?.name}) is already present`,
+    );
+  }
+  checkLimit(CLUSTER_LIMITS.networks, 'Networks', tx.count('network') + 1);
+  refuseNarrow(tx, spec);
+  const network = Network.fromPartial({ id: newId(context.random) });
+  tx.create('network', { ...network, spec });
+  const { meta } = requireObject(tx, 'network', network.id);
+  const allocated = { ...allocateNetwork(tx, { ...network, spec }), meta };
+  tx.update('network', allocated);
+  return allocated;
+}
+
+/** Throws SWM_NOT_FOUND, SWM_FAILED_PRECONDITION while it is used, SWM_PERMISSION_DENIED. */
+export async function removeNetwork(context: ControlContext, id: string): Promise<void> {
+  await writeOnce(context, (tx) => {
+    const network = requireObject(tx, 'network', id);
+    const name = network.spec?.annotations?.name;
+    if (network.spec?.annotations?.labels[PREDEFINED_LABEL] === 'true') {
+      throw new SwarmError(
+        'SWM_PERMISSION_DENIED',
+        `${name} is a pre-defined network and cannot be removed`,
+      );
+    }
+    if (isIngress(network)) refuseIngressInUse(tx);
+    refuseInUse(tx, network);
+    tx.remove('network', id);
+    return id;
+  });
+}
+
+/** The headers depend on the family by which the nodes reach each other, which is the same for all. */
+function refuseNarrow(tx: ReadTx, { driverConfig, ipv6Enabled: ipv6 }: NetworkSpec): void {
+  if (driverConfig?.name === 'bridge') return;
+  const isOverIpv6 = [...tx.all('node')].some(({ description }) =>
+    description?.dataPathAddr.includes(':'),
+  );
+  checkOverlayMtu({ options: driverConfig?.options ?? {}, isOverIpv6 }, { ipv6 });
+}
+
+function refuseIngressInUse(tx: ReadTx): void {
+  for (const service of tx.all('service')) {
+    if (!service.spec?.endpoint?.ports.some(isIngressPort)) continue;
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `ingress network cannot be removed because service ${service.id} depends on it`,
+    );
+  }
+}
+
+function refuseInUse(tx: ReadTx, network: Network): void {
+  const inUse = (by: string, init = {}) =>
+    new SwarmError('SWM_FAILED_PRECONDITION', `network ${network.id} is in use by ${by}`, init);
+  const by = { networkId: network.id };
+  const [service] = tx.find('service', by);
+  if (service) throw inUse(`service ${service.id}`);
+  const task = tx
+    .find('task', by)
+    .find(
+      ({ desiredState, status }) =>
+        desiredState <= TaskState.RUNNING && (status?.state ?? TaskState.NEW) <= TaskState.RUNNING,
+    );
+  if (!task) return;
+  const hint = `Stop or disconnect ${describeTask(tx, task)}.`;
+  throw inUse(`task ${task.id}`, task.serviceId ? {} : { hint });
+}

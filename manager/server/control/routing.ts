@@ -1,0 +1,86 @@
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { isSwarmError, type SwarmError } from '../../../common/errors.ts';
+import { neverConnected } from '../../../common/grpc/errors.ts';
+import type { Random } from '../../../common/random.ts';
+import type { RequestId } from '../../store/types.ts';
+import type { ControlApi } from '../../types.ts';
+import { operationsVia } from '../operations.ts';
+import { RequestIds } from './request-ids.ts';
+
+/** How long an operation is tried again while leadership changes hands, and how often. */
+const RETRY_TIMEOUT_MS = 20_000;
+const PAUSE_MS = 50;
+
+export interface ControlComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Waits for a leader. Rejects with SWM_NO_LEADER when there has been none for long. */
+  readonly ready: () => Promise<void>;
+  /** The operations where they can be carried out now, as attempts of `request`. */
+  readonly target: (request: RequestId) => ControlApi;
+}
+
+/**
+ * The control operations, wherever the leader is. While leadership changes hands, nobody takes
+ * them: the old leader is away or hands over, and the new one has not yet applied what was before it.
+ * An operation is therefore repeated for a while. Each has a number, by which the new leader knows
+ * whether the old one had carried it out.
+ */
+export function routedControl(components: ControlComponents): ControlApi {
+  const { clock, ready, target } = components;
+  const ids = new RequestIds(components);
+  const attempts = async <T>(operation: () => Promise<T>): Promise<T> => {
+    const end = clock.monotonic() + RETRY_TIMEOUT_MS;
+    // Who gives up in the end must not say that nothing was done when that is not known.
+    let doubt: SwarmError | undefined;
+    for (;;) {
+      await ready().catch((error) => {
+        throw doubt ?? error;
+      });
+      try {
+        return await operation();
+      } catch (error) {
+        if (!isForNextLeader(error)) throw error;
+        if (isSwarmError(error, 'SWM_LEADER_LOST')) doubt ??= error;
+        if (clock.monotonic() >= end) throw doubt ?? error;
+        await sleep(clock, PAUSE_MS);
+      }
+    }
+  };
+  const route = async <T>(operation: (control: ControlApi) => Promise<T>): Promise<T> => {
+    const request = ids.begin();
+    try {
+      return await attempts(() => operation(target(request)));
+    } finally {
+      ids.settle(request);
+    }
+  };
+  return {
+    ...operationsVia((name, request) => route<unknown>((to) => to[name](request))),
+    createService: (spec) => route((to) => to.createService(spec)),
+    updateService: (id, version, spec, rollback) =>
+      route((to) => to.updateService(id, version, spec, rollback)),
+    removeService: (id) => route((to) => to.removeService(id)),
+    createNetwork: (spec) => route((to) => to.createNetwork(spec)),
+    removeNetwork: (id) => route((to) => to.removeNetwork(id)),
+    updateNode: (id, version, spec) => route((to) => to.updateNode(id, version, spec)),
+    removeNode: (id, force) => route((to) => to.removeNode(id, force)),
+    updateCluster: (version, spec, rotation) =>
+      route((to) => to.updateCluster(version, spec, rotation)),
+    createSecret: (spec) => route((to) => to.createSecret(spec)),
+    updateSecret: (id, version, spec) => route((to) => to.updateSecret(id, version, spec)),
+    removeSecret: (id) => route((to) => to.removeSecret(id)),
+    createConfig: (spec) => route((to) => to.createConfig(spec)),
+    updateConfig: (id, version, spec) => route((to) => to.updateConfig(id, version, spec)),
+    removeConfig: (id) => route((to) => to.removeConfig(id)),
+  };
+}
+
+/**
+ * Whoever was asked did not lead, or does not lead any more, or there was no connection to it in the first
+ * place. Every other error is an answer.
+ */
+function isForNextLeader(error: unknown): boolean {
+  if (isSwarmError(error, 'SWM_NOT_LEADER', 'SWM_LEADER_LOST', 'SWM_NO_LEADER')) return true;
+  return neverConnected(error);
+}

@@ -1,0 +1,181 @@
+import { Mutex } from '../../common/async/semaphore.ts';
+import type { Steps } from '../../common/async/time-slices.ts';
+import { TimeSlices } from '../../common/async/time-slices.ts';
+import { newId } from '../../common/ids.ts';
+import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
+import {
+  StackEntry_Action as Action,
+  Stack,
+  StackContent,
+  type StackEntry,
+  type StackFailure,
+  type StackPart,
+  StackRevision,
+  type StackSpec,
+  Stack_State as State,
+} from '../../proto/gen/swarm/stacks.ts';
+import { admitFeatures } from '../admission/feature-gate.ts';
+import { serviceWarnings } from '../admission/stored-problems.ts';
+import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
+import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
+import { sizeOf } from '../store/sizes.ts';
+import type { ReadTx, Store, WriteTx } from '../store/types.ts';
+import { type DataPlan, planData } from './data-plan.ts';
+import { prunedServices } from './leftovers.ts';
+import type { StackPlan } from './plan.ts';
+import type { PlanContext } from './plan-service.ts';
+import type { Step } from './progress.ts';
+import { appendRevision, findStack, serviceOf, splitContent } from './revisions.ts';
+import { findByName, nameOf } from './specs.ts';
+import { about } from './validate.ts';
+import { ensureNetwork, writeFile, writeStep } from './writes.ts';
+
+export type StackContext = Pick<
+  ControlContext,
+  'store' | 'clock' | 'random' | 'yieldTurn' | 'request'
+>;
+
+export interface RevisionRequest {
+  readonly spec: StackSpec;
+  readonly plan: StackPlan;
+  readonly rollbackOf?: number;
+  /** Of the deploy that an automatic rollback undoes. */
+  readonly failures?: readonly StackFailure[];
+}
+
+const locks = new WeakMap<Store, Mutex>();
+
+/**
+ * Serializes the leader's work on stacks. A revision takes several transactions, and garbage collection
+ * must not run between them.
+ */
+export function withStackLock<T>(store: Store, work: () => Promise<T>): Promise<T> {
+  const lock = locks.get(store) ?? new Mutex();
+  locks.set(store, lock);
+  return lock.run(work);
+}
+
+/** A draft, because planning spans several time slices. */
+export function planContext(
+  { store, clock }: StackContext,
+  stack: string,
+  isRollback: boolean,
+): PlanContext {
+  const tx = store.draft();
+  const hasVolumeRecords = supportsLevel(tx, STAMPS_FEATURE_LEVEL);
+  return { tx, stack, now: clock.now(), isRollback, hasVolumeRecords };
+}
+
+/** Makes every write of the plan in a draft, and so throws what the rollout would. */
+export function rehearse(context: StackContext, request: RevisionRequest): Promise<DataPlan> {
+  return new TimeSlices(context, 'stacks: validate').run(rehearsal(context, request));
+}
+
+/** Stores the secrets, configs and content, and then the stack that refers to them. Resolves with the revision. */
+export async function commitRevision(
+  context: StackContext,
+  request: RevisionRequest,
+): Promise<number> {
+  const { store, random } = context;
+  const { spec, plan, rollbackOf = 0, failures = [] } = request;
+  const name = nameOf(spec);
+  const id = newId(random);
+  const parts = await new TimeSlices(context, 'stacks: store').run(
+    splitContent(name, id, plan.content),
+  );
+  store.view((tx) => refuseTooMuch(tx, parts));
+  const writes = [
+    // Before the parts: an older manager would drop those too.
+    (tx: WriteTx) =>
+      admitFeatures(tx, 'stack', { before: undefined, after: Stack.fromPartial({}) }),
+    (tx: WriteTx) => {
+      if (plan.content.entries.some(needsVolumeRecords))
+        raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
+    },
+    ...plan.fileWrites.map((write) => (tx: WriteTx) => writeFile(context, tx, write)),
+    ...parts.map((part) => (tx: WriteTx) => tx.create('stackPart', part)),
+  ];
+  await store.batch(writes, (tx, write) => write(tx));
+  const number = await writeOnce(context, (tx) => {
+    const history = findStack(tx, name)?.revisions ?? [];
+    const next = (history.at(-1)?.number ?? 0) + 1;
+    const revision = StackRevision.fromPartial({
+      id,
+      number: next,
+      createdAt: now(context),
+      rollbackOf,
+      parts: parts.length,
+    });
+    const state = rollbackOf ? State.ROLLING_BACK : State.DEPLOYING;
+    putStack(context, tx, {
+      spec,
+      state,
+      revisions: appendRevision(history, revision),
+      failures: [...failures],
+    });
+    return `${next}`;
+  });
+  return Number(number);
+}
+
+/** Creates the stack that `fields.spec` names, or updates it. */
+export function putStack(
+  { random }: WriteContext,
+  tx: WriteTx,
+  fields: Partial<Stack> & { spec: StackSpec },
+): void {
+  const before = findStack(tx, nameOf(fields.spec));
+  const after = { ...(before ?? Stack.fromPartial({ id: newId(random) })), ...fields };
+  admitFeatures(tx, 'stack', { before, after });
+  if (!before) checkLimit(LIMITS.stacks, 'Stacks', tx.count('stack') + 1);
+  tx[before ? 'update' : 'create']('stack', after);
+}
+
+function* rehearsal(
+  context: StackContext,
+  { spec, plan, rollbackOf }: RevisionRequest,
+): Steps<DataPlan> {
+  const planning = planContext(context, nameOf(spec), Boolean(rollbackOf));
+  const tx = context.store.draft();
+  const rollout = { ...context, stack: nameOf(spec), revisionId: 'draft' };
+  const warnings: string[] = [];
+  putStack(context, tx, { spec });
+  for (const write of plan.fileWrites) yield writeFile(context, tx, write);
+  for (const network of plan.content.networks) yield ensureNetwork(rollout, tx, network);
+  for (const entry of plan.content.entries) {
+    if (entry.action < Action.WRITE) continue;
+    const service = serviceOf(entry);
+    const name = nameOf(service.spec);
+    const preStart = entry.runsPreStart ? [...service.preStart.keys()] : [];
+    // The service first, so that an error that its steps inherit is reported as its own.
+    const steps: Step[] = [{ type: 'remove-replaced' }, { type: 'write' }];
+    for (const step of steps)
+      yield about(`service ${name}`, () => writeStep(rollout, tx, entry, step));
+    for (const index of preStart) {
+      const later = { ...rollout, revisionId: 'draft of steps' };
+      yield about(`service ${name}`, () =>
+        writeStep(later, tx, entry, { type: 'pre-start', index }),
+      );
+    }
+    const stored = findByName(tx, 'service', name)?.spec;
+    warnings.push(...serviceWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
+  }
+  for (const { id } of prunedServices(tx, rollout.stack, plan.content, planning.isRollback))
+    yield tx.remove('service', id);
+  const dataPlan = yield* planData(planning, tx);
+  return { ...dataPlan, warnings: [...warnings, ...dataPlan.warnings] };
+}
+
+function needsVolumeRecords({ volumeGroup, dataHolders, isListed }: StackEntry): boolean {
+  return volumeGroup !== undefined || dataHolders.length > 0 || isListed;
+}
+
+function refuseTooMuch(tx: ReadTx, added: readonly StackPart[]): void {
+  const bytes = [...tx.all('stackPart'), ...added].reduce(
+    (sum, { content }) => sum + sizeOf(StackContent, content),
+    0,
+  );
+  checkLimit(LIMITS.totalStackBytes, 'Spec, with the other revisions', bytes);
+}

@@ -1,0 +1,263 @@
+import type { Steps } from '../../common/async/time-slices.ts';
+import { TimeSlices } from '../../common/async/time-slices.ts';
+import { SwarmError } from '../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import type {
+  DeployStackRequest,
+  Empty,
+  RemoveStackRequest,
+  RollbackStackRequest,
+  StackOptions,
+  StackPlanResponse,
+} from '../../proto/gen/swarm/control.ts';
+import {
+  StackEntry_Action as Action,
+  type Stack,
+  type StackContent,
+  type StackFailure,
+  StackSpec,
+  Stack_State as State,
+} from '../../proto/gen/swarm/stacks.ts';
+import { writeOnce } from '../admission/write.ts';
+import { notFound } from '../store/errors.ts';
+import { planData } from './data-plan.ts';
+import { healthOf } from './health.ts';
+import { SHARED_KINDS } from './leftovers.ts';
+import {
+  commitRevision,
+  planContext,
+  putStack,
+  type RevisionRequest,
+  rehearse,
+  type StackContext,
+  withStackLock,
+} from './new-revision.ts';
+import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan.ts';
+import type { PlanContext } from './plan-service.ts';
+import {
+  contentOf,
+  findStack,
+  isUnderWay,
+  orphansOf,
+  rollbackTarget,
+  stackState,
+} from './revisions.ts';
+import { findByName, nameOf } from './specs.ts';
+import { checkedModel } from './validate.ts';
+
+const DEFAULT_TIMEOUT_SECONDS = 300;
+/** The recorded result of a request that stored no revision. Otherwise it is the revision's number. */
+const NO_REVISION = 'none';
+
+/**
+ * Validates and plans a deploy, and stores it as a revision for the leader's loop to roll out. Throws
+ * SWM_CONFLICT while a different one is under way, and whatever the write of one of its objects would.
+ */
+export function deployStack(
+  context: StackContext,
+  sent: DeployStackRequest,
+): Promise<StackPlanResponse> {
+  const { name, options } = sent;
+  return planOnce(context, name, async (stack) => {
+    const slices = new TimeSlices(context, 'stacks: plan');
+    const request = { ...sent, model: await slices.run(checkedModel(sent)) };
+    refuseConflict(name, stack, options);
+    const planning = planContext(context, name, false);
+    const previous = stack && contentOf(planning.tx, stack.revisions.at(-1));
+    const plan = await slices.run(planDeploy(planning, request, previous));
+    const spec = { ...specOf(name, options), rollsBackOnFailure: sent.rollbackOnFailure };
+    const isCovered = previous !== undefined && (await slices.run(isCoveredBy(plan, previous)));
+    if (stack && isUnderWay(stack)) {
+      if (sent.force || options?.dryRun) return submit(context, stack, { spec, plan }, options);
+      if (!isCovered || stack.state !== State.DEPLOYING) throw busy(stack);
+      const warning = `the same deploy is already under way as revision ${revisionOf(stack)}`;
+      return { ...unchanged(stack), warnings: [warning] };
+    }
+    if (!stack || !isCovered || !isEmpty(plan))
+      return submit(context, stack, { spec, plan }, options);
+    const isFine =
+      stack.state === State.DEPLOYED && (await slices.run(isHealthy(planning, plan.content)));
+    if (!isFine && !options?.dryRun) await startVerifying(context, spec);
+    const { data, warnings } = await slices.run(planData(planning, planning.tx));
+    return { ...unchanged(stack), data, warnings: [...plan.warnings, ...warnings] };
+  });
+}
+
+/** Like `deployStack`, with an earlier revision as the model. It supersedes a deploy under way. */
+export function rollbackStack(
+  context: StackContext,
+  { name, options, revision }: RollbackStackRequest,
+): Promise<StackPlanResponse> {
+  return planOnce(context, name, async (stack) => {
+    if (!stack) throw withoutRevisions(context, name);
+    refuseConflict(name, stack, options);
+    return startRollback(context, stack, { options, revision });
+  });
+}
+
+/** The caller holds the stack lock. */
+export async function startRollback(
+  context: StackContext,
+  stack: Stack,
+  init: {
+    readonly options: StackOptions | undefined;
+    readonly revision?: number | undefined;
+    readonly failures?: readonly StackFailure[];
+  },
+): Promise<StackPlanResponse> {
+  const { options, failures = [] } = init;
+  const name = nameOf(stack.spec);
+  const target = rollbackTarget(stack, init.revision);
+  const planning = planContext(context, name, true);
+  const steps = planRollback(
+    planning,
+    contentOf(planning.tx, target),
+    orphansOf(planning.tx, stack, target),
+  );
+  const plan = await new TimeSlices(context, 'stacks: plan').run(steps);
+  return submit(
+    context,
+    stack,
+    { spec: specOf(name, options), plan, rollbackOf: target.number, failures },
+    options,
+  );
+}
+
+/** Starts the removal of everything that has the stack's label, also of an unmanaged stack. */
+export function removeStack(context: StackContext, { name }: RemoveStackRequest): Promise<Empty> {
+  return withStackLock(context.store, async () => {
+    await writeOnce(context, (tx) => {
+      const stack = findStack(tx, name);
+      const hasObjects = [...SHARED_KINDS, 'service' as const].some(
+        (kind) => tx.find(kind, { stack: name }).length > 0,
+      );
+      if (!stack && !hasObjects) throw notFound('stack', name);
+      if (stack?.state !== State.REMOVING) {
+        putStack(context, tx, {
+          spec: specOf(name, undefined),
+          state: State.REMOVING,
+          failures: [],
+        });
+      }
+      return name;
+    });
+    return {};
+  });
+}
+
+/** Runs `plan` under the stack lock, unless an earlier attempt of the request has stored its revision. */
+function planOnce(
+  context: StackContext,
+  name: string,
+  plan: (stack: Stack | undefined) => Promise<StackPlanResponse>,
+): Promise<StackPlanResponse> {
+  const { store } = context;
+  return withStackLock(store, async () => {
+    // An empty write also waits until the committed state shows everything proposed so far.
+    const earlier = await writeOnce(context, () => '');
+    const stack = store.view((tx) => findStack(tx, name));
+    if (earlier === '') return plan(stack);
+    if (earlier === NO_REVISION) return unchanged(stack);
+    const revision = Number(earlier);
+    const stored = stack?.revisions.find(({ number }) => number === revision);
+    const { changes } = store.view((tx) => contentOf(tx, stored));
+    return { baseRevision: revision - 1, revision, changes, data: [], warnings: [] };
+  });
+}
+
+async function submit(
+  context: StackContext,
+  stack: Stack | undefined,
+  request: RevisionRequest,
+  options: StackOptions | undefined,
+): Promise<StackPlanResponse> {
+  const { content, warnings } = request.plan;
+  const { data, warnings: rehearsed } = await rehearse(context, request);
+  const baseRevision = revisionOf(stack);
+  const revision = options?.dryRun ? baseRevision : await commitRevision(context, request);
+  return {
+    baseRevision,
+    revision,
+    changes: content.changes,
+    data,
+    warnings: [...warnings, ...rehearsed],
+  };
+}
+
+/** A rollout without writes, so that an unchanged deploy of a broken stack does not end as a success. */
+async function startVerifying(context: StackContext, spec: StackSpec): Promise<void> {
+  await writeOnce(context, (tx) => {
+    putStack(context, tx, {
+      spec: { ...spec, verifiesOnly: true },
+      state: State.DEPLOYING,
+      failures: [],
+    });
+    return NO_REVISION;
+  });
+}
+
+function unchanged(stack: Stack | undefined): StackPlanResponse {
+  const revision = revisionOf(stack);
+  return { baseRevision: revision, revision, changes: [], data: [], warnings: [] };
+}
+
+function refuseConflict(
+  name: string,
+  stack: Stack | undefined,
+  options: StackOptions | undefined,
+): void {
+  if (stack?.state === State.REMOVING)
+    throw conflict(name, 'is being removed', 'Try again when it is gone.');
+  const [base, revision] = [options?.baseRevision, revisionOf(stack)];
+  if (base === undefined || base === revision) return;
+  throw conflict(
+    name,
+    `was changed by another client: it is at revision ${revision}, not ${base}`,
+    'Try again.',
+  );
+}
+
+function busy(stack: Stack): SwarmError {
+  return conflict(
+    nameOf(stack.spec),
+    `is busy: revision ${revisionOf(stack)} is ${stackState(stack).replace('-', ' ')}`,
+    'Wait until it has ended, or supersede it with a rollback or a forced deploy.',
+  );
+}
+
+function conflict(name: string, message: string, hint: string): SwarmError {
+  return new SwarmError('SWM_CONFLICT', `stack ${name} ${message}`, { hint });
+}
+
+function* isHealthy({ tx, now }: PlanContext, { entries }: StackContent): Steps<boolean> {
+  for (const entry of entries) {
+    if (entry.action === Action.KEEP) continue;
+    const service = findByName(tx, 'service', nameOf(entry.service?.spec));
+    if (!service || healthOf(tx, service, { now, sinceIndex: 0 }).state !== 'ready') return false;
+    yield;
+  }
+  return true;
+}
+
+function withoutRevisions({ store }: StackContext, name: string): SwarmError {
+  if (store.view((tx) => tx.find('service', { stack: name })).length === 0)
+    return notFound('stack', name);
+  return new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    `stack ${name} has no revisions: it was deployed by another tool`,
+    {
+      hint: 'Adopt it with "swarmctl stack deploy".',
+    },
+  );
+}
+
+function specOf(name: string, options: StackOptions | undefined): StackSpec {
+  const timeoutSeconds = options?.timeoutSeconds || DEFAULT_TIMEOUT_SECONDS;
+  checkLimit(CLUSTER_LIMITS.stackTimeout, 'Timeout', timeoutSeconds);
+  return StackSpec.fromPartial({ annotations: { name }, timeoutSeconds });
+}
+
+function revisionOf(stack: Stack | undefined): number {
+  return stack?.revisions.at(-1)?.number ?? 0;
+}

@@ -1,0 +1,137 @@
+import { TimeSlices } from '../../../common/async/time-slices.ts';
+import { isSwarmError } from '../../../common/errors.ts';
+import {
+  StackRevision_State as RevisionState,
+  type Stack,
+  type StackContent,
+  StackFailure,
+  Stack_State as State,
+} from '../../../proto/gen/swarm/stacks.ts';
+import type { WriteTx } from '../../store/types.ts';
+import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
+import type { StackContext } from '../new-revision.ts';
+import { contentOf, keyOf } from '../revisions.ts';
+import { nameOf } from '../specs.ts';
+import { describeFailure } from '../status.ts';
+import { ensureNetwork, type RolloutContext, regroup, writeStep } from '../writes.ts';
+import { removeUnused } from './cleanup.ts';
+import { RolloutTracker } from './tracker.ts';
+
+/** A write that validation refused, as opposed to one that Raft did not commit. */
+class RefusedWrite extends Error {
+  readonly failure: StackFailure;
+
+  constructor(failure: Partial<StackFailure>) {
+    super(failure.message);
+    this.failure = StackFailure.fromPartial(failure);
+  }
+}
+
+/** Applies a stack's current revision: networks, services in dependency order, and then pruning. */
+export class Rollout {
+  /** As it was when the rollout began. Any write to it ends or supersedes the rollout. */
+  readonly stack: Stack;
+  readonly tracker: RolloutTracker;
+  readonly #context: StackContext & RolloutContext;
+  readonly #content: StackContent;
+  #isPrepared = false;
+  #pruningSince: number | undefined;
+
+  constructor(context: StackContext, stack: Stack) {
+    const revision = stack.revisions.at(-1);
+    const content = context.store.view((tx) => contentOf(tx, revision));
+    this.stack = stack;
+    this.tracker = new RolloutTracker(context.clock, stack, content.entries);
+    this.#context = { ...context, stack: nameOf(stack.spec), revisionId: revision?.id ?? '' };
+    this.#content = stack.spec?.verifiesOnly ? { ...content, networks: [], changes: [] } : content;
+  }
+
+  /** Does what is due. Resolves with the monotonic time at which to call it again without a commit. */
+  async advance(): Promise<number> {
+    const { store } = this.#context;
+    try {
+      if (this.#pruningSince === undefined) await this.#writeDue();
+    } catch (error) {
+      if (!(error instanceof RefusedWrite)) throw error;
+      return this.#end(error.failure);
+    }
+    if (this.#pruningSince === undefined) {
+      const { failure, isReady, wakeAt } = this.tracker;
+      if (failure) return this.#end(failure);
+      if (!isReady) return wakeAt;
+    }
+    const { stack: name, clock } = this.#context;
+    const isRollback = Boolean(this.stack.revisions.at(-1)?.rollbackOf);
+    this.#pruningSince ??= clock.monotonic();
+    await removeUnused(
+      store,
+      store.view((tx) => prunedServices(tx, name, this.#content, isRollback)),
+    );
+    const networks = store.view((tx) => prunedNetworks(tx, name, this.#content));
+    const timeoutAt = this.#pruningSince + (this.stack.spec?.timeoutSeconds ?? 0) * 1_000;
+    const mustWait = store.view((tx) => networks.some((network) => isBeingVacated(tx, network)));
+    if (mustWait && clock.monotonic() < timeoutAt) return timeoutAt;
+    await removeUnused(store, networks);
+    return this.#end(undefined);
+  }
+
+  async #writeDue(): Promise<void> {
+    const context = this.#context;
+    const { store } = context;
+    if (!this.#isPrepared) {
+      await store.batch(this.#content.networks, (tx, spec) =>
+        refusing({}, () => ensureNetwork(context, tx, spec)),
+      );
+      await store.batch(this.#content.entries, (tx, entry) => regroup(context, tx, entry));
+      this.#isPrepared = true;
+    }
+    const due = await new TimeSlices(context, 'stacks: rollout').run(
+      this.tracker.refresh(store.draft()),
+    );
+    if (this.tracker.failure) return;
+    await store.batch(due, (tx, { entry, step }) => {
+      const subject = { key: keyOf(entry), name: nameOf(entry.service?.spec) };
+      refusing(subject, () => writeStep(context, tx, entry, step));
+    });
+    for (const step of due) this.tracker.markWritten(step);
+  }
+
+  async #end(failure: StackFailure | undefined): Promise<number> {
+    await this.#context.store.update((tx) => endRollout(tx, this.stack.id, failure));
+    return Infinity;
+  }
+}
+
+/** Records the outcome. A failed deploy that is to be rolled back stays `ROLLING_BACK` on its failed revision. */
+export function endRollout(tx: WriteTx, id: string, failure: StackFailure | undefined): void {
+  const stack = tx.get('stack', id);
+  const revision = stack?.revisions.at(-1);
+  if (!stack || !revision) return;
+  const isRollback = stack.state === State.ROLLING_BACK;
+  const verifiesOnly = stack.spec?.verifiesOnly ?? false;
+  let state = isRollback ? State.ROLLED_BACK : State.DEPLOYED;
+  let ended = { ...revision, state: RevisionState.DEPLOYED, message: '' };
+  if (failure) {
+    // A revision that was healthy once remains a rollback target.
+    const isNew = !verifiesOnly && revision.state === RevisionState.DEPLOYING;
+    state = isNew && stack.spec?.rollsBackOnFailure ? State.ROLLING_BACK : State.FAILED;
+    ended = isNew
+      ? { ...revision, state: RevisionState.FAILED, message: describeFailure(failure) }
+      : revision;
+  }
+  tx.update('stack', {
+    ...stack,
+    state,
+    revisions: stack.revisions.with(-1, ended),
+    failures: failure ? [...stack.failures, failure] : stack.failures,
+    hadServices: tx.find('service', { stack: nameOf(stack.spec) }).length > 0,
+  });
+}
+
+function refusing(subject: Partial<StackFailure>, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    throw isSwarmError(error) ? new RefusedWrite({ ...subject, message: error.message }) : error;
+  }
+}

@@ -1,0 +1,159 @@
+// The writes of a rollout. A request rehearses them in a draft; the leader's loop commits them.
+import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
+import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
+import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
+import { admitFeatures } from '../admission/feature-gate.ts';
+import { isJob, validateService } from '../admission/service/spec.ts';
+import { requireObject, type WriteContext } from '../admission/write.ts';
+import { isUpdatePaused } from '../model/update-config.ts';
+import { insertNetwork } from '../networks/operations.ts';
+import { insertConfig, insertSecret, relabelled } from '../secrets/operations.ts';
+import { insertService, withSpec } from '../services/operations.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { WriteTx } from '../store/types.ts';
+import type { FileWrite } from './files.ts';
+import { findOwned } from './ownership.ts';
+import { withForcedUpdate } from './plan-service.ts';
+import { preStartName, preStartSpec } from './pre-start.ts';
+import type { Step } from './progress.ts';
+import { serviceOf } from './revisions.ts';
+import {
+  byId,
+  byName,
+  findByName,
+  isSameMessage,
+  isSameSpec,
+  mergedSpec,
+  nameOf,
+} from './specs.ts';
+import { about } from './validate.ts';
+
+export interface RolloutContext extends WriteContext {
+  readonly stack: string;
+  readonly revisionId: string;
+}
+
+const NO_GROUP = VolumeGroup.fromPartial({});
+
+export function writeFile(context: WriteContext, tx: WriteTx, { kind, spec, id }: FileWrite): void {
+  about(`${kind} ${nameOf(spec)}`, () => {
+    if (id === undefined)
+      return (kind === 'secret' ? insertSecret : insertConfig)(context, tx, spec);
+    const file = requireObject(tx, kind, id);
+    return tx.update(kind, { ...file, spec: relabelled(tx, kind, id, file.spec ?? spec, spec) });
+  });
+}
+
+export function ensureNetwork(context: RolloutContext, tx: WriteTx, spec: NetworkSpec): void {
+  if (findOwned(tx, context.stack, 'network', nameOf(spec))) return;
+  about(`network ${nameOf(spec)}`, () =>
+    admitFeatures(tx, 'network', { before: undefined, after: insertNetwork(context, tx, spec) }),
+  );
+}
+
+/** A group also changes for the services that the rollout does not write. No task restarts for it. */
+export function regroup({ stack }: RolloutContext, tx: WriteTx, entry: StackEntry): void {
+  const service = findByName(tx, 'service', nameOf(entry.service?.spec));
+  if (!service?.volumeDefaults || stackOf('service', service) !== stack) return;
+  const group = groupOf(entry);
+  if (isSameMessage(VolumeGroup, service.volumeDefaults.group ?? NO_GROUP, group)) return;
+  tx.update('service', { ...service, volumeDefaults: { ...service.volumeDefaults, group } });
+}
+
+/** Does nothing if the revision has made the write already. */
+export function writeStep(
+  context: RolloutContext,
+  tx: WriteTx,
+  entry: StackEntry,
+  step: Step,
+): void {
+  if (step.type === 'remove-replaced') {
+    for (const id of entry.replacedIds) if (tx.get('service', id)) tx.remove('service', id);
+    return;
+  }
+  const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));
+  if (current?.stackStamp?.revisionId === context.revisionId) return;
+  const before = current?.spec && byName(tx, current.spec);
+  const spec = mergedSpec(serviceOf(entry), before);
+  if (step.type === 'pre-start') {
+    startPreStart(context, tx, entry, spec, step.index);
+    return;
+  }
+
+  const { revisionId } = context;
+  const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: '' };
+  const restarts = entry.action === Action.RESTART;
+  if (current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current)) {
+    // The status of an earlier rollback by the orchestrator must not count against this revision.
+    tx.update('service', { ...current, stackStamp: stamp, updateStatus: undefined });
+  } else {
+    const wanted = current && restarts && !isJob(spec) ? withForcedUpdate(spec) : spec;
+    putService(context, tx, {
+      current,
+      spec: wanted,
+      stamp,
+      runsJob: restarts,
+      group: groupOf(entry),
+    });
+  }
+  consumePreStart(context, tx, entry);
+}
+
+function startPreStart(
+  context: RolloutContext,
+  tx: WriteTx,
+  entry: StackEntry,
+  service: ServiceSpec,
+  index: number,
+): void {
+  const { revisionId, stack } = context;
+  const spec = preStartSpec(service, serviceOf(entry).preStart[index] as ContainerSpec, index);
+  const current = findOwned(tx, stack, 'service', nameOf(spec));
+  if (current?.stackStamp?.revisionId === revisionId) return;
+  const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: nameOf(service) };
+  about(`pre-start step ${index + 1}`, () =>
+    putService(context, tx, { current, spec, stamp, runsJob: true, group: groupOf(entry) }),
+  );
+}
+
+/** A run counts for one write of its service: a service that is created again gets a new run. */
+function consumePreStart({ stack }: RolloutContext, tx: WriteTx, entry: StackEntry): void {
+  const { spec, preStart } = serviceOf(entry);
+  for (const index of entry.runsPreStart ? preStart.keys() : []) {
+    const job = findOwned(tx, stack, 'service', preStartName(nameOf(spec), index));
+    if (job?.stackStamp)
+      tx.update('service', { ...job, stackStamp: { ...job.stackStamp, preStartHash: '' } });
+  }
+}
+
+function groupOf({ volumeGroup }: StackEntry): VolumeGroup {
+  return volumeGroup ?? NO_GROUP;
+}
+
+interface ServiceWrite {
+  readonly current: Service | undefined;
+  readonly spec: ServiceSpec;
+  readonly stamp: StackStamp;
+  readonly group: VolumeGroup;
+  /** Whether the update of a job starts a run. */
+  readonly runsJob: boolean;
+}
+
+function putService(
+  context: WriteContext,
+  tx: WriteTx,
+  { current, spec: named, stamp, runsJob, group }: ServiceWrite,
+): void {
+  const spec = byId(tx, named);
+  let written: Service;
+  if (current) {
+    written = withSpec(context, tx, current, spec, group);
+    if (!runsJob && !written.cronStatus) written = { ...written, jobStatus: current.jobStatus };
+  } else {
+    validateService(spec);
+    written = requireObject(tx, 'service', insertService(context, tx, spec, group).id);
+  }
+  admitFeatures(tx, 'service', { before: current, after: written });
+  tx.update('service', { ...written, stackStamp: stamp });
+}
