@@ -1,8 +1,8 @@
+import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
 import { DASHBOARD_PATHS, type StateMessage, type Watch } from '../../common/dashboard.ts';
 import { currentSession, openSocket } from './session.ts';
 
-const FIRST_RETRY_MS = 500;
-const LAST_RETRY_MS = 10_000;
+const RECONNECT: BackoffPolicy = { initialMs: 500, maxMs: 10_000 };
 
 export interface StateListener {
   /** A connection was made; a full snapshot follows. */
@@ -17,7 +17,7 @@ export class StateStream {
   readonly #listener: StateListener;
   #socket: WebSocket | undefined;
   #watch: Watch = {};
-  #retryMs = FIRST_RETRY_MS;
+  #failures = 0;
   #isClosed = false;
 
   constructor(listener: StateListener) {
@@ -44,7 +44,7 @@ export class StateStream {
       this.watch(this.#watch);
     };
     socket.onmessage = ({ data }) => {
-      this.#retryMs = FIRST_RETRY_MS;
+      this.#failures = 0;
       this.#listener.onMessage(JSON.parse(data));
     };
     socket.onclose = ({ reason }) => void this.#reconnect(reason);
@@ -55,7 +55,6 @@ export class StateStream {
     this.#listener.onClose(reason || 'the manager is unreachable');
     // A refused WebSocket does not tell its status, so ask whether the session has ended.
     if (!(await currentSession().catch(() => 'unknown'))) return;
-    setTimeout(() => this.#connect(), this.#retryMs);
-    this.#retryMs = Math.min(2 * this.#retryMs, LAST_RETRY_MS);
+    setTimeout(() => this.#connect(), backoffMs(RECONNECT, ++this.#failures));
   }
 }

@@ -1,10 +1,10 @@
+import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
 import type { Random } from '../../common/random.ts';
 import type { Validity } from './clock-skew.ts';
 
 const RENEW_FROM = 0.5;
 const RENEW_UNTIL = 0.8;
-const BACKOFF_BASE_MS = 5_000;
-const BACKOFF_MAX_MS = 3_600_000;
+const RETRY: BackoffPolicy = { initialMs: 5_000, maxMs: 3_600_000, jitter: [0.5, 1] };
 const CHECKS = 20;
 export const CHECK_SOON_MS = 600_000;
 
@@ -31,8 +31,7 @@ export function checkDelay({ notBefore, notAfter }: Validity, now: number): numb
  * 5 s up to one hour, with full jitter in the upper half.
  */
 export function retryDelay(failures: number, random: Random): number {
-  const ceiling = Math.min(BACKOFF_MAX_MS, BACKOFF_BASE_MS * 2 ** (failures - 1));
-  return ceiling * (0.5 + random.float() / 2);
+  return backoffMs(RETRY, failures, random);
 }
 
 /** Like `retryDelay`, but at most 10 s: a node with an expired certificate is down until it renews. */

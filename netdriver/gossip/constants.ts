@@ -15,7 +15,6 @@ export const TOMBSTONES_MAX = 1_000;
 export const TOMBSTONE_GC_DELAY_MS = 60_000;
 /** Between attempts to connect to a peer that is not connected. */
 export const RECONNECT_MIN_MS = 500;
-export const RECONNECT_MAX_MS = 10_000;
 
 /** How often a node checks others, and how many of them: each of a few, or some of many. */
 export const PROBE_INTERVAL_MS = 1_000;

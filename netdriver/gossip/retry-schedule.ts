@@ -1,13 +1,16 @@
+import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Random } from '../../common/random.ts';
-import { RECONNECT_MAX_MS, RECONNECT_MIN_MS } from './constants.ts';
+import { RECONNECT_MIN_MS } from './constants.ts';
+
+const RETRY: BackoffPolicy = { initialMs: RECONNECT_MIN_MS, maxMs: 10_000, jitter: [0.5, 1.5] };
 
 /** Runs an operation on demand, with a minimum interval that backs off while it fails. */
 export class RetrySchedule<T> {
   readonly #components: { readonly clock: Clock; readonly random: Random };
   readonly #attempt: () => Promise<T>;
   #nextAt: number;
-  #backoffMs = RECONNECT_MIN_MS;
+  #failures = 0;
   #running: Promise<T> | undefined;
 
   constructor(
@@ -35,12 +38,11 @@ export class RetrySchedule<T> {
     const { clock, random } = this.#components;
     try {
       const result = await this.#attempt();
-      this.#backoffMs = RECONNECT_MIN_MS;
+      this.#failures = 0;
       this.#nextAt = clock.monotonic() + RECONNECT_MIN_MS;
       return result;
     } catch (error) {
-      this.#nextAt = clock.monotonic() + this.#backoffMs * (0.5 + random.float());
-      this.#backoffMs = Math.min(RECONNECT_MAX_MS, 2 * this.#backoffMs);
+      this.#nextAt = clock.monotonic() + backoffMs(RETRY, ++this.#failures, random);
       throw error;
     }
   }

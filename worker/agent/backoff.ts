@@ -1,3 +1,4 @@
+import { backoffMs } from '../../common/async/backoff.ts';
 import { REGISTRATION_BACKOFF_MAX_MS } from '../../common/grpc/options.ts';
 import type { Random } from '../../common/random.ts';
 
@@ -11,7 +12,8 @@ const MS_PER_NODE = 3;
  */
 export class Backoff {
   readonly #random: Random;
-  #boundMs = BASE_MS;
+  #firstBoundMs = BASE_MS;
+  #failures = 0;
 
   constructor(random: Random) {
     this.#random = random;
@@ -19,13 +21,15 @@ export class Backoff {
 
   /** The next delay, milliseconds. */
   next(): number {
-    const boundMs = Math.min(REGISTRATION_BACKOFF_MAX_MS, this.#boundMs);
-    this.#boundMs = BASE_MS + 2 * boundMs;
-    return this.#random.float() * boundMs;
+    // The offset makes small bounds grow faster: 100, 300, 700 ms.
+    const initialMs = this.#firstBoundMs + BASE_MS;
+    const maxMs = REGISTRATION_BACKOFF_MAX_MS + BASE_MS;
+    return this.#random.float() * (backoffMs({ initialMs, maxMs }, ++this.#failures) - BASE_MS);
   }
 
   reset(): void {
-    this.#boundMs = BASE_MS;
+    this.#failures = 0;
+    this.#firstBoundMs = BASE_MS;
   }
 
   /**
@@ -33,6 +37,7 @@ export class Backoff {
    * stays within the node's grace period, in case the leader is still the same.
    */
   spread(nodes: number, heartbeatPeriodMs: number): void {
-    this.#boundMs = Math.max(BASE_MS, Math.min(MS_PER_NODE * nodes, heartbeatPeriodMs / 2));
+    this.#failures = 0;
+    this.#firstBoundMs = Math.max(BASE_MS, Math.min(MS_PER_NODE * nodes, heartbeatPeriodMs / 2));
   }
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Trigger } from '../../common/async/trigger.ts';
 import { preparingMessage } from '../../common/docker/pull-progress.ts';
@@ -17,8 +18,7 @@ export interface TaskManagerComponents {
   readonly report: (taskId: string, status: TaskStatus) => void;
 }
 
-const RETRY_MS = 1_000;
-const RETRY_MAX_MS = 30_000;
+const RETRY: BackoffPolicy = { initialMs: 1_000, maxMs: 30_000 };
 const PROGRESS_MS = 3_000;
 
 class Superseded extends Error {}
@@ -175,7 +175,7 @@ export class TaskManager {
   async #pause(error: TemporaryError, failures: number): Promise<void> {
     const { clock, logger } = this.#components;
     logger.warn({ taskId: this.#task.id, err: error.message }, 'task operation failed, will retry');
-    const delay = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** failures);
+    const delay = backoffMs(RETRY, failures + 1);
     const abort = new AbortController();
     const signal = AbortSignal.any([abort.signal, this.#closing.signal]);
     await Promise.race([sleep(clock, delay, signal), this.#updated.wait(signal)]).catch(() => {});

@@ -1,4 +1,5 @@
 import { type Message, MessageType } from 'raft-ts';
+import { type BackoffPolicy, backoffMs } from '../../../common/async/backoff.ts';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
@@ -36,14 +37,12 @@ const QUEUE_MAX = 4096;
 const BATCH_BYTES = 1024 * 1024;
 /** How long a commit notification waits to piggyback on an append. */
 const COMMIT_DELAY_MS = 10;
-const BACKOFF_MIN_MS = 50;
-const BACKOFF_MAX_MS = 1000;
+const RECONNECT: BackoffPolicy = { initialMs: 50, maxMs: 1000, jitter: [0.5, 1] };
 /**
  * Timeout for establishing a stream. It doubles after each timeout, because an overloaded host
  * might otherwise never finish the handshakes.
  */
-const ESTABLISH_MIN_MS = 3_000;
-const ESTABLISH_MAX_MS = 12_000;
+const ESTABLISH: BackoffPolicy = { initialMs: 3_000, maxMs: 12_000 };
 
 /**
  * Sends messages to one peer over a stream that reconnects whenever it ends. Messages of one event
@@ -70,7 +69,7 @@ export class Peer {
   #commitTimer: Timer | undefined;
   #retry: Timer | undefined;
   #failures = 0;
-  #establishMs = ESTABLISH_MIN_MS;
+  #timeouts = 0;
   #connectingSince = 0;
   #closed = false;
 
@@ -111,7 +110,7 @@ export class Peer {
    */
   wake(): void {
     const age = this.#components.clock.monotonic() - this.#connectingSince;
-    if (this.#closed || this.#up || (!this.#retry && age < ESTABLISH_MIN_MS)) return;
+    if (this.#closed || this.#up || (!this.#retry && age < ESTABLISH.initialMs)) return;
     this.#drop();
     this.#connect();
   }
@@ -184,13 +183,13 @@ export class Peer {
       from: self.raftId,
       to: this.raftId,
       fromAddr: self.addr,
-      limitMs: this.#establishMs,
+      limitMs: backoffMs(ESTABLISH, this.#timeouts + 1),
     };
     this.#connection = new PeerConnection(this.#components, init, {
       up: () => {
         this.#up = true;
         this.#failures = 0;
-        this.#establishMs = ESTABLISH_MIN_MS;
+        this.#timeouts = 0;
         this.#init.events.reachability(this.raftId);
         this.flush();
       },
@@ -213,11 +212,9 @@ export class Peer {
     if (reason === 'removed') events.removed();
     if (reason === 'refused') events.refused(this.raftId);
     if (this.#closed || reason === 'removed') return;
-    if (reason === 'late') this.#establishMs = Math.min(ESTABLISH_MAX_MS, 2 * this.#establishMs);
+    if (reason === 'late') this.#timeouts++;
     // The first reconnect is immediate: it distinguishes a dead process from a lost connection.
-    const backoff = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
-    const delay = wasUp ? 0 : backoff * (0.5 + random.float() / 2);
-    if (!wasUp) this.#failures++;
+    const delay = wasUp ? 0 : backoffMs(RECONNECT, ++this.#failures, random);
     this.#retry = clock.setTimer(delay, () => this.#connect());
   }
 

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../common/async/backoff.ts';
 import { type ErrorCode, isSwarmError } from '../../../common/errors.ts';
 import type { ContainerRecord } from './record.ts';
 
@@ -48,5 +49,6 @@ export function isWaiting(error: unknown): boolean {
 /** Exponential backoff: doubles after each short run. `previousMs` is 0 for the first restart. */
 export function restartDelay(previousMs: number, ranForMs: number): number {
   if (previousMs === 0 || ranForMs >= STABLE_MS) return DELAY_MIN_MS;
-  return Math.min(previousMs * 2, DELAY_MAX_MS);
+  // Continues from the previous delay, not from a count: `WAIT_MAX_MS` may have capped it.
+  return backoffMs({ initialMs: previousMs, maxMs: DELAY_MAX_MS }, 2);
 }

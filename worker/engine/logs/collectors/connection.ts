@@ -6,6 +6,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { onAbort } from '../../../../common/async/abort.ts';
+import { type BackoffPolicy, backoffMs } from '../../../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
 import { nextTurn } from '../../../../common/async/yield-turn.ts';
@@ -24,7 +25,7 @@ const ACK_TIMEOUT_MS = 60_000;
 const KEEPALIVE_MS = 15_000;
 /** How long a new UDP socket waits for an ICMP error before its first datagrams count as sent. */
 const ICMP_WAIT_MS = 100;
-const QUEUE_FULL_WAIT_MAX_MS = 250;
+const QUEUE_FULL_RETRY: BackoffPolicy = { initialMs: 1, maxMs: 250 };
 const PEM_BYTES_MAX = 1024 * 1024;
 
 /** Resolves when the kernel has the packets, or the collector has acknowledged them. */
@@ -160,8 +161,8 @@ function unixDatagramSender(clock: Clock, path: string, closed: AbortSignal): Se
   onAbort(closed, () => socket.close());
   return async (packets) => {
     for (const packet of packets) {
-      for (let waitMs = 1; !socket.send(packet); waitMs *= 2) {
-        await sleep(clock, Math.min(waitMs, QUEUE_FULL_WAIT_MAX_MS), closed);
+      for (let attempt = 1; !socket.send(packet); attempt++) {
+        await sleep(clock, backoffMs(QUEUE_FULL_RETRY, attempt), closed);
       }
     }
   };

@@ -1,4 +1,5 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
+import { type BackoffPolicy, backoffMs } from '../../../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
 import type { CollectorSettings } from '../../../../common/docker/logs/collector-options.ts';
@@ -6,8 +7,7 @@ import { errorMessage } from '../../../../common/errors.ts';
 import { errorCode } from '../../../../common/system-errors.ts';
 import { connectCollector, type Send } from './connection.ts';
 
-const RETRY_MIN_MS = 100;
-const RETRY_MAX_MS = 5_000;
+const RETRY: BackoffPolicy = { initialMs: 100, maxMs: 5_000 };
 const SLOW_MS = 5_000;
 
 /** The connection to one container's collector. It is opened on demand and reopened after a failure. */
@@ -27,7 +27,7 @@ export class Uplink {
     onProblem: (problem: string) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    for (let backoffMs = RETRY_MIN_MS; ; backoffMs = Math.min(backoffMs * 2, RETRY_MAX_MS)) {
+    for (let attempt = 1; ; attempt++) {
       signal.throwIfAborted();
       const wasOpen = this.#connection !== undefined;
       try {
@@ -44,11 +44,8 @@ export class Uplink {
         // Collectors close idle connections, which is no outage.
         if (wasOpen) continue;
         await onProblem(errorMessage(error) || (errorCode(error) ?? 'cannot connect'));
-        await sleep(
-          this.#clock,
-          Math.max(this.#settings.retryMs ?? backoffMs, RETRY_MIN_MS),
-          signal,
-        );
+        const delayMs = this.#settings.retryMs ?? backoffMs(RETRY, attempt);
+        await sleep(this.#clock, Math.max(delayMs, RETRY.initialMs), signal);
       }
     }
   }
