@@ -56,6 +56,7 @@ export { loadNodes } from './orchestrator/placement.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
+export type { ControlApi } from './server/operations.ts';
 export { stackVolumes } from './stacks/data-survey.ts';
 export { fileKey } from './stacks/files.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';

@@ -26,18 +26,18 @@ import type { RpcListener } from './rpc/rpc-server.ts';
 import { callUnary } from './rpc/unary.ts';
 import { forwardingControl } from './server/control/forwarding-control.ts';
 import { LeaderCalls } from './server/control/leader-calls.ts';
-import { leaderControl } from './server/control/leader-control.ts';
 import { LeaderLink } from './server/control/leader-link.ts';
-import { guardOlderLeader } from './server/control/older-leader.ts';
 import { routedControl } from './server/control/routing.ts';
 import { leaderLogs } from './server/leader-logs.ts';
 import { createManagerServer } from './server/manager-server.ts';
+import type { ControlApi } from './server/operations.ts';
+import { guardOlderLeader, leaderControl } from './server/operations.ts';
 import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
 import { kinds } from './store/kinds.ts';
 import { guardedByLevel } from './store/level-guard.ts';
 import { MemoryStore } from './store/memory-store.ts';
 import type { Commit, Kind, ReadTx, RequestId } from './store/types.ts';
-import type { AccessSubject, ControlApi, ManagerApi, ManagerStats } from './types.ts';
+import type { AccessSubject, ManagerApi, ManagerStats } from './types.ts';
 
 /** How long a manager that comes back waits for the others before it serves without them. */
 const RESTART_WAIT_MS = 5_000;

@@ -1,25 +1,9 @@
 import type { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import type { SwarmError } from '../common/errors.ts';
-import type { ControlService, KeyRotation } from '../proto/gen/swarm/control.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
-import type {
-  Cluster,
-  Config,
-  Network,
-  Node,
-  Secret,
-  Service,
-} from '../proto/gen/swarm/objects.ts';
-import type {
-  ClusterSpec,
-  ConfigSpec,
-  NetworkSpec,
-  NodeSpec,
-  SecretSpec,
-  ServiceSpec,
-} from '../proto/gen/swarm/specs.ts';
 import type { NodeRole } from '../proto/gen/swarm/types.ts';
 import type { ConsensusStats, MemberStatus } from './consensus/index.ts';
+import type { ControlApi } from './server/operations.ts';
 import type { Commit, Kind, ReadTx } from './store/types.ts';
 
 /** Who a certificate says its bearer is: CN, OU and O. */
@@ -52,40 +36,6 @@ export interface SecurityConfigApi {
   renew(): Promise<void>;
   /** Called after the certificate or the roots changed. */
   onChange(listener: () => void): () => void;
-}
-
-/** The writes of the control API, wherever the leader is. All throw SwarmError. */
-export interface ControlApi extends ObjectWrites, OperationApi {}
-
-/** The `Control` RPCs that take their request message and return their response message. */
-export type OperationApi = {
-  readonly [M in OperationName]: (
-    request: ReturnType<ControlService[M]['requestDeserialize']>,
-  ) => Promise<ReturnType<ControlService[M]['responseDeserialize']>>;
-};
-export type OperationName = Exclude<keyof ControlService, keyof ObjectWrites>;
-
-/** Creates, updates and removes Docker's objects. */
-export interface ObjectWrites {
-  createService(spec: ServiceSpec): Promise<Service>;
-  updateService(
-    id: string,
-    version: number,
-    spec: ServiceSpec,
-    rollback: boolean,
-  ): Promise<Service>;
-  removeService(id: string): Promise<void>;
-  createNetwork(spec: NetworkSpec): Promise<Network>;
-  removeNetwork(id: string): Promise<void>;
-  updateNode(id: string, version: number, spec: NodeSpec): Promise<Node>;
-  removeNode(id: string, force: boolean): Promise<void>;
-  updateCluster(version: number, spec: ClusterSpec, rotation: KeyRotation): Promise<Cluster>;
-  createSecret(spec: SecretSpec): Promise<Secret>;
-  updateSecret(id: string, version: number, spec: SecretSpec): Promise<Secret>;
-  removeSecret(id: string): Promise<void>;
-  createConfig(spec: ConfigSpec): Promise<Config>;
-  updateConfig(id: string, version: number, spec: ConfigSpec): Promise<Config>;
-  removeConfig(id: string): Promise<void>;
 }
 
 /** What a manager holds, for metrics. */

@@ -23,7 +23,7 @@ export interface JoinReaperComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   /** As by `node rm` without force: throws SWM_FAILED_PRECONDITION for a node that is ready. */
-  readonly removeNode: (nodeId: string) => Promise<void>;
+  readonly removeNode: (nodeId: string) => Promise<unknown>;
 }
 
 /**

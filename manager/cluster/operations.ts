@@ -1,7 +1,8 @@
-import type { KeyRotation } from '../../proto/gen/swarm/control.ts';
+import type { KeyRotation, UpdateClusterRequest } from '../../proto/gen/swarm/control.ts';
 import type { Cluster, RootCA } from '../../proto/gen/swarm/objects.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
 import { validateCluster } from '../admission/cluster.ts';
+import { required } from '../admission/required.ts';
 import { type ControlContext, requireObject, updateObject } from '../admission/write.ts';
 import { certificateDigest, generateJoinToken, newUnlockKey, nextRootCa } from '../ca/index.ts';
 import { outOfSequence } from '../store/errors.ts';
@@ -14,22 +15,29 @@ import { outOfSequence } from '../store/errors.ts';
  */
 export async function updateCluster(
   context: ControlContext,
-  version: number,
-  spec: ClusterSpec,
-  rotation: KeyRotation,
-): Promise<Cluster> {
+  request: UpdateClusterRequest,
+): Promise<{ cluster: Cluster }> {
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
+  const rotation = required(request, 'rotation');
   const seen = context.store.view((tx) => requireObject(tx, 'cluster', context.clusterId));
   validateCluster(spec, seen.spec);
   const nextRoot = await nextRootCa(context, seen, spec);
-  return updateObject(context, 'cluster', { id: context.clusterId, version }, (cluster) => {
-    // What was made from an older root must not take the place of a newer one.
-    if (nextRoot && cluster.rootCa !== seen.rootCa) throw outOfSequence();
-    const root = nextRoot ?? cluster.rootCa;
-    const rootCa = root && rotated(context, root, rotation);
-    const unlockKeys = nextUnlockKeys(context, cluster, spec, rotation);
-    const kept = withoutSigningKey(spec, rootCa?.lastForcedRotation ?? 0);
-    return { ...cluster, spec: kept, rootCa, unlockKeys };
-  });
+  const updated = await updateObject(
+    context,
+    'cluster',
+    { id: context.clusterId, version },
+    (cluster) => {
+      // What was made from an older root must not take the place of a newer one.
+      if (nextRoot && cluster.rootCa !== seen.rootCa) throw outOfSequence();
+      const root = nextRoot ?? cluster.rootCa;
+      const rootCa = root && rotated(context, root, rotation);
+      const unlockKeys = nextUnlockKeys(context, cluster, spec, rotation);
+      const kept = withoutSigningKey(spec, rootCa?.lastForcedRotation ?? 0);
+      return { ...cluster, spec: kept, rootCa, unlockKeys };
+    },
+  );
+  return { cluster: updated };
 }
 
 /** The root that a spec brings is in the cluster's root then, and its key nowhere else. */

@@ -28,9 +28,9 @@ import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
+import type { ControlApi } from '../server/operations.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 import type { Store } from '../store/types.ts';
-import type { ControlApi } from '../types.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
 import { holdExpiry } from '../volumes/holds/expiry.ts';
 import { VolumeMover } from '../volumes/moves/mover.ts';
@@ -103,7 +103,7 @@ export class LeaderRole implements Startable {
         new JoinReaper({
           ...named('ca'),
           members: () => membership.members(),
-          removeNode: (id) => control.removeNode(id, false),
+          removeNode: (id) => control.removeNode({ nodeId: id, force: false }),
         }),
       ],
     ];

@@ -6,9 +6,9 @@ import type { Logger } from '../../common/logger.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { modeOf } from '../model/modes.ts';
 import { isActive, isDown } from '../model/nodes.ts';
+import type { ControlApi } from '../server/operations.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, Store } from '../store/types.ts';
-import type { ControlApi } from '../types.ts';
 
 export interface AutoRebalancerComponents {
   readonly store: Store;

@@ -4,11 +4,13 @@ import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
 import { isIngressPort } from '../../common/net/published-ports.ts';
+import type { CreateNetworkRequest, Empty, RemoveRequest } from '../../proto/gen/swarm/control.ts';
 import { Network } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { PREDEFINED_LABEL, validateNetwork } from '../admission/network.ts';
 import { networkOverLimits } from '../admission/object-limits.ts';
+import { required } from '../admission/required.ts';
 import { refuseNew } from '../admission/violations.ts';
 import {
   type ControlContext,
@@ -26,8 +28,13 @@ import type { ReadTx, WriteTx } from '../store/types.ts';
  * Makes a network, with its subnets and VXLAN ids. Throws SWM_INVALID_ARGUMENT, also for a subnet that
  * overlaps another, and SWM_CONFLICT for a taken name or a second ingress network.
  */
-export async function createNetwork(context: ControlContext, spec: NetworkSpec): Promise<Network> {
-  return writeObject(context, 'network', (tx) => insertNetwork(context, tx, spec));
+export async function createNetwork(
+  context: ControlContext,
+  request: CreateNetworkRequest,
+): Promise<{ network: Network }> {
+  const spec = required(request, 'spec');
+  const network = await writeObject(context, 'network', (tx) => insertNetwork(context, tx, spec));
+  return { network };
 }
 
 /** The write of `createNetwork`. */
@@ -52,7 +59,10 @@ export function insertNetwork(context: WriteContext, tx: WriteTx, spec: NetworkS
 }
 
 /** Throws SWM_NOT_FOUND, SWM_FAILED_PRECONDITION while it is used, SWM_PERMISSION_DENIED. */
-export async function removeNetwork(context: ControlContext, id: string): Promise<void> {
+export async function removeNetwork(
+  context: ControlContext,
+  { id }: RemoveRequest,
+): Promise<Empty> {
   await writeOnce(context, (tx) => {
     const network = requireObject(tx, 'network', id);
     const name = network.spec?.annotations?.name;
@@ -67,6 +77,7 @@ export async function removeNetwork(context: ControlContext, id: string): Promis
     tx.remove('network', id);
     return id;
   });
+  return {};
 }
 
 /** The headers depend on the family by which the nodes reach each other, which is the same for all. */

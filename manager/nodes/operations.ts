@@ -1,10 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { SwarmError } from '../../common/errors.ts';
+import type { Empty, RemoveNodeRequest, UpdateNodeRequest } from '../../proto/gen/swarm/control.ts';
 import type { BlacklistedCertificate, Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { checkPromotion } from '../admission/feature-gate.ts';
 import { nodeOverLimits } from '../admission/object-limits.ts';
+import { required } from '../admission/required.ts';
 import { refuseNew } from '../admission/violations.ts';
 import {
   type ControlContext,
@@ -28,17 +30,19 @@ const BLACKLIST_GRACE_MS = 7 * 24 * 3_600_000;
  */
 export async function updateNode(
   context: ControlContext,
-  id: string,
-  version: number,
-  spec: NodeSpec,
-): Promise<Node> {
+  request: UpdateNodeRequest,
+): Promise<{ node: Node }> {
+  const id = request.nodeId;
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
   await confirmDemotion(context, id, spec);
-  return updateObject(context, 'node', { id, version }, (node, tx) => {
+  const updated = await updateObject(context, 'node', { id, version }, (node, tx) => {
     refuseNew(nodeOverLimits(spec), nodeOverLimits(node.spec));
     if (isDemotion(node, spec)) refuseDemotion(context, tx, node);
     checkPromotion(tx, node, spec);
     return { ...node, spec, drain: drainAfterUpdate(tx, node, spec) };
   });
+  return { node: updated };
 }
 
 /**
@@ -48,9 +52,8 @@ export async function updateNode(
  */
 export async function removeNode(
   context: ControlContext,
-  id: string,
-  force: boolean,
-): Promise<void> {
+  { nodeId: id, force }: RemoveNodeRequest,
+): Promise<Empty> {
   const { clusterId } = context;
   await writeOnce(context, (tx) => {
     const node = requireObject(tx, 'node', id);
@@ -67,6 +70,7 @@ export async function removeNode(
     return id;
   });
   await orphanTasks(context, id);
+  return {};
 }
 
 /** Once it is written down it is carried out sooner or later: what is known now must be known well. */

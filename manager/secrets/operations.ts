@@ -2,9 +2,18 @@ import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import type {
+  CreateConfigRequest,
+  CreateSecretRequest,
+  Empty,
+  RemoveRequest,
+  UpdateConfigObjectRequest,
+  UpdateSecretRequest,
+} from '../../proto/gen/swarm/control.ts';
 import type { Config, Secret } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
 import { fileOverLimits, filesOverLimits } from '../admission/object-limits.ts';
+import { required } from '../admission/required.ts';
 import { validateConfig, validateLabelsOnly, validateSecret } from '../admission/secret.ts';
 import { refuseNew } from '../admission/violations.ts';
 import {
@@ -19,11 +28,16 @@ import { namedFile, storedVersions } from '../model/file-versions.ts';
 import type { FileKind, ReadTx, WriteTx } from '../store/types.ts';
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
-export async function createSecret(context: ControlContext, spec: SecretSpec): Promise<Secret> {
-  return writeObject(context, 'secret', (tx) => {
+export async function createSecret(
+  context: ControlContext,
+  request: CreateSecretRequest,
+): Promise<{ secret: Secret }> {
+  const spec = required(request, 'spec');
+  const secret = await writeObject(context, 'secret', (tx) => {
     refuseRotatedName(tx, 'secret', spec);
     return insertSecret(context, tx, spec);
   });
+  return { secret };
 }
 
 /** The write of `createSecret`. */
@@ -38,31 +52,39 @@ export function insertSecret(context: WriteContext, tx: WriteTx, spec: SecretSpe
 /** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
 export async function updateSecret(
   context: ControlContext,
-  id: string,
-  version: number,
-  spec: SecretSpec,
-): Promise<Secret> {
-  return updateObject(context, 'secret', { id, version }, (secret, tx) => {
+  request: UpdateSecretRequest,
+): Promise<{ secret: Secret }> {
+  const id = request.secretId;
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
+  const updated = await updateObject(context, 'secret', { id, version }, (secret, tx) => {
     return { ...secret, spec: relabelled(tx, 'secret', id, secret.spec as SecretSpec, spec) };
   });
+  return { secret: updated };
 }
 
 /** Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT while services use it. */
-export async function removeSecret(context: ControlContext, id: string): Promise<void> {
+export async function removeSecret(context: ControlContext, { id }: RemoveRequest): Promise<Empty> {
   await writeOnce(context, (tx) => {
     const secret = requireObject(tx, 'secret', id);
     refuseInUse(tx, 'secret', secret.spec?.annotations?.name ?? id, { secretId: id });
     tx.remove('secret', id);
     return id;
   });
+  return {};
 }
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
-export async function createConfig(context: ControlContext, spec: ConfigSpec): Promise<Config> {
-  return writeObject(context, 'config', (tx) => {
+export async function createConfig(
+  context: ControlContext,
+  request: CreateConfigRequest,
+): Promise<{ config: Config }> {
+  const spec = required(request, 'spec');
+  const config = await writeObject(context, 'config', (tx) => {
     refuseRotatedName(tx, 'config', spec);
     return insertConfig(context, tx, spec);
   });
+  return { config };
 }
 
 /** The write of `createConfig`. */
@@ -77,23 +99,26 @@ export function insertConfig(context: WriteContext, tx: WriteTx, spec: ConfigSpe
 /** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
 export async function updateConfig(
   context: ControlContext,
-  id: string,
-  version: number,
-  spec: ConfigSpec,
-): Promise<Config> {
-  return updateObject(context, 'config', { id, version }, (config, tx) => {
+  request: UpdateConfigObjectRequest,
+): Promise<{ config: Config }> {
+  const id = request.configId;
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
+  const updated = await updateObject(context, 'config', { id, version }, (config, tx) => {
     return { ...config, spec: relabelled(tx, 'config', id, config.spec as ConfigSpec, spec) };
   });
+  return { config: updated };
 }
 
 /** Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT while services use it. */
-export async function removeConfig(context: ControlContext, id: string): Promise<void> {
+export async function removeConfig(context: ControlContext, { id }: RemoveRequest): Promise<Empty> {
   await writeOnce(context, (tx) => {
     const config = requireObject(tx, 'config', id);
     refuseInUse(tx, 'config', config.spec?.annotations?.name ?? id, { configId: id });
     tx.remove('config', id);
     return id;
   });
+  return {};
 }
 
 /** The spec of a secret or config with the labels of `sent`, which may differ in nothing else. */

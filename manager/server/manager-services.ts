@@ -30,12 +30,12 @@ import type { ManagerComponents } from '../manager-init.ts';
 import { resourceAllocatorService } from '../networks/attachments.ts';
 import type { RpcListener } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
-import type { ControlApi } from '../types.ts';
 import { apiTunnelService } from './api-tunnel.ts';
 import type { CatchUp } from './catch-up.ts';
 import { controlService } from './control/service.ts';
 import { gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
+import type { ControlApi } from './operations.ts';
 import { retryingService } from './retrying-service.ts';
 
 export interface ManagerServicesComponents extends ManagerComponents, LeaderProxyComponents {
@@ -96,7 +96,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
     nodeCertificateStatus: refuseIncompatibleNode({
       ...components,
       members: () => consensus()?.members() ?? [],
-      removeNode: (nodeId) => components.routedControl.removeNode(nodeId, false),
+      removeNode: (nodeId) => components.routedControl.removeNode({ nodeId, force: false }),
     }),
   });
   const dispatcher = dispatcherService({ dispatcher: () => leading().dispatcher, callerOf });
@@ -124,7 +124,7 @@ async function forgetNode(
     ?.members()
     .find((each) => each.nodeId === nodeId);
   if (member) await consensus()?.removeMember(member.raftId);
-  await control().removeNode(nodeId, true);
+  await control().removeNode({ nodeId, force: true });
 }
 
 /**

@@ -1,72 +1,110 @@
+import { levelOf } from '../../common/feature-level.ts';
+import { FEATURE_LEVEL } from '../../common/version.ts';
+import type { ControlService } from '../../proto/gen/swarm/control.ts';
 import type { ControlContext } from '../admission/write.ts';
-import { createWebhook, removeWebhook } from '../alerts/operations.ts';
-import { runJob } from '../cron/operations.ts';
-import { drainNode, rebalanceServices } from '../maintenance/operations.ts';
-import { deployStack, removeStack, rollbackStack } from '../stacks/operations.ts';
-import type { OperationApi, OperationName } from '../types.ts';
-import {
-  addCredential,
-  createUser,
-  removeUser,
-  revokeCredential,
-  updateUser,
-} from '../users/operations.ts';
-import {
-  acquireVolumeHold,
-  releaseVolumeHold,
-  renewVolumeHold,
-} from '../volumes/holds/operations.ts';
-import { cancelVolumeMove, moveVolume } from '../volumes/moves/operations.ts';
-import { adoptVolume, releaseVolume } from '../volumes/operations.ts';
+import * as alerts from '../alerts/operations.ts';
+import * as cluster from '../cluster/operations.ts';
+import * as cron from '../cron/operations.ts';
+import * as maintenance from '../maintenance/operations.ts';
+import * as networks from '../networks/operations.ts';
+import * as nodes from '../nodes/operations.ts';
+import * as secrets from '../secrets/operations.ts';
+import * as services from '../services/operations.ts';
+import * as stacks from '../stacks/operations.ts';
+import type { Store } from '../store/types.ts';
+import * as users from '../users/operations.ts';
+import * as holds from '../volumes/holds/operations.ts';
+import * as moves from '../volumes/moves/operations.ts';
+import * as volumes from '../volumes/operations.ts';
 import { claimRestoredVolume } from '../volumes/restored-volumes.ts';
+import * as guards from './control/guards.ts';
 
-type Handlers = {
+type OperationName = keyof ControlService;
+type Request<M extends OperationName> = ReturnType<ControlService[M]['requestDeserialize']>;
+type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
+
+interface Operation<M extends OperationName> {
+  /** Runs on the leader. */
+  readonly handler: (context: ControlContext, request: Request<M>) => Promise<Response<M>>;
+  /** Runs on the forwarding manager, if the leader's release is older. */
+  readonly guard: guards.Guard<Request<M>>;
+}
+
+/** One line for each RPC of the `Control` service. Serving, forwarding and retries derive from it. */
+const OPERATIONS = {
+  createService: { handler: services.createService, guard: guards.newSpec('service') },
+  updateService: { handler: services.updateService, guard: guards.changedSpec('service') },
+  removeService: { handler: services.removeService, guard: guards.none },
+  createNetwork: { handler: networks.createNetwork, guard: guards.newSpec('network') },
+  removeNetwork: { handler: networks.removeNetwork, guard: guards.none },
+  updateNode: { handler: nodes.updateNode, guard: guards.changedNode },
+  removeNode: { handler: nodes.removeNode, guard: guards.none },
+  updateCluster: { handler: cluster.updateCluster, guard: guards.changedCluster },
+  createSecret: { handler: secrets.createSecret, guard: guards.newFile('secret') },
+  updateSecret: { handler: secrets.updateSecret, guard: guards.changedSpec('secret') },
+  removeSecret: { handler: secrets.removeSecret, guard: guards.none },
+  createConfig: { handler: secrets.createConfig, guard: guards.newFile('config') },
+  updateConfig: { handler: secrets.updateConfig, guard: guards.changedSpec('config') },
+  removeConfig: { handler: secrets.removeConfig, guard: guards.none },
+  runJob: { handler: cron.runJob, guard: guards.since(2) },
+  createWebhook: { handler: alerts.createWebhook, guard: guards.since(2) },
+  removeWebhook: { handler: alerts.removeWebhook, guard: guards.since(2) },
+  drainNode: { handler: maintenance.drainNode, guard: guards.since(2) },
+  rebalanceServices: { handler: maintenance.rebalanceServices, guard: guards.since(2) },
+  createUser: { handler: users.createUser, guard: guards.since(2) },
+  updateUser: { handler: users.updateUser, guard: guards.since(2) },
+  removeUser: { handler: users.removeUser, guard: guards.since(2) },
+  addCredential: { handler: users.addCredential, guard: guards.since(2) },
+  revokeCredential: { handler: users.revokeCredential, guard: guards.since(2) },
+  deployStack: { handler: stacks.deployStack, guard: guards.since(2) },
+  rollbackStack: { handler: stacks.rollbackStack, guard: guards.since(2) },
+  removeStack: { handler: stacks.removeStack, guard: guards.since(2) },
+  releaseVolume: { handler: volumes.releaseVolume, guard: guards.since(2) },
+  adoptVolume: { handler: volumes.adoptVolume, guard: guards.adoption },
+  claimRestoredVolume: { handler: claimRestoredVolume, guard: guards.since(2) },
+  moveVolume: { handler: moves.moveVolume, guard: guards.since(2) },
+  cancelVolumeMove: { handler: moves.cancelVolumeMove, guard: guards.since(2) },
+  acquireVolumeHold: { handler: holds.acquireVolumeHold, guard: guards.since(2) },
+  renewVolumeHold: { handler: holds.renewVolumeHold, guard: guards.since(2) },
+  releaseVolumeHold: { handler: holds.releaseVolumeHold, guard: guards.since(2) },
+} satisfies { readonly [M in OperationName]: Operation<M> };
+
+/** The writes of the control API: request message in, response message out. All throw SwarmError. */
+export type ControlApi = {
   readonly [M in OperationName]: (
-    context: ControlContext,
-    ...request: Parameters<OperationApi[M]>
-  ) => ReturnType<OperationApi[M]>;
+    request: Request<M>,
+  ) => ReturnType<(typeof OPERATIONS)[M]['handler']>;
 };
 
-/** The leader's handler of each `Control` RPC that is called with its request message. */
-const HANDLERS: Handlers = {
-  runJob,
-  createWebhook,
-  removeWebhook,
-  drainNode,
-  rebalanceServices,
-  createUser,
-  updateUser,
-  removeUser,
-  addCredential,
-  revokeCredential,
-  deployStack,
-  rollbackStack,
-  removeStack,
-  releaseVolume,
-  adoptVolume,
-  claimRestoredVolume,
-  moveVolume,
-  cancelVolumeMove,
-  acquireVolumeHold,
-  renewVolumeHold,
-  releaseVolumeHold,
-};
-
-const NAMES = Object.keys(HANDLERS) as OperationName[];
+const NAMES = Object.keys(OPERATIONS) as OperationName[];
 
 export function isOperation(name: string): name is OperationName {
-  return Object.hasOwn(HANDLERS, name);
+  return Object.hasOwn(OPERATIONS, name);
 }
 
-/** Builds every operation from one function, for the layers that only pass requests on. */
-export function operationsVia(
+/** Builds every operation from one function. */
+export function controlVia(
   call: (name: OperationName, request: never) => Promise<unknown>,
-): OperationApi {
-  const operations: Record<string, unknown> = { ...HANDLERS };
-  for (const name of NAMES) operations[name] = (request: never) => call(name, request);
-  return operations as OperationApi;
+): ControlApi {
+  const control: Record<string, unknown> = { ...OPERATIONS };
+  for (const name of NAMES) control[name] = (request: never) => call(name, request);
+  return control as ControlApi;
 }
 
-export function leaderOperations(context: ControlContext): OperationApi {
-  return operationsVia((name, request) => HANDLERS[name](context, request));
+/** The operations on the leader's store. Each rejects with SWM_NOT_LEADER elsewhere. */
+export function leaderControl(context: ControlContext): ControlApi {
+  return controlVia((name, request) => OPERATIONS[name].handler(context, request));
+}
+
+/** The operations of `leader`, each behind its guard if the leader's release is older. */
+export function guardOlderLeader(
+  leader: ControlApi,
+  { store, leaderId }: { readonly store: Pick<Store, 'view'>; readonly leaderId: string },
+): ControlApi {
+  const level = store.view((tx) => levelOf(tx.get('node', leaderId)?.description));
+  if (level === undefined || level >= FEATURE_LEVEL) return leader;
+  return controlVia(async (name, request) => {
+    store.view((tx) => OPERATIONS[name].guard(tx, request));
+    return leader[name](request);
+  });
 }

@@ -2,11 +2,19 @@ import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import {
+  type CreateServiceRequest,
+  type Empty,
+  type RemoveRequest,
+  type UpdateServiceRequest,
+  UpdateServiceRequest_Rollback,
+} from '../../proto/gen/swarm/control.ts';
 import { type Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { invalid } from '../admission/names.ts';
+import { required } from '../admission/required.ts';
 import { attachmentsOf, attachmentViolations } from '../admission/service/attachments.ts';
 import {
   footprintOverLimits,
@@ -39,10 +47,14 @@ import type { ReadTx, WriteTx } from '../store/types.ts';
  * Makes a service, with its virtual IPs and published ports.
  * Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name, SWM_NOT_FOUND for an unknown network.
  */
-export async function createService(context: ControlContext, sent: ServiceSpec): Promise<Service> {
-  const spec = withSettledPorts(sent);
+export async function createService(
+  context: ControlContext,
+  request: CreateServiceRequest,
+): Promise<{ service: Service }> {
+  const spec = withSettledPorts(required(request, 'spec'));
   validateService(spec);
-  return writeObject(context, 'service', (tx) => insertService(context, tx, spec));
+  const service = await writeObject(context, 'service', (tx) => insertService(context, tx, spec));
+  return { service };
 }
 
 /** The write of `createService`, for a spec that passed `validateService`. */
@@ -76,16 +88,18 @@ export function insertService(
  */
 export async function updateService(
   context: ControlContext,
-  id: string,
-  version: number,
-  spec: ServiceSpec,
-  rollback: boolean,
-): Promise<Service> {
-  return updateObject(context, 'service', { id, version }, (service, tx) => {
+  request: UpdateServiceRequest,
+): Promise<{ service: Service }> {
+  const id = request.serviceId;
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
+  const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
+  const updated = await updateObject(context, 'service', { id, version }, (service, tx) => {
     if (rollback) return completed(context, tx, service, rolledBack(context, tx, service));
     const wanted = withoutInheritedOptions(spec, service.spec);
     return withSpec(context, tx, service, withSettledPorts(wanted, service.spec));
   });
+  return { service: updated };
 }
 
 /** `service` as an update to `spec` leaves it; to be written in the same transaction. */
@@ -113,12 +127,16 @@ function completed(
 }
 
 /** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */
-export async function removeService(context: ControlContext, id: string): Promise<void> {
+export async function removeService(
+  context: ControlContext,
+  { id }: RemoveRequest,
+): Promise<Empty> {
   await writeOnce(context, (tx) => {
     requireObject(tx, 'service', id);
     tx.remove('service', id);
     return id;
   });
+  return {};
 }
 
 /** The spec as it is to be stored. Throws for what is wrong with it and not with the stored one. */

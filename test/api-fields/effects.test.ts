@@ -20,7 +20,12 @@ async function updateSwarm(
   assert.ok(cluster?.spec);
   const rotation = { workerJoinToken: false, managerJoinToken: false, managerUnlockKey: false };
   const spec = { ...cluster.spec, ...change(cluster.spec) };
-  await manager.control.updateCluster(cluster.meta?.version?.index ?? 0, spec, rotation);
+  await manager.control.updateCluster({
+    clusterId: '',
+    version: cluster.meta?.version,
+    spec,
+    rotation,
+  });
 }
 
 test('an update passes the block I/O weight to the runtime', () => {
@@ -49,8 +54,9 @@ test("a task gets the log driver of its service, or else the swarm's default", a
   const own = serviceSpec('own');
   const logDriver = { name: 'json-file', options: { 'max-file': '2', 'max-size': '1m' } };
   const services = [
-    await manager.control.createService(serviceSpec('default')),
-    await manager.control.createService({ ...own, task: { ...own.task!, logDriver } }),
+    (await manager.control.createService({ spec: serviceSpec('default') })).service,
+    (await manager.control.createService({ spec: { ...own, task: { ...own.task!, logDriver } } }))
+      .service,
   ];
   await eventually(() => {
     const tasks = manager.readLocal((tx) => [...tx.all('task')]);

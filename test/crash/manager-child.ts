@@ -141,9 +141,11 @@ async function create(manager: Manager, name: string, present: Set<string>): Pro
   // Some are large, so that a snapshot has several chunks.
   const data = Buffer.from(Number(name.slice(1)) % 10 === 0 ? name + PADDING : name);
   await manager.control.createConfig({
-    annotations: { name, labels: {}, indices: [] },
-    data,
-    templating: undefined,
+    spec: {
+      annotations: { name, labels: {}, indices: [] },
+      data,
+      templating: undefined,
+    },
   });
   journal.write({ type: 'done', name, present: true });
   present.add(name);
@@ -156,7 +158,7 @@ async function remove(manager: Manager, present: Set<string>): Promise<void> {
   const found = manager.readLocal((tx) => [...tx.all('config')].find((c) => nameOf(c) === name));
   if (!found) throw new Error(`${name} is not there any more`);
   journal.write({ type: 'try', name, present: false });
-  await manager.control.removeConfig(found.id);
+  await manager.control.removeConfig({ id: found.id });
   journal.write({ type: 'done', name, present: false });
 }
 
@@ -170,7 +172,12 @@ async function changeLock(manager: Manager, n: number): Promise<void> {
   const rotation = { ...NO_ROTATION, managerUnlockKey: turn === 1 && locked };
   try {
     const { index } = cluster.meta.version;
-    await manager.control.updateCluster(index, { ...cluster.spec, encryptionConfig }, rotation);
+    await manager.control.updateCluster({
+      clusterId: '',
+      version: { index },
+      spec: { ...cluster.spec, encryptionConfig },
+      rotation,
+    });
   } catch (error) {
     // Two writers at a time.
     if (!isSwarmError(error, 'SWM_OUT_OF_SEQUENCE')) throw error;

@@ -1,11 +1,12 @@
 import { SwarmError } from '../../common/errors.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
+import type { ControlApi } from '../../manager/server/operations.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
-import type { ControlApi } from '../../manager/types.ts';
 import {
   DrainNodeRequest,
   MoveVolumeRequest,
   RebalanceRequest,
+  UpdateServiceRequest_Rollback as Rollback,
   RollbackStackRequest,
 } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
@@ -83,9 +84,9 @@ export class SimDriver implements Driver {
       case 'remove-stack':
         return control.removeStack({ name: STACK });
       case 'create':
-        return control.createService(serviceSpec(operation.workload));
+        return control.createService({ spec: serviceSpec(operation.workload) });
       case 'remove':
-        return control.removeService(this.#service(operation.service).id);
+        return control.removeService({ id: this.#service(operation.service).id });
       case 'cron-run':
         return control.runJob({ serviceId: this.#service(operation.service).id });
       case 'scale':
@@ -137,7 +138,7 @@ export class SimDriver implements Driver {
         return worker.start();
       case 'leave':
         await worker.leave();
-        return operation.removesNode && this.#control.removeNode(nodeId, true);
+        return operation.removesNode && this.#control.removeNode({ nodeId, force: true });
       case 'join':
         return this.#cluster.rejoin(worker);
       case 'adopt':
@@ -155,7 +156,7 @@ export class SimDriver implements Driver {
     const { managers, workers } = this.#cluster;
     const current = [...managers.map(({ name }) => name), ...workers.map(({ nodeId }) => nodeId)];
     for (const { id } of this.#view((tx) => [...tx.all('node')])) {
-      if (!current.includes(id)) await this.#control.removeNode(id, true);
+      if (!current.includes(id)) await this.#control.removeNode({ nodeId: id, force: true });
     }
   }
 
@@ -167,13 +168,22 @@ export class SimDriver implements Driver {
   #update(name: string, change: (spec: ServiceSpec) => Partial<ServiceSpec>): Promise<unknown> {
     const { id, meta, spec } = this.#service(name);
     const changed = { ...spec!, ...change(spec!) };
-    return this.#control.updateService(id, meta?.version?.index ?? 0, changed, false);
+    return this.#control.updateService({
+      serviceId: id,
+      version: meta?.version,
+      spec: changed,
+      rollback: Rollback.NONE,
+    });
   }
 
   #setAvailability(id: string, availability: NodeSpec_Availability): Promise<unknown> {
     const { spec, meta } = this.#view((tx) => tx.get('node', id)) ?? {};
     if (!spec) throw new SwarmError('SWM_NOT_FOUND', 'no such node');
-    return this.#control.updateNode(id, meta?.version?.index ?? 0, { ...spec, availability });
+    return this.#control.updateNode({
+      nodeId: id,
+      version: meta?.version,
+      spec: { ...spec, availability },
+    });
   }
 
   #service(name: string): Service {

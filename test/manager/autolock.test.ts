@@ -150,5 +150,10 @@ async function setAutolock(
   const { meta, spec } = cluster!;
   const changed = { ...spec!, encryptionConfig: { autoLockManagers } };
   const version = meta!.version!.index;
-  await manager.control.updateCluster(version, changed, { ...NO_ROTATION, ...rotation });
+  await manager.control.updateCluster({
+    clusterId: '',
+    version: { index: version },
+    spec: changed,
+    rotation: { ...NO_ROTATION, ...rotation },
+  });
 }

@@ -40,9 +40,9 @@ for (const locked of [false, true]) {
     const unlockKey = text === '' ? undefined : parseUnlockKey(text);
     if (unlockKey) await eventually(() => assert(follower.manager.heldUnlockKey));
     const data = Buffer.from(SECRET);
-    await leader.manager.control.createSecret(
-      SecretSpec.fromPartial({ annotations: { name: 'password' }, data }),
-    );
+    await leader.manager.control.createSecret({
+      spec: SecretSpec.fromPartial({ annotations: { name: 'password' }, data }),
+    });
     const archive = await collect(await follower.manager.backup({ local: false }));
     assert(!archive.includes(SECRET), 'the state is sealed');
     assert.equal(archive.includes('BEGIN ENCRYPTED PRIVATE KEY'), locked);
@@ -66,7 +66,7 @@ for (const locked of [false, true]) {
     assert.deepEqual([member?.nodeId, member?.addr, others], [identity.nodeId, recovered.addr, []]);
     // It takes writes and new members, and it starts again.
     const second = await joinNode(t, recovered);
-    await second.manager.control.removeSecret(secret!.id);
+    await second.manager.control.removeSecret({ id: secret!.id });
     await eventually(() =>
       assert.equal(
         recovered.manager.readLocal((tx) => tx.count('secret')),
@@ -125,7 +125,7 @@ test('a backup of a later release is refused as such, whatever files it has', as
 
 async function versionOfSecret({ manager }: TestNode, name: string): Promise<number> {
   const spec = SecretSpec.fromPartial({ annotations: { name }, data: Buffer.from(SECRET) });
-  return (await manager.control.createSecret(spec)).meta?.version?.index ?? 0;
+  return (await manager.control.createSecret({ spec })).secret.meta?.version?.index ?? 0;
 }
 
 async function restore(

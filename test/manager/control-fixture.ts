@@ -3,9 +3,9 @@ import type { ControlContext } from '../../manager/admission/write.ts';
 import { generateJoinToken } from '../../manager/ca/join-token.ts';
 import { createRootCa } from '../../manager/ca/root-ca.ts';
 import type { MemberStatus } from '../../manager/consensus/types.ts';
-import { leaderControl } from '../../manager/server/control/leader-control.ts';
+import type { ControlApi } from '../../manager/server/operations.ts';
+import { leaderControl } from '../../manager/server/operations.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
-import type { ControlApi } from '../../manager/types.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { ClusterSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { type NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
@@ -49,7 +49,7 @@ export async function controlBench(_t?: TestContext): Promise<Bench> {
     const spec = ClusterSpec.fromPartial({ annotations: { name: 'default' } });
     tx.create('cluster', Cluster.fromPartial({ id: CLUSTER_ID, spec, rootCa }));
   });
-  await control.createNetwork(networkSpec('ingress', { ingress: true }));
+  await control.createNetwork({ spec: networkSpec('ingress', { ingress: true }) });
   return { control, store, context, members };
 }
 

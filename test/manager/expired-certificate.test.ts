@@ -56,7 +56,7 @@ test('a worker renews through a follower, unless it is too late or was removed',
   const late = await expired(t, root, worker, { remotes, agoMs: RENEWAL_GRACE_MS + DAY_MS });
   await assert.rejects(late.renew(), /expired more than 180 days ago/);
 
-  await leader.manager.control.removeNode(identity.nodeId, true);
+  await leader.manager.control.removeNode({ nodeId: identity.nodeId, force: true });
   const removed = await expired(t, root, worker, { remotes });
   removed.signLocallyWith(() => ({ signOwnCertificate: () => assert.fail('signed locally') }));
   await assert.rejects(removed.renew(), /was removed from swarm/);

@@ -25,11 +25,12 @@ test('a manager has an external CA sign for those that join, and for itself', as
   const change = { externalCas: [{ url: signer.url, caCert }], signingCaCert: caCert };
   const caConfig = CAConfig.fromPartial({ ...spec?.caConfig, ...change });
   const version = meta?.version?.index ?? 0;
-  await first.manager.control.updateCluster(
-    version,
-    ClusterSpec.fromPartial({ ...spec, caConfig }),
-    none,
-  );
+  await first.manager.control.updateCluster({
+    clusterId: '',
+    version: { index: version },
+    spec: ClusterSpec.fromPartial({ ...spec, caConfig }),
+    rotation: none,
+  });
 
   const { manager: token } = await joinTokens(first);
   const { securityConfig } = await enrolNode(t, first, token);

@@ -29,14 +29,14 @@ test('a worker with a valid certificate changes nothing but what is its own', as
   const honest = await TestAgent.join(t, manager, 'honest');
   const hostile = await TestAgent.join(t, manager, 'hostile');
   const { control } = manager.manager;
-  await control.createSecret(
-    SecretSpec.fromPartial({ annotations: { name: 's' }, data: Buffer.from('secret') }),
-  );
-  const network = await control.createNetwork(
-    NetworkSpec.fromPartial({ annotations: { name: 'n' }, attachable: true }),
-  );
-  const service = await control.createService(
-    serviceSpec('web', {
+  await control.createSecret({
+    spec: SecretSpec.fromPartial({ annotations: { name: 's' }, data: Buffer.from('secret') }),
+  });
+  const { network } = await control.createNetwork({
+    spec: NetworkSpec.fromPartial({ annotations: { name: 'n' }, attachable: true }),
+  });
+  const { service } = await control.createService({
+    spec: serviceSpec('web', {
       task: {
         runtime: { $case: 'container', container: { image: 'busybox' } },
         // What becomes of its tasks is then not answered by new ones.
@@ -44,7 +44,7 @@ test('a worker with a valid certificate changes nothing but what is its own', as
       },
       mode: { $case: 'replicated', replicated: { replicas: 6 } },
     }),
-  );
+  });
   const tasksOf = ({ nodeId }: TestAgent) =>
     manager.manager.readLocal((tx) => tx.find('task', { nodeId }).map(({ id }) => id));
   await eventually(() => {
@@ -79,7 +79,7 @@ test('a worker with a valid certificate changes nothing but what is its own', as
   const status = manager.manager.readLocal((tx) => tx.get('task', taskId)?.status);
   assert.equal(status?.state, TaskState.RUNNING);
   unsubscribe();
-  await control.removeService(service.id);
+  await control.removeService({ id: service.id });
   await TestAgent.join(t, manager, 'later');
 });
 

@@ -20,7 +20,7 @@ const OPTIONS = { clock: systemClock, timeoutMs: 20_000 };
 async function demote({ manager }: TestNode, nodeId: string): Promise<void> {
   const node = manager.readLocal((tx) => tx.get('node', nodeId));
   const spec = NodeSpec.fromPartial({ ...node?.spec, desiredRole: NodeRole.WORKER });
-  await manager.control.updateNode(nodeId, node?.meta?.version?.index ?? 0, spec);
+  await manager.control.updateNode({ nodeId, version: node?.meta?.version, spec });
 }
 
 test('a demoted manager loses its open streams and its rights, and stays a node', async (t) => {

@@ -45,7 +45,7 @@ test('a new cluster has its cluster, node and networks, the ingress first', asyn
 
 test('what was written is there after a restart', async (t) => {
   const node = await bootstrapNode(t);
-  const service = await node.manager.control.createService(serviceSpec('web'));
+  const { service } = await node.manager.control.createService({ spec: serviceSpec('web') });
   await node.manager.stop();
   const again = await startNode(t, node, { type: 'restart' });
   const found = await again.manager.read((tx) => tx.get('service', service.id));
@@ -62,7 +62,7 @@ test('pools of the user are used', async (t) => {
     subnetSize: 26,
     dataPathPort: 7777,
   });
-  const net = await manager.control.createNetwork(networkSpec('net'));
+  const { network: net } = await manager.control.createNetwork({ spec: networkSpec('net') });
   assert.equal(net.ipam?.configs[0]?.subnet, '172.20.0.64/26');
   const [node] = await manager.read((tx) => [...tx.all('node')]);
   assert.equal(node?.spec?.availability, NodeSpec_Availability.DRAIN);
@@ -88,7 +88,7 @@ test('tasks of a service get to a node that registered', async (t) => {
     NodeState.READY,
   );
   const mode = { $case: 'replicated' as const, replicated: { replicas: 2 } };
-  const service = await manager.control.createService(serviceSpec('web', { mode }));
+  const { service } = await manager.control.createService({ spec: serviceSpec('web', { mode }) });
   await eventually(() => {
     const tasks = manager.readLocal((tx) => tx.find('task', { serviceId: service.id }));
     assert.equal(tasks.length, 2);
@@ -126,11 +126,11 @@ test('a busy address is told', async (t) => {
 
 test('a forced new cluster keeps what there was', async (t) => {
   const node = await bootstrapNode(t);
-  const service = await node.manager.control.createService(serviceSpec('web'));
+  const { service } = await node.manager.control.createService({ spec: serviceSpec('web') });
   await node.manager.stop();
   const forced = await startNode(t, node, { type: 'force-new-cluster' });
   assert.equal(forced.manager.members().length, 1);
   const found = await forced.manager.read((tx) => tx.get('service', service.id));
   assert.deepEqual(found?.spec, service.spec);
-  await forced.manager.control.createService(serviceSpec('web2'));
+  await forced.manager.control.createService({ spec: serviceSpec('web2') });
 });

@@ -7,7 +7,10 @@ import { Consensus } from '../../manager/consensus/index.ts';
 import { removeManagerState } from '../../manager/index.ts';
 import { callUnary } from '../../manager/rpc/unary.ts';
 import { LeaderCalls } from '../../manager/server/control/leader-calls.ts';
-import { ControlService } from '../../proto/gen/swarm/control.ts';
+import {
+  ControlService,
+  UpdateServiceRequest_Rollback as Rollback,
+} from '../../proto/gen/swarm/control.ts';
 import { DispatcherService, ResourceAllocatorClient } from '../../proto/gen/swarm/dispatcher.ts';
 import {
   LogBrokerClient,
@@ -61,7 +64,7 @@ async function setDesiredRole(via: TestNode, id: string, desiredRole: NodeRole):
   await eventually(async () => {
     const node = nodeIn(via, id);
     const spec = NodeSpec.fromPartial({ ...node.spec, desiredRole });
-    await via.manager.control.updateNode(id, node.meta?.version?.index ?? 0, spec);
+    await via.manager.control.updateNode({ nodeId: id, version: node.meta?.version, spec });
   });
 }
 
@@ -73,16 +76,23 @@ describe('several managers', { concurrency: 3 }, () => {
     await t.test('a follower writes through the leader and reads its own writes', async () => {
       const [follower] = followers;
       assert(leader.manager.isLeader && !follower.manager.isLeader);
-      const service = await follower.manager.control.createService(serviceSpec('web'));
+      const { service } = await follower.manager.control.createService({
+        spec: serviceSpec('web'),
+      });
       const seen = follower.manager.readLocal((tx) => tx.get('service', service.id));
       assert.deepEqual(seen, service, 'without waiting for anything');
-      await assert.rejects(follower.manager.control.createService(serviceSpec('web')), {
+      await assert.rejects(follower.manager.control.createService({ spec: serviceSpec('web') }), {
         code: 'SWM_CONFLICT',
         message: 'name conflicts with an existing object: service web already exists',
       });
       const version = service.meta?.version?.index ?? 0;
-      await follower.manager.control.updateService(service.id, version, serviceSpec('web'), false);
-      await follower.manager.control.removeService(service.id);
+      await follower.manager.control.updateService({
+        serviceId: service.id,
+        version: { index: version },
+        spec: serviceSpec('web'),
+        rollback: Rollback.NONE,
+      });
+      await follower.manager.control.removeService({ id: service.id });
       assert.equal(await leader.manager.read((tx) => tx.get('service', service.id)), undefined);
     });
 
@@ -145,9 +155,9 @@ describe('several managers', { concurrency: 3 }, () => {
       const engine = new ResourceAllocatorClient(followers[1].addr, credentials);
       onEnd(t, () => engine.close());
       const annotations = { name: 'logging' };
-      const network = await leader.manager.control.createNetwork(
-        NetworkSpec.fromPartial({ annotations, attachable: true }),
-      );
+      const { network } = await leader.manager.control.createNetwork({
+        spec: NetworkSpec.fromPartial({ annotations, attachable: true }),
+      });
       const config = { target: network.id, aliases: [], addresses: [] };
       const taskId = await new Promise<string>((resolve, reject) =>
         engine.attachNetwork({ containerId: 'c', config }, (error, { attachmentId } = NONE) =>
@@ -180,9 +190,9 @@ describe('several managers', { concurrency: 3 }, () => {
 
     await t.test('when the leader stops the others go on, and it comes back', async (t) => {
       const [first, second] = followers;
-      await leader.manager.control.createService(serviceSpec('before'));
+      await leader.manager.control.createService({ spec: serviceSpec('before') });
       await leader.manager.stop();
-      const service = await first.manager.control.createService(serviceSpec('after'));
+      const { service } = await first.manager.control.createService({ spec: serviceSpec('after') });
       assert(await second.manager.read((tx) => tx.get('service', service.id)));
       await eventually(() => {
         const status = nodeIn(first, idOf(leader)).managerStatus;
@@ -202,7 +212,7 @@ describe('several managers', { concurrency: 3 }, () => {
     const { leader, followers } = await threeManagers(t);
     await Promise.all(followers.map(({ manager }) => manager.stop()));
     await eventually(() => assert.equal(leader.manager.isLeader, false));
-    await assert.rejects(leader.manager.control.createService(serviceSpec('web')), {
+    await assert.rejects(leader.manager.control.createService({ spec: serviceSpec('web') }), {
       code: 'SWM_NO_LEADER',
       message:
         "The swarm does not have a leader. It's possible that too few managers are online. Make sure more than half of the managers are online.",
@@ -210,7 +220,7 @@ describe('several managers', { concurrency: 3 }, () => {
     await leader.manager.stop();
     const forced = await startNode(t, leader, { type: 'force-new-cluster' });
     assert.equal(forced.manager.members().length, 1);
-    await forced.manager.control.createService(serviceSpec('web'));
+    await forced.manager.control.createService({ spec: serviceSpec('web') });
   });
 
   test('a worker is promoted, and demoted again', async (t) => {
@@ -238,7 +248,7 @@ describe('several managers', { concurrency: 3 }, () => {
     await manager.manager.stop();
     await worker.securityConfig.renew();
     assert.equal(worker.securityConfig.identity.role, NodeRole.WORKER);
-    await leader.manager.control.createService(serviceSpec('web'));
+    await leader.manager.control.createService({ spec: serviceSpec('web') });
   });
 
   test('a leader that is demoted hands over first', async (t) => {
@@ -249,7 +259,7 @@ describe('several managers', { concurrency: 3 }, () => {
       assert.equal(nodeIn(first, idOf(leader)).role, NodeRole.WORKER);
       assert.equal(first.manager.members().length, 2);
     });
-    await first.manager.control.createService(serviceSpec('web'));
+    await first.manager.control.createService({ spec: serviceSpec('web') });
   });
 
   test('a demoted manager cannot come back with its old certificate', async (t) => {
@@ -273,7 +283,7 @@ describe('several managers', { concurrency: 3 }, () => {
     await setDesiredRole(leader, idOf(first), NodeRole.MANAGER);
     await eventually(() => assert.equal(nodeIn(leader, idOf(first)).role, NodeRole.MANAGER));
     const again = await startNode(t, first, { type: 'restart' });
-    await again.manager.control.createService(serviceSpec('web'));
+    await again.manager.control.createService({ spec: serviceSpec('web') });
   });
 
   test('a manager that was away when its node was removed hears of it', async (t) => {
@@ -283,7 +293,7 @@ describe('several managers', { concurrency: 3 }, () => {
     await away.manager.stop();
     await setDesiredRole(leader, id, NodeRole.WORKER);
     await eventually(() => assert.equal(leader.manager.members().length, 2));
-    await eventually(() => leader.manager.control.removeNode(id, true));
+    await eventually(() => leader.manager.control.removeNode({ nodeId: id, force: true }));
     let told = false;
     const onRemoved = () => {
       told = true;
@@ -299,13 +309,13 @@ describe('several managers', { concurrency: 3 }, () => {
     const { leader, followers } = await threeManagers(t);
     const [first, second] = followers;
     const id = idOf(first);
-    await assert.rejects(second.manager.control.removeNode(id, true), {
+    await assert.rejects(second.manager.control.removeNode({ nodeId: id, force: true }), {
       code: 'SWM_FAILED_PRECONDITION',
     });
     await first.manager.leaveRaft(false);
     await first.manager.stop();
     await eventually(() => assert.equal(leader.manager.members().length, 2));
-    await second.manager.control.removeNode(id, false);
+    await second.manager.control.removeNode({ nodeId: id, force: false });
     await assert.rejects(first.securityConfig.renew(), {
       code: 'SWM_PERMISSION_DENIED',
       message: `Permission denied: node ${id} was removed from swarm`,

@@ -10,11 +10,11 @@ import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforc
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
-import { leaderControl } from '../../manager/server/control/leader-control.ts';
+import type { ControlApi } from '../../manager/server/operations.ts';
+import { leaderControl } from '../../manager/server/operations.ts';
 import { StackReconciler } from '../../manager/stacks/controller.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
 import type { StoreChange } from '../../manager/store/types.ts';
-import type { ControlApi } from '../../manager/types.ts';
 import { ClaimKeeper } from '../../manager/volumes/claim-keeper.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';

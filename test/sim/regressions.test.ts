@@ -113,11 +113,12 @@ test('a manager that was just locked survives a power failure', async () => {
     await write(cluster, 20);
     const leading = cluster.leader()!.life!.manager!;
     const { spec, meta } = leading.readLocal((tx) => tx.get('cluster', CLUSTER_ID))!;
-    const locking = leading.control.updateCluster(
-      meta!.version!.index,
-      { ...spec!, encryptionConfig: { autoLockManagers: true } },
-      KeyRotation.fromPartial({}),
-    );
+    const locking = leading.control.updateCluster({
+      clusterId: '',
+      version: { index: meta!.version!.index },
+      spec: { ...spec!, encryptionConfig: { autoLockManagers: true } },
+      rotation: KeyRotation.fromPartial({}),
+    });
     const manager = follower(cluster);
     const isLocked = () => leading.heldUnlockKey !== undefined && cluster.isLockedAsTold();
     assert.ok(await cluster.world.until(isLocked, 30_000, 1), 'locked');

@@ -7,6 +7,7 @@ import { ownerName } from '../../manager/model/volumes/claims.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
 import { createService, removeService, updateService } from '../../manager/services/operations.ts';
 import { releaseVolume } from '../../manager/volumes/operations.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../proto/gen/swarm/control.ts';
 import { Node, type Service, type Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
@@ -29,13 +30,18 @@ const stored = (name: string) =>
   plane.store.view((tx) => tx.find('service', { name }))[0] as Service;
 
 async function create(init: VolumeServiceInit = {}): Promise<void> {
-  await createService(context(), volumeService(init));
+  await createService(context(), { spec: volumeService(init) });
   await plane.run(SETTLE_MS);
 }
 
 async function update(init: VolumeServiceInit): Promise<void> {
   const { id, meta } = stored(init.name ?? 'db');
-  await updateService(context(), id, meta?.version?.index ?? 0, volumeService(init), false);
+  await updateService(context(), {
+    serviceId: id,
+    version: meta?.version,
+    spec: volumeService(init),
+    rollback: Rollback.NONE,
+  });
   await plane.run(SETTLE_MS);
 }
 
@@ -85,7 +91,7 @@ test('a pinned slot stays with its data through an update, a crash and service r
   await update({ dir: '/v2' });
   host('n1').engine.exit(current().id, 1);
   await plane.run(SETTLE_MS);
-  await removeService(context(), stored('db').id);
+  await removeService(context(), { id: stored('db').id });
   await create();
   assert.equal(place(), 'n1');
   assert.equal(host('n1').volumes.contents.get('data')?.length, 4);
@@ -199,7 +205,7 @@ test('scaling 1 to 3 to 1 keeps the first slot, even while it waits', async () =
 test('services that share a volume name meet on one node, unless constrained apart', async () => {
   plane = await ControlPlane.start(3);
   await Promise.all(
-    ['db', 'backup'].map((name) => createService(context(), volumeService({ name }))),
+    ['db', 'backup'].map((name) => createService(context(), { spec: volumeService({ name }) })),
   );
   await plane.run(SETTLE_MS);
   await create({ name: 'other', node: 'n3' });

@@ -221,7 +221,7 @@ async function label({ manager }: SwarmNode, id: string, labels: Record<string, 
   await eventually(async () => {
     const { spec, meta } = manager!.readLocal((tx) => tx.get('node', id))!;
     const labelled = { ...spec!, annotations: { ...spec!.annotations!, labels } };
-    await manager!.control.updateNode(id, meta?.version?.index ?? 0, labelled);
+    await manager!.control.updateNode({ nodeId: id, version: meta?.version, spec: labelled });
   });
 }
 

@@ -3,8 +3,8 @@ import { isSwarmError, type SwarmError } from '../../../common/errors.ts';
 import { neverConnected } from '../../../common/grpc/errors.ts';
 import type { Random } from '../../../common/random.ts';
 import type { RequestId } from '../../store/types.ts';
-import type { ControlApi } from '../../types.ts';
-import { operationsVia } from '../operations.ts';
+import type { ControlApi } from '../operations.ts';
+import { controlVia } from '../operations.ts';
 import { RequestIds } from './request-ids.ts';
 
 /** How long an operation is tried again while leadership changes hands, and how often. */
@@ -47,33 +47,14 @@ export function routedControl(components: ControlComponents): ControlApi {
       }
     }
   };
-  const route = async <T>(operation: (control: ControlApi) => Promise<T>): Promise<T> => {
-    const request = ids.begin();
+  return controlVia(async (name, request) => {
+    const id = ids.begin();
     try {
-      return await attempts(() => operation(target(request)));
+      return await attempts<unknown>(() => target(id)[name](request));
     } finally {
-      ids.settle(request);
+      ids.settle(id);
     }
-  };
-  return {
-    ...operationsVia((name, request) => route<unknown>((to) => to[name](request))),
-    createService: (spec) => route((to) => to.createService(spec)),
-    updateService: (id, version, spec, rollback) =>
-      route((to) => to.updateService(id, version, spec, rollback)),
-    removeService: (id) => route((to) => to.removeService(id)),
-    createNetwork: (spec) => route((to) => to.createNetwork(spec)),
-    removeNetwork: (id) => route((to) => to.removeNetwork(id)),
-    updateNode: (id, version, spec) => route((to) => to.updateNode(id, version, spec)),
-    removeNode: (id, force) => route((to) => to.removeNode(id, force)),
-    updateCluster: (version, spec, rotation) =>
-      route((to) => to.updateCluster(version, spec, rotation)),
-    createSecret: (spec) => route((to) => to.createSecret(spec)),
-    updateSecret: (id, version, spec) => route((to) => to.updateSecret(id, version, spec)),
-    removeSecret: (id) => route((to) => to.removeSecret(id)),
-    createConfig: (spec) => route((to) => to.createConfig(spec)),
-    updateConfig: (id, version, spec) => route((to) => to.updateConfig(id, version, spec)),
-    removeConfig: (id) => route((to) => to.removeConfig(id)),
-  };
+  });
 }
 
 /**

@@ -7,12 +7,10 @@ import {
   type ForwardedAnswers,
   type ForwardedCall,
   type ForwardedCalls,
-  UpdateServiceRequest_Rollback as Rollback,
 } from '../../../proto/gen/swarm/control.ts';
-import type { Version } from '../../../proto/gen/swarm/types.ts';
 import type { EntryId } from '../../consensus/types.ts';
 import type { RequestId, Store } from '../../store/types.ts';
-import type { ControlApi, ObjectWrites } from '../../types.ts';
+import type { ControlApi } from '../operations.ts';
 import { isOperation } from '../operations.ts';
 import { TurnBatch } from './turn-batch.ts';
 
@@ -25,13 +23,6 @@ export interface ControlServiceComponents {
   readonly lastApplied: () => EntryId | undefined;
 }
 
-type Methods = typeof ControlService;
-type WriteHandlers = {
-  readonly [M in keyof ObjectWrites]: (
-    control: ControlApi,
-    request: ReturnType<Methods[M]['requestDeserialize']>,
-  ) => Promise<Parameters<Methods[M]['responseSerialize']>[0]>;
-};
 type Stream = ServerDuplexStream<ForwardedCalls, ForwardedAnswers>;
 
 /** What other managers call for their clients. */
@@ -68,17 +59,15 @@ function serve(components: ControlServiceComponents, stream: Stream): void {
 }
 
 async function perform(control: ControlApi, method: string, request: Buffer): Promise<Buffer> {
-  if (!Object.hasOwn(ControlService, method)) {
+  if (!isOperation(method)) {
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
       `the leader does not support the operation ${method}; it may be running an older version`,
     );
   }
-  const name = method as keyof Methods;
-  const { requestDeserialize, responseSerialize } = ControlService[name];
-  const decoded = requestDeserialize(request) as never;
-  const response = isOperation(name) ? control[name](decoded) : writes[name](control, decoded);
-  return responseSerialize((await response) as never);
+  const { requestDeserialize, responseSerialize } = ControlService[method];
+  const response = await control[method](requestDeserialize(request) as never);
+  return responseSerialize(response as never);
 }
 
 async function outcomeOf(
@@ -93,66 +82,4 @@ async function outcomeOf(
     const told = code === 'SWM_UNAVAILABLE' && !isLeader() ? 'SWM_LEADER_LOST' : code;
     return { $case: 'error', error: { code: told, message: errorMessage(error), hint } };
   }
-}
-
-const writes: WriteHandlers = {
-  createService: async (control, { spec }) => ({
-    service: await control.createService(required(spec)),
-  }),
-  updateService: async (control, { serviceId, version, spec, rollback }) => {
-    const back = rollback === Rollback.PREVIOUS;
-    const wanted = required(spec);
-    return { service: await control.updateService(serviceId, indexOf(version), wanted, back) };
-  },
-  removeService: async (control, { id }) => {
-    await control.removeService(id);
-    return {};
-  },
-  createNetwork: async (control, { spec }) => ({
-    network: await control.createNetwork(required(spec)),
-  }),
-  removeNetwork: async (control, { id }) => {
-    await control.removeNetwork(id);
-    return {};
-  },
-  updateNode: async (control, { nodeId, version, spec }) => ({
-    node: await control.updateNode(nodeId, indexOf(version), required(spec)),
-  }),
-  removeNode: async (control, { nodeId, force }) => {
-    await control.removeNode(nodeId, force);
-    return {};
-  },
-  updateCluster: async (control, { version, spec, rotation }) => ({
-    cluster: await control.updateCluster(indexOf(version), required(spec), required(rotation)),
-  }),
-  createSecret: async (control, { spec }) => ({
-    secret: await control.createSecret(required(spec)),
-  }),
-  updateSecret: async (control, { secretId, version, spec }) => ({
-    secret: await control.updateSecret(secretId, indexOf(version), required(spec)),
-  }),
-  removeSecret: async (control, { id }) => {
-    await control.removeSecret(id);
-    return {};
-  },
-  createConfig: async (control, { spec }) => ({
-    config: await control.createConfig(required(spec)),
-  }),
-  updateConfig: async (control, { configId, version, spec }) => ({
-    config: await control.updateConfig(configId, indexOf(version), required(spec)),
-  }),
-  removeConfig: async (control, { id }) => {
-    await control.removeConfig(id);
-    return {};
-  },
-};
-
-function required<T>(value: T | undefined): T {
-  if (value !== undefined) return value;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', 'the request has no spec');
-}
-
-function indexOf(version: Version | undefined): number {
-  if (version) return version.index;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', 'the request has no version');
 }

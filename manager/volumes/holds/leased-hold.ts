@@ -4,13 +4,18 @@ import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
 import type { VolumeHoldRequest } from '../../../proto/gen/swarm/control.ts';
-import type { ControlApi, ManagerApi } from '../../types.ts';
+import type { Store } from '../../store/types.ts';
 import { waitUntilStopped } from '../stopped.ts';
 import { HOLD_LEASE_MS } from './expiry.ts';
 
 export interface HoldVolumeComponents {
-  readonly manager: Pick<ManagerApi, 'readLocal' | 'subscribe'> & {
-    readonly control: Pick<ControlApi, `${'acquire' | 'renew' | 'release'}VolumeHold`>;
+  readonly manager: {
+    readonly readLocal: Store['view'];
+    readonly subscribe: Store['subscribe'];
+    readonly control: Record<
+      `${'acquire' | 'renew' | 'release'}VolumeHold`,
+      (request: VolumeHoldRequest) => Promise<unknown>
+    >;
   };
   readonly clock: Clock;
   readonly random: Random;

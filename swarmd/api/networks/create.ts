@@ -98,7 +98,7 @@ async function createInSwarm({ node }: ApiComponents, json: JsonReader) {
     warnings.push('--ipv6 is ignored: swarm-scoped bridges carry IPv4 only');
   }
   const manager = requireManager(node);
-  const network = await fromManager(manager.control.createNetwork(spec));
+  const { network } = await fromManager(manager.control.createNetwork({ spec }));
   const conflicts = manager.readLocal((tx) => routeConflicts(tx, [network]));
   return { id: network.id, warnings: [...warnings, ...conflicts] };
 }

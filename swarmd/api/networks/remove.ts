@@ -11,7 +11,7 @@ export async function removeNetwork(
     throw forbidden(`${network.name} is a pre-defined network and cannot be removed`);
   }
   if (network.scope === 'swarm') {
-    await fromManager(requireManager(node).control.removeNetwork(network.id));
+    await fromManager(requireManager(node).control.removeNetwork({ id: network.id }));
     return;
   }
   await node.netdriver.removeLocalNetwork(network.id);

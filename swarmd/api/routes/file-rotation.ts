@@ -29,9 +29,10 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
       if (!next) return { ID: latest.id, Name: namedFile(latest).name };
       // Of two concurrent rotations, the second fails on the name.
       const { control } = manager;
-      const { id } = await fromManager<Config>(
-        kind === 'secret' ? control.createSecret(next) : control.createConfig(next),
-      );
+      const { id } =
+        kind === 'secret'
+          ? (await fromManager(control.createSecret({ spec: next }))).secret
+          : (await fromManager(control.createConfig({ spec: next }))).config;
       return reply.code(201).send({ ID: id, Name: next.annotations?.name });
     });
   }

@@ -46,7 +46,9 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const spec = nodeSpecFromApi(await readJson(request));
     const id = await manager.read(idOf(request.params.id));
     const before = manager.readLocal((tx) => tx.get('node', id)?.spec);
-    await fromManager(manager.control.updateNode(id, version, spec));
+    await fromManager(
+      manager.control.updateNode({ nodeId: id, version: { index: version }, spec }),
+    );
     annotate(request, { Detail: nodeChanges(before, spec) });
     return reply.send();
   });
@@ -55,7 +57,7 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const id = await manager.read(idOf(request.params.id));
     const force = new Query(request).flag('force');
-    await fromManager(manager.control.removeNode(id, force));
+    await fromManager(manager.control.removeNode({ nodeId: id, force }));
     return reply.send();
   });
 };

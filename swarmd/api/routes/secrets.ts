@@ -27,9 +27,10 @@ export const secretRoutes: RouteGroup = routesOf('secret', {
   isShown: ({ internal }) => !internal,
   toApi: secretToApi,
   specFromApi: secretSpecFromApi,
-  create: (control, spec) => control.createSecret(spec),
-  update: (control, id, version, spec) => control.updateSecret(id, version, spec),
-  remove: (control, id) => control.removeSecret(id),
+  create: async (control, spec) => (await control.createSecret({ spec })).secret,
+  update: (control, secretId, index, spec) =>
+    control.updateSecret({ secretId, version: { index }, spec }),
+  remove: (control, id) => control.removeSecret({ id }),
 });
 
 export const configRoutes: RouteGroup = routesOf('config', {
@@ -37,9 +38,10 @@ export const configRoutes: RouteGroup = routesOf('config', {
   isShown: () => true,
   toApi: configToApi,
   specFromApi: configSpecFromApi,
-  create: (control, spec) => control.createConfig(spec),
-  update: (control, id, version, spec) => control.updateConfig(id, version, spec),
-  remove: (control, id) => control.removeConfig(id),
+  create: async (control, spec) => (await control.createConfig({ spec })).config,
+  update: (control, configId, index, spec) =>
+    control.updateConfig({ configId, version: { index }, spec }),
+  remove: (control, id) => control.removeConfig({ id }),
 });
 
 /** What differs between secrets and configs. */
@@ -49,8 +51,8 @@ interface Parts<T, Spec> {
   toApi(object: T): object;
   specFromApi(json: JsonReader): Spec;
   create(control: ControlApi, spec: Spec): Promise<T>;
-  update(control: ControlApi, id: string, version: number, spec: Spec): Promise<T>;
-  remove(control: ControlApi, id: string): Promise<void>;
+  update(control: ControlApi, id: string, version: number, spec: Spec): Promise<unknown>;
+  remove(control: ControlApi, id: string): Promise<unknown>;
 }
 
 function routesOf<K extends 'secret' | 'config', Spec>(

@@ -8,6 +8,7 @@ import {
   type ReadTx,
   serviceWarnings,
 } from '../../../manager/index.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { PullOptions, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
@@ -96,7 +97,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
   app.delete<ById>('/services/:id', async (request, reply) => {
     const manager = requireManager(node);
     const { id } = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
-    await fromManager(manager.control.removeService(id));
+    await fromManager(manager.control.removeService({ id }));
     return reply.send();
   });
 };
@@ -119,7 +120,8 @@ async function create(
   const access = restrictedAccess(request);
   if (access) await admitServiceCreate(access, complete);
   const inUse = await hostListeners(components, request, spec);
-  return { service: await fromManager(manager.control.createService(complete)), inUse };
+  const { service } = await fromManager(manager.control.createService({ spec: complete }));
+  return { service, inUse };
 }
 
 /** Resolves with the warnings. */
@@ -147,8 +149,13 @@ async function update(
     ? await admitServiceUpdate(access, { current, version, spec: sent, rollback, credentialsFrom })
     : sent;
   const inUse = await hostListeners(components, request, spec, current);
-  const updated = await fromManager(
-    manager.control.updateService(current.id, version, complete, rollback),
+  const { service: updated } = await fromManager(
+    manager.control.updateService({
+      serviceId: current.id,
+      version: { index: version },
+      spec: complete,
+      rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
+    }),
   );
   annotate(request, { Detail: serviceChanges(current.spec, updated.spec ?? complete) });
   return answered('POST /services/{id}/update', manager, updated, json, inUse);

@@ -69,7 +69,9 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
       managerJoinToken: query.flag('rotateManagerToken'),
       managerUnlockKey: query.flag('rotateManagerUnlockKey'),
     };
-    await fromManager(manager.control.updateCluster(version, spec, rotation));
+    await fromManager(
+      manager.control.updateCluster({ clusterId: '', version: { index: version }, spec, rotation }),
+    );
     return reply.send();
   });
 };

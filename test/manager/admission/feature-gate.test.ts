@@ -5,8 +5,9 @@ import { checkRaftJoin, recordStoredFeatures } from '../../../manager/admission/
 import { FEATURES } from '../../../manager/admission/features.ts';
 import { clusterLevel, requiredLevel } from '../../../manager/model/cluster-level.ts';
 import { nextRoleChanges } from '../../../manager/nodes/role-manager.ts';
-import { guardOlderLeader } from '../../../manager/server/control/older-leader.ts';
-import type { ControlApi } from '../../../manager/types.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
+import { guardOlderLeader } from '../../../manager/server/operations.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import { Network, type Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
@@ -36,17 +37,19 @@ function add({ store }: Bench, ...nodes: Node[]): Promise<void> {
 
 function promote({ store, control }: Pick<Bench, 'store' | 'control'>, id: string) {
   const version = store.view((tx) => tx.get('node', id)?.meta?.version?.index) ?? 0;
-  return control.updateNode(id, version, PROMOTED);
+  return control.updateNode({ nodeId: id, version: { index: version }, spec: PROMOTED });
 }
 
 const REQUESTS: Record<string, (control: ControlApi) => Promise<unknown>> = {
-  'an encrypted network': (control) => control.createNetwork(ENCRYPTED),
+  'an encrypted network': (control) => control.createNetwork({ spec: ENCRYPTED }),
   'an overlay with IPv6': (control) =>
-    control.createNetwork(networkSpec('six', { ipv6Enabled: true, ipv4Disabled: true })),
+    control.createNetwork({ spec: networkSpec('six', { ipv6Enabled: true, ipv4Disabled: true }) }),
   'a port with ip= or iface=': (control) =>
-    control.createService(withPort({ on: { names: ['eth1'] } })),
-  'a port with proxy-protocol': (control) => control.createService(withPort({ proxyProtocol: 2 })),
-  'a port with prefer=local': (control) => control.createService(withPort({ preferLocal: true })),
+    control.createService({ spec: withPort({ on: { names: ['eth1'] } }) }),
+  'a port with proxy-protocol': (control) =>
+    control.createService({ spec: withPort({ proxyProtocol: 2 }) }),
+  'a port with prefer=local': (control) =>
+    control.createService({ spec: withPort({ preferLocal: true }) }),
 };
 
 for (const [name, request] of Object.entries(REQUESTS)) {
@@ -59,7 +62,7 @@ for (const [name, request] of Object.entries(REQUESTS)) {
     });
     const count = () => store.view((tx) => tx.count('service') + tx.count('network'));
     assert.deepEqual([count(), store.view(requiredLevel)], [1, 0]);
-    await control.removeNode(old.id, true);
+    await control.removeNode({ nodeId: old.id, force: true });
     await request(control);
     assert.deepEqual([count(), store.view(requiredLevel)], [2, 1]);
   });
@@ -74,12 +77,12 @@ test('a service with devices is checked, and waits for workers that would ignore
       labels: { 'swarm.devices': devices },
       enabledOptions: ['device'],
     };
-    return control.createService(
-      serviceSpec('gpu', { task: { runtime: { $case: 'container', container } } }),
-    );
+    return control.createService({
+      spec: serviceSpec('gpu', { task: { runtime: { $case: 'container', container } } }),
+    });
   };
   await assert.rejects(create('/dev/zero'), /option device requires feature level 2 on all nodes/);
-  await control.removeNode(old.id, true);
+  await control.removeNode({ nodeId: old.id, force: true });
   await assert.rejects(create('/dev/zero,gpu'), /invalid device "gpu"/);
   await create('/dev/zero,vendor.com/gpu=0');
 });
@@ -89,12 +92,12 @@ test('the label for unready tasks is checked, and waits for workers that would i
   const { control } = await benchWith(old);
   const create = (value: string) => {
     const container = { image: 'busybox', labels: { 'swarm.dns.include-unready': value } };
-    return control.createService(
-      serviceSpec('db', { task: { runtime: { $case: 'container', container } } }),
-    );
+    return control.createService({
+      spec: serviceSpec('db', { task: { runtime: { $case: 'container', container } } }),
+    });
   };
   await assert.rejects(create('true'), /include-unready requires feature level 2 on all nodes/);
-  await control.removeNode(old.id, true);
+  await control.removeNode({ nodeId: old.id, force: true });
   await assert.rejects(create('yes'), /must be "true" or "false", not "yes"/);
   await create('true');
 });
@@ -106,10 +109,10 @@ test('no feature is above the level of this release', () => {
 test('a feature of the managers does not wait for workers', async () => {
   const bench = await benchWith(nodeOfRelease('worker-1', '582bb62b'));
   const ipam = { configs: [{ subnet: '10.9.0.0/24' }] };
-  await bench.control.createNetwork(networkSpec('app', { ipam }));
+  await bench.control.createNetwork({ spec: networkSpec('app', { ipam }) });
   const create = (name: string, vip: string) => {
     const networks = [{ target: 'app', driverAttachmentOpts: { 'swarm.virtual-ip': vip } }];
-    return bench.control.createService(serviceSpec(name, { networks }));
+    return bench.control.createService({ spec: serviceSpec(name, { networks }) });
   };
   await create('one', '10.9.0.50');
   await add(bench, nodeOfRelease('manager-2', '582bb62b'));
@@ -118,21 +121,28 @@ test('a feature of the managers does not wait for workers', async () => {
 
 test('a worker that is down does not count, and a manager that is down does', async () => {
   const bench = await benchWith(nodeOfRelease('worker-1', '582bb62b', NodeState.DOWN));
-  await bench.control.createService(withPort({ preferLocal: true }));
+  await bench.control.createService({ spec: withPort({ preferLocal: true }) });
   assert.equal(bench.store.view(clusterLevel), FEATURE_LEVEL);
   await add(bench, nodeOfRelease('manager-2', '582bb62b', NodeState.DOWN));
-  await assert.rejects(bench.control.createNetwork(ENCRYPTED), /upgrade manager-2 \(/);
+  await assert.rejects(bench.control.createNetwork({ spec: ENCRYPTED }), /upgrade manager-2 \(/);
   assert.equal(bench.store.view(clusterLevel), 0);
 });
 
 test('only what an update adds is checked', async () => {
   const bench = await benchWith();
-  const { id, meta } = await bench.control.createService(withPort({ preferLocal: true }));
+  const { id, meta } = (
+    await bench.control.createService({ spec: withPort({ preferLocal: true }) })
+  ).service;
   await add(bench, nodeOfRelease('worker-1', '582bb62b'));
   const update = (port: object) =>
-    bench.control.updateService(id, meta?.version?.index ?? 0, withPort(port), false);
+    bench.control.updateService({
+      serviceId: id,
+      version: meta?.version,
+      spec: withPort(port),
+      rollback: Rollback.NONE,
+    });
   await assert.rejects(update({ proxyProtocol: 1 }), /proxy-protocol requires/);
-  const { spec } = await update({ name: 'http' });
+  const { spec } = (await update({ name: 'http' })).service;
   assert.equal(spec?.endpoint?.ports[0]?.preferLocal, true);
 });
 
@@ -170,9 +180,14 @@ test('a follower refuses what an older leader would accept and drop', async () =
     await assert.rejects(request(control), /upgrade manager-2, worker-1 /);
   }
   await assert.rejects(promote({ store, control }, 'worker-1'), /cannot be a manager/);
-  const { id, meta } = await control.createService(withPort({}));
+  const { id, meta } = (await control.createService({ spec: withPort({}) })).service;
   const proxied = withPort({ proxyProtocol: 2 });
-  const update = control.updateService(id, meta?.version?.index ?? 0, proxied, false);
+  const update = control.updateService({
+    serviceId: id,
+    version: meta?.version,
+    spec: proxied,
+    rollback: Rollback.NONE,
+  });
   await assert.rejects(update, /upgrade manager-2/);
 });
 
@@ -182,9 +197,9 @@ const GLOBAL_JOB = { mode: { $case: 'globalJob', globalJob: {} } };
 const REBALANCE = { serviceIds: [], excludedNodeIds: [], dryRun: false };
 const MANAGER_REQUESTS: typeof REQUESTS = {
   'a cron job': (control) =>
-    control.createService(labelled({ 'swarm.cron.schedule': '@daily' }, GLOBAL_JOB)),
+    control.createService({ spec: labelled({ 'swarm.cron.schedule': '@daily' }, GLOBAL_JOB) }),
   'automatic rebalancing': (control) =>
-    control.createService(labelled({ 'swarm.rebalance': 'auto' })),
+    control.createService({ spec: labelled({ 'swarm.rebalance': 'auto' }) }),
   'a graceful drain': (control) => control.drainNode({ nodeId: 'manager-1', moveVolumes: false }),
   'a rebalance': (control) => control.rebalanceServices(REBALANCE),
 };
@@ -222,7 +237,7 @@ test('a downgraded manager is evicted, but not on a description that may be stal
 
 test('an evicted manager joins Raft again only once it is upgraded', async () => {
   const bench = await benchWith();
-  await bench.control.createNetwork(ENCRYPTED);
+  await bench.control.createNetwork({ spec: ENCRYPTED });
   await add(bench, nodeOfRelease('manager-2', '582bb62b'), nodeOfRelease('manager-3', '333c462d'));
   const join = (id: string, level?: number) =>
     bench.store.view((tx) => checkRaftJoin(tx, id, level));

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceWarnings } from '../../../manager/admission/stored-problems.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { nodeOfRelease } from '../../support/releases.ts';
 import { type Bench, CLUSTER_ID, controlBench, serviceSpec } from '../control-fixture.ts';
@@ -13,7 +14,12 @@ function logging(name: string, options: Record<string, string> = {}, service = '
 
 function update({ control, store }: Bench, id: string, spec: ServiceSpec) {
   const version = store.view((tx) => tx.get('service', id)?.meta?.version?.index) ?? 0;
-  return control.updateService(id, version, spec, false);
+  return control.updateService({
+    serviceId: id,
+    version: { index: version },
+    spec,
+    rollback: Rollback.NONE,
+  });
 }
 
 function setDefault({ control, store }: Bench, name: string) {
@@ -21,12 +27,14 @@ function setDefault({ control, store }: Bench, name: string) {
   assert.ok(spec);
   const wanted = { ...spec, taskDefaults: { logDriver: { name, options: {} } } };
   const rotation = { workerJoinToken: false, managerJoinToken: false, managerUnlockKey: false };
-  return control.updateCluster(meta?.version?.index ?? 0, wanted, rotation);
+  return control.updateCluster({ clusterId: '', version: meta?.version, spec: wanted, rotation });
 }
 
 test('a log driver or option that would fail every task is refused', async () => {
   const bench = await controlBench();
-  const { id } = await bench.control.createService(logging('local', { 'max-size': '1.5m' }));
+  const { id } = (
+    await bench.control.createService({ spec: logging('local', { 'max-size': '1.5m' }) })
+  ).service;
   for (const [name, options, error] of [
     ['splunk', {}, /no log driver named 'splunk'/],
     ['gelf', {}, /gelf-address is a required/],
@@ -34,7 +42,10 @@ test('a log driver or option that would fail every task is refused', async () =>
     ['journald', { tag: '{{.Nope}}' }, /invalid log option tag/],
     ['', { colour: 'red' }, /unknown log opt 'colour'/],
   ] as const) {
-    await assert.rejects(bench.control.createService(logging(name, options, 'other')), error);
+    await assert.rejects(
+      bench.control.createService({ spec: logging(name, options, 'other') }),
+      error,
+    );
     await assert.rejects(update(bench, id, logging(name, options)), error);
   }
   await assert.rejects(setDefault(bench, 'splunk'), /no log driver named 'splunk'/);
@@ -42,7 +53,7 @@ test('a log driver or option that would fail every task is refused', async () =>
 
 test('a service stored with an unknown log driver is reported, and can be updated', async () => {
   const bench = await controlBench();
-  const service = await bench.control.createService(serviceSpec('web'));
+  const { service } = await bench.control.createService({ spec: serviceSpec('web') });
   const spec = logging('splunk');
   await bench.store.batch([service], (tx) => tx.update('service', { ...service, spec }));
   assert.match(bench.store.view((tx) => serviceWarnings(tx, spec)).join(), /named 'splunk'/);
@@ -54,7 +65,9 @@ test('log drivers and sizes that a 0.1.0 node lacks are refused until it is upgr
   const bench = await controlBench();
   const old = nodeOfRelease('worker-1', '333c462d');
   await bench.store.batch([old], (tx) => tx.create('node', old));
-  const { id } = await bench.control.createService(logging('json-file', { 'max-size': '10m' }));
+  const { id } = (
+    await bench.control.createService({ spec: logging('json-file', { 'max-size': '10m' }) })
+  ).service;
   const needsUpgrade = /requires feature level 2 on all nodes: upgrade worker-1/;
   await assert.rejects(update(bench, id, logging('local')), needsUpgrade);
   await assert.rejects(
@@ -62,6 +75,6 @@ test('log drivers and sizes that a 0.1.0 node lacks are refused until it is upgr
     needsUpgrade,
   );
   await assert.rejects(setDefault(bench, 'journald'), needsUpgrade);
-  await bench.control.removeNode(old.id, true);
+  await bench.control.removeNode({ nodeId: old.id, force: true });
   await update(bench, id, logging('local'));
 });

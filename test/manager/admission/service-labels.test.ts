@@ -7,7 +7,7 @@ test('an unknown value of swarm.rebalance is refused by name', async () => {
   const { control } = await controlBench();
   const annotations = { name: 'web', labels: { 'swarm.rebalance': 'true' } };
   await assert.rejects(
-    control.createService(serviceSpec('web', { annotations })),
+    control.createService({ spec: serviceSpec('web', { annotations }) }),
     /swarm\.rebalance="true": expected auto or manual/,
   );
 });

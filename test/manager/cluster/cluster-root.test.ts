@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { httpsPost } from '../../../manager/ca/https-post.ts';
 import { createRootCa, RootCa } from '../../../manager/ca/root-ca.ts';
 import { createCertificateRequest, generateKeyPair } from '../../../manager/ca/x509.ts';
-import { leaderControl } from '../../../manager/server/control/leader-control.ts';
+import { leaderControl } from '../../../manager/server/operations.ts';
 import type { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import { CAConfig, ClusterSpec, type ExternalCA } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
@@ -25,7 +25,13 @@ async function update(bench: Bench, change: Change, control = bench.control): Pr
   const { spec, meta } = clusterOf(bench);
   const caConfig = CAConfig.fromPartial({ ...spec?.caConfig, ...change });
   const next = ClusterSpec.fromPartial({ ...spec, caConfig });
-  return control.updateCluster(meta?.version?.index ?? 0, next, none);
+  const updated = await control.updateCluster({
+    clusterId: '',
+    version: meta?.version,
+    spec: next,
+    rotation: none,
+  });
+  return updated.cluster;
 }
 
 const pems = (root: RootCa) => ({

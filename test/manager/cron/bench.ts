@@ -1,8 +1,9 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { CronScheduler } from '../../../manager/cron/controller.ts';
-import { leaderControl } from '../../../manager/server/control/leader-control.ts';
-import type { ControlApi } from '../../../manager/types.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
+import { leaderControl } from '../../../manager/server/operations.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import { type JobRun, JobRun_State, type Task } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -50,7 +51,7 @@ export class JobBench {
       ...spec,
       task: { runtime: { $case: 'container', container: { image: 'job' } }, ...spec.task },
     });
-    bench.id = (await bench.control.createService(complete)).id;
+    bench.id = (await bench.control.createService({ spec: complete })).service.id;
     return bench;
   }
 
@@ -81,7 +82,12 @@ export class JobBench {
       task,
       annotations: { name: 'job', labels },
     });
-    await this.control.updateService(this.id, meta?.version?.index ?? 0, changed, false);
+    await this.control.updateService({
+      serviceId: this.id,
+      version: meta?.version,
+      spec: changed,
+      rollback: Rollback.NONE,
+    });
   }
 
   get runs(): readonly JobRun[] {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobOutcome } from '../../../manager/orchestrator/job-outcome.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import {
   NodeState,
   TaskState,
@@ -161,7 +162,12 @@ test('a change of a cron job is complete at once, and so is its rollback', async
   assert.equal(service().updateStatus?.state, UpdateState.COMPLETED);
   await bench.update({ timeout: '1h' });
   const { meta, spec } = service();
-  await bench.control.updateService(bench.id, meta?.version?.index ?? 0, spec!, true);
+  await bench.control.updateService({
+    serviceId: bench.id,
+    version: meta?.version,
+    spec: spec!,
+    rollback: Rollback.PREVIOUS,
+  });
   await bench.sim.run(1_000);
   assert.equal(service().updateStatus?.state, UpdateState.COMPLETED);
 });

@@ -26,7 +26,7 @@ async function start(t: TestContext, ...services: [string, ServiceOptions?][]) {
     },
     async activate() {
       const spec = NodeSpec.fromPartial({ availability: Availability.ACTIVE });
-      await control.updateNode('a', store.view(nodeA).meta?.version?.index ?? 0, spec);
+      await control.updateNode({ nodeId: 'a', version: store.view(nodeA).meta?.version, spec });
       await bench.run(10_000);
     },
   };

@@ -98,7 +98,7 @@ test('a pinned task blocks, restarts in place, and keeps the global tasks runnin
   assert.deepEqual(spreads, ['1,0', '0,1', '1,1']);
   assert.equal(swarm.blockers('n1'), 'db.1: pinned to this node by volume data');
 
-  await swarm.plane.control.removeService(swarm.service('db').id);
+  await swarm.plane.control.removeService({ id: swarm.service('db').id });
   await swarm.watch('agent', () => swarm.isDrained('n1'));
   assert.deepEqual(swarm.spread('agent'), [0, 1]);
 });

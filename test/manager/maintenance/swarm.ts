@@ -2,6 +2,7 @@ import type { TestContext } from 'node:test';
 import { drainStatus } from '../../../manager/index.ts';
 import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
 import type { RebalanceRequest } from '../../../proto/gen/swarm/control.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
   type NodeSpec_Availability as Availability,
@@ -44,14 +45,21 @@ export class Swarm {
 
   async create(name: string, fields: Spec): Promise<void> {
     const annotations = { ...fields.annotations, name };
-    await this.plane.control.createService(ServiceSpec.fromPartial({ ...fields, annotations }));
+    await this.plane.control.createService({
+      spec: ServiceSpec.fromPartial({ ...fields, annotations }),
+    });
     await this.plane.run(3_000);
   }
 
   async update(name: string, change: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
     const { id, meta, spec } = this.service(name);
     const version = meta?.version?.index ?? 0;
-    await this.plane.control.updateService(id, version, change(spec as ServiceSpec), false);
+    await this.plane.control.updateService({
+      serviceId: id,
+      version: { index: version },
+      spec: change(spec as ServiceSpec),
+      rollback: Rollback.NONE,
+    });
   }
 
   async addNode(id: string): Promise<SimNode> {
@@ -63,7 +71,11 @@ export class Swarm {
   async setAvailability(id: string, availability: Availability): Promise<void> {
     const { meta, spec } = this.node(id);
     const version = meta?.version?.index ?? 0;
-    await this.plane.control.updateNode(id, version, { ...(spec as NodeSpec), availability });
+    await this.plane.control.updateNode({
+      nodeId: id,
+      version: { index: version },
+      spec: { ...(spec as NodeSpec), availability },
+    });
   }
 
   async drain(nodeId: string, moveVolumes = false): Promise<void> {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { allocateTask } from '../../../manager/allocator/task.ts';
 import { attachNetwork, detachNetwork } from '../../../manager/networks/attachments.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import { Node, type Service } from '../../../proto/gen/swarm/objects.ts';
 import {
   EndpointSpec_ResolutionMode as Mode,
@@ -18,7 +19,7 @@ test('the ingress comes first and networks follow in the default pool', async ()
   const { control, store } = await controlBench();
   const [ingress] = store.view((tx) => tx.find('network', { name: 'ingress' }));
   assert.equal(ingress?.ipam?.configs[0]?.subnet, '10.0.0.0/24');
-  const net = await control.createNetwork(networkSpec('net'));
+  const { network: net } = await control.createNetwork({ spec: networkSpec('net') });
   assert.equal(net.ipam?.configs[0]?.subnet, '10.0.1.0/24');
   assert.equal(net.ipam?.configs[0]?.gateway, '10.0.1.1');
   const vnis = [ingress, net].map((network) => Object.values(network?.driverState?.options ?? {}));
@@ -27,12 +28,12 @@ test('the ingress comes first and networks follow in the default pool', async ()
 
 test('a taken name and a taken subnet are refused', async () => {
   const { control } = await controlBench();
-  await control.createNetwork(networkSpec('net', pool('172.30.0.0/16')));
-  await assert.rejects(control.createNetwork(networkSpec('net')), {
+  await control.createNetwork({ spec: networkSpec('net', pool('172.30.0.0/16')) });
+  await assert.rejects(control.createNetwork({ spec: networkSpec('net') }), {
     code: 'SWM_CONFLICT',
     message: 'network with name net already exists',
   });
-  await assert.rejects(control.createNetwork(networkSpec('two', pool('172.30.5.0/24'))), {
+  await assert.rejects(control.createNetwork({ spec: networkSpec('two', pool('172.30.5.0/24')) }), {
     code: 'SWM_INVALID_ARGUMENT',
     message: /Pool overlaps with other one on this address space/,
   });
@@ -42,7 +43,7 @@ test('an overlay whose packets would be too small is not made', async () => {
   const { control, store } = await controlBench();
   const create = (name: string, mtu: string, ipv6Enabled = true) => {
     const driverConfig = { name: 'overlay', options: { 'com.docker.network.driver.mtu': mtu } };
-    return control.createNetwork(networkSpec(name, { driverConfig, ipv6Enabled }));
+    return control.createNetwork({ spec: networkSpec(name, { driverConfig, ipv6Enabled }) });
   };
   await assert.rejects(create('a', '1300'), /an MTU of 1250 bytes, and IPv6 needs 1280/);
   await assert.rejects(create('a', '100', false), /an MTU of 50 bytes, and IPv4 needs 68/);
@@ -55,7 +56,7 @@ test('an overlay whose packets would be too small is not made', async () => {
 
 test('there is one ingress network', async () => {
   const { control } = await controlBench();
-  await assert.rejects(control.createNetwork(networkSpec('second', { ingress: true })), {
+  await assert.rejects(control.createNetwork({ spec: networkSpec('second', { ingress: true }) }), {
     code: 'SWM_CONFLICT',
     message: 'ingress network (ingress) is already present',
   });
@@ -63,15 +64,15 @@ test('there is one ingress network', async () => {
 
 test('a network in use stays', async () => {
   const { control } = await controlBench();
-  const net = await control.createNetwork(networkSpec('net'));
-  const service = await control.createService(onNetwork('net'));
-  await assert.rejects(control.removeNetwork(net.id), {
+  const { network: net } = await control.createNetwork({ spec: networkSpec('net') });
+  const { service } = await control.createService({ spec: onNetwork('net') });
+  await assert.rejects(control.removeNetwork({ id: net.id }), {
     code: 'SWM_FAILED_PRECONDITION',
     message: `network ${net.id} is in use by service ${service.id}`,
   });
-  await control.removeService(service.id);
-  await control.removeNetwork(net.id);
-  await assert.rejects(control.removeNetwork(net.id), {
+  await control.removeService({ id: service.id });
+  await control.removeNetwork({ id: net.id });
+  await assert.rejects(control.removeNetwork({ id: net.id }), {
     code: 'SWM_NOT_FOUND',
     message: `network ${net.id} not found`,
   });
@@ -81,8 +82,8 @@ test('the ingress network stays while a service publishes a port', async () => {
   const { control, store } = await controlBench();
   const [ingress] = store.view((tx) => tx.find('network', { name: 'ingress' }));
   const endpoint = { ports: [{ targetPort: 80, publishedPort: 8080 }] };
-  const service = await control.createService(serviceSpec('web', { endpoint }));
-  await assert.rejects(control.removeNetwork(ingress?.id ?? ''), {
+  const { service } = await control.createService({ spec: serviceSpec('web', { endpoint }) });
+  await assert.rejects(control.removeNetwork({ id: ingress?.id ?? '' }), {
     message: `ingress network cannot be removed because service ${service.id} depends on it`,
   });
 });
@@ -90,7 +91,7 @@ test('the ingress network stays while a service publishes a port', async () => {
 test('predefined networks stay', async () => {
   const bench = await controlBench();
   await addPredefined(bench, 'host');
-  await assert.rejects(bench.control.removeNetwork('host-id'), {
+  await assert.rejects(bench.control.removeNetwork({ id: 'host-id' }), {
     code: 'SWM_PERMISSION_DENIED',
     message: 'host is a pre-defined network and cannot be removed',
   });
@@ -98,7 +99,9 @@ test('predefined networks stay', async () => {
 
 test('a container is attached by a task of its own, until its node detaches it', async () => {
   const { control, context, store } = await controlBench();
-  const net = await control.createNetwork(networkSpec('net', { attachable: true }));
+  const { network: net } = await control.createNetwork({
+    spec: networkSpec('net', { attachable: true }),
+  });
   const config = { target: 'net', aliases: ['db'], addresses: [] };
   const request = { containerId: 'c1', config };
   const id = await attachNetwork(context, 'node1', request);
@@ -107,19 +110,19 @@ test('a container is attached by a task of its own, until its node detaches it',
   assert.equal(task?.status?.state, TaskState.NEW);
   assert.equal(task?.spec?.networks[0]?.target, net.id);
   assert.deepEqual(task?.spec?.networks[0]?.aliases, ['db']);
-  await assert.rejects(control.removeNetwork(net.id), {
+  await assert.rejects(control.removeNetwork({ id: net.id }), {
     message: `network ${net.id} is in use by task ${id}`,
     hint: 'Stop or disconnect container c1 on node node1.',
   });
   await assert.rejects(detachNetwork(context, 'node2', id), { code: 'SWM_PERMISSION_DENIED' });
   await detachNetwork(context, 'node1', id);
   await assert.rejects(detachNetwork(context, 'node1', id), { code: 'SWM_NOT_FOUND' });
-  await control.removeNetwork(net.id);
+  await control.removeNetwork({ id: net.id });
 });
 
 test('a node that attaches a container again has lost the attachment before', async () => {
   const { control, context, store } = await controlBench();
-  await control.createNetwork(networkSpec('net', { attachable: true }));
+  await control.createNetwork({ spec: networkSpec('net', { attachable: true }) });
   const at = (...addresses: string[]) => ({ target: 'net', aliases: [], addresses });
   const request = { containerId: 'c1', config: at('10.0.1.9') };
   const lost = await attachNetwork(context, 'node1', request);
@@ -135,8 +138,8 @@ test('a node that attaches a container again has lost the attachment before', as
 
 test('a container is told at once which address it cannot have', async () => {
   const { control, context } = await controlBench();
-  await control.createNetwork(networkSpec('net', { attachable: true }));
-  const service = await control.createService(onNetwork('net'));
+  await control.createNetwork({ spec: networkSpec('net', { attachable: true }) });
+  const { service } = await control.createService({ spec: onNetwork('net') });
   const attach = (address: string) => {
     const config = { target: 'net', aliases: [], addresses: [address] };
     return attachNetwork(context, 'node1', { containerId: 'c1', config });
@@ -153,7 +156,9 @@ test('a container is told at once which address it cannot have', async () => {
 
 test('… and that a network is full, and which container has an address', async () => {
   const { control, context, store } = await controlBench();
-  await control.createNetwork(networkSpec('net', { attachable: true, ...pool('10.9.0.0/30') }));
+  await control.createNetwork({
+    spec: networkSpec('net', { attachable: true, ...pool('10.9.0.0/30') }),
+  });
   const attach = (containerId: string, ...addresses: string[]) =>
     attachNetwork(context, 'node1', {
       containerId,
@@ -174,8 +179,10 @@ test('… and that a network is full, and which container has an address', async
 
 test('a service has the virtual address that was chosen, through updates and back', async () => {
   const { control } = await controlBench();
-  await control.createNetwork(networkSpec('net'));
-  await control.createNetwork(networkSpec('bridged', { driverConfig: { name: 'bridge' } }));
+  await control.createNetwork({ spec: networkSpec('net') });
+  await control.createNetwork({
+    spec: networkSpec('bridged', { driverConfig: { name: 'bridge' } }),
+  });
   const at = (address: string, target = 'net', name = 'web') =>
     serviceSpec(name, {
       task: {
@@ -184,37 +191,44 @@ test('a service has the virtual address that was chosen, through updates and bac
       },
     });
   const addresses = ({ endpoint }: Service) => endpoint?.virtualIps.map(({ addr }) => addr);
-  const created = await control.createService(at('10.0.1.50'));
+  const { service: created } = await control.createService({ spec: at('10.0.1.50') });
   assert.deepEqual(addresses(created), ['10.0.1.50/24']);
   const { id } = created;
   const update = (spec: ServiceSpec, last: Service, rollback = false) =>
-    control.updateService(id, last.meta?.version?.index ?? 0, spec, rollback);
-  const same = await update({ ...at('10.0.1.50'), mode: created.spec?.mode }, created);
+    control.updateService({
+      serviceId: id,
+      version: last.meta?.version,
+      spec,
+      rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
+    });
+  const { service: same } = await update({ ...at('10.0.1.50'), mode: created.spec?.mode }, created);
   assert.deepEqual(addresses(same), ['10.0.1.50/24']);
-  const other = await update(at('10.0.1.60'), same);
+  const { service: other } = await update(at('10.0.1.60'), same);
   assert.deepEqual(addresses(other), ['10.0.1.60/24']);
-  assert.deepEqual(addresses(await update(at('10.0.1.60'), other, true)), ['10.0.1.50/24']);
-  await assert.rejects(control.createService(at('10.0.1.50', 'net', 'api')), {
+  assert.deepEqual(addresses((await update(at('10.0.1.60'), other, true)).service), [
+    '10.0.1.50/24',
+  ]);
+  await assert.rejects(control.createService({ spec: at('10.0.1.50', 'net', 'api') }), {
     code: 'SWM_CONFLICT',
     message: `address 10.0.1.50 on network net is already in use by service web (${id})`,
   });
   await assert.rejects(
-    control.createService(at('10.9.1.50', 'net', 'api')),
+    control.createService({ spec: at('10.9.1.50', 'net', 'api') }),
     /is not in network net/,
   );
-  await assert.rejects(control.createService(at('x', 'net', 'api')), /invalid address x/);
+  await assert.rejects(control.createService({ spec: at('x', 'net', 'api') }), /invalid address x/);
   const withoutOne = {
     ...at('10.0.1.70', 'net', 'api'),
     endpoint: { mode: Mode.DNSRR, ports: [] },
   };
   for (const spec of [withoutOne, at('10.0.1.70', 'bridged', 'api')]) {
-    await assert.rejects(control.createService(spec), /where the service has no VIP/);
+    await assert.rejects(control.createService({ spec }), /where the service has no VIP/);
   }
 });
 
 test('containers attach to attachable networks only', async () => {
   const { control, context } = await controlBench();
-  await control.createNetwork(networkSpec('net'));
+  await control.createNetwork({ spec: networkSpec('net') });
   const attach = (target: string) =>
     attachNetwork(context, 'n', {
       containerId: 'c',
@@ -233,7 +247,7 @@ test('containers attach to attachable networks only', async () => {
 test('a container attaches to an encrypted network where the kernel can encrypt', async () => {
   const { control, context, store } = await controlBench();
   const driverConfig = { name: 'overlay', options: { encrypted: '' } };
-  await control.createNetwork(networkSpec('secret', { attachable: true, driverConfig }));
+  await control.createNetwork({ spec: networkSpec('secret', { attachable: true, driverConfig }) });
   await store.update((tx) => {
     tx.create(
       'node',

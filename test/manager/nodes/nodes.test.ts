@@ -11,9 +11,10 @@ import { addNode, type Bench, CLUSTER_ID, controlBench, member } from '../contro
 
 const { MANAGER, WORKER } = NodeRole;
 
-function demote(bench: Bench, node: Node): Promise<Node> {
+async function demote(bench: Bench, node: Node): Promise<Node> {
   const spec = NodeSpec.fromPartial({ ...node.spec, desiredRole: WORKER });
-  return bench.control.updateNode(node.id, node.meta?.version?.index ?? 0, spec);
+  return (await bench.control.updateNode({ nodeId: node.id, version: node.meta?.version, spec }))
+    .node;
 }
 
 test('the last manager cannot be demoted', async () => {
@@ -54,13 +55,19 @@ test('a manager that is unreachable can be demoted', async () => {
 test('an update of an old version is refused', async () => {
   const bench = await controlBench();
   const node = await addNode(bench, 'w1', WORKER);
-  await assert.rejects(bench.control.updateNode('w1', 0, node.spec as NodeSpec), {
-    code: 'SWM_OUT_OF_SEQUENCE',
-  });
-  await assert.rejects(bench.control.updateNode('w2', 0, node.spec as NodeSpec), {
-    code: 'SWM_NOT_FOUND',
-    message: 'node w2 not found',
-  });
+  await assert.rejects(
+    bench.control.updateNode({ nodeId: 'w1', version: { index: 0 }, spec: node.spec as NodeSpec }),
+    {
+      code: 'SWM_OUT_OF_SEQUENCE',
+    },
+  );
+  await assert.rejects(
+    bench.control.updateNode({ nodeId: 'w2', version: { index: 0 }, spec: node.spec as NodeSpec }),
+    {
+      code: 'SWM_NOT_FOUND',
+      message: 'node w2 not found',
+    },
+  );
 });
 
 test("what the swarm itself writes about a node makes nobody's update stale", async () => {
@@ -72,14 +79,24 @@ test("what the swarm itself writes about a node makes nobody's update stale", as
   });
   const spec = NodeSpec.fromPartial({ ...read.spec, desiredRole: MANAGER });
   const version = read.meta?.version?.index ?? 0;
-  const promoted = await bench.control.updateNode('w1', version, spec);
+  const { node: promoted } = await bench.control.updateNode({
+    nodeId: 'w1',
+    version: { index: version },
+    spec,
+  });
   assert.equal(promoted.spec?.desiredRole, MANAGER);
   assert.equal(promoted.status?.state, NodeState.DOWN, 'nothing of it is lost');
   const stale = { code: 'SWM_OUT_OF_SEQUENCE' };
-  await assert.rejects(bench.control.updateNode('w1', version, spec), stale);
+  await assert.rejects(
+    bench.control.updateNode({ nodeId: 'w1', version: { index: version }, spec }),
+    stale,
+  );
   const newest = promoted.meta?.version?.index ?? 0;
-  await assert.rejects(bench.control.updateNode('w1', newest + 1, spec), stale);
-  await bench.control.updateNode('w1', newest, spec);
+  await assert.rejects(
+    bench.control.updateNode({ nodeId: 'w1', version: { index: newest + 1 }, spec }),
+    stale,
+  );
+  await bench.control.updateNode({ nodeId: 'w1', version: { index: newest }, spec });
 });
 
 test('a demotion waits for word of those that stay, and is not written down without', async () => {
@@ -96,7 +113,7 @@ test('a demotion waits for word of those that stay, and is not written down with
     },
   };
   const update = (spec: NodeSpec) =>
-    updateNode({ ...bench.context, members }, 'm1', node.meta?.version?.index ?? 0, spec);
+    updateNode({ ...bench.context, members }, { nodeId: 'm1', version: node.meta?.version, spec });
   await assert.rejects(update({ ...node.spec!, desiredRole: WORKER }), {
     message: 'they do not answer',
   });
@@ -109,11 +126,11 @@ test('a demotion waits for word of those that stay, and is not written down with
 test('a node that is ready is removed by force only', async () => {
   const bench = await controlBench();
   await addNode(bench, 'w1', WORKER);
-  await assert.rejects(bench.control.removeNode('w1', false), {
+  await assert.rejects(bench.control.removeNode({ nodeId: 'w1', force: false }), {
     code: 'SWM_FAILED_PRECONDITION',
     message: "node w1 is not down and can't be removed",
   });
-  await bench.control.removeNode('w1', true);
+  await bench.control.removeNode({ nodeId: 'w1', force: true });
   assert.equal(
     bench.store.view((tx) => tx.get('node', 'w1')),
     undefined,
@@ -124,7 +141,7 @@ test('a manager is never removed', async () => {
   const bench = await controlBench();
   await addNode(bench, 'm1', MANAGER, NodeState.DOWN);
   bench.members.push(member(1, 'm1'));
-  await assert.rejects(bench.control.removeNode('m1', true), {
+  await assert.rejects(bench.control.removeNode({ nodeId: 'm1', force: true }), {
     code: 'SWM_FAILED_PRECONDITION',
     message:
       'node m1 is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal',
@@ -140,7 +157,7 @@ test('a removed node is on the blacklist and its tasks are given up', async () =
       tx.create('task', Task.fromPartial({ id: `t${i}`, nodeId: 'w1', status: { state } }));
     }
   });
-  await bench.control.removeNode('w1', false);
+  await bench.control.removeNode({ nodeId: 'w1', force: false });
   bench.store.view((tx) => {
     assert.deepEqual(Object.keys(tx.get('cluster', CLUSTER_ID)?.blacklistedCertificates ?? {}), [
       'w1',

@@ -17,22 +17,24 @@ test('the versions of a file are those with its label and a name that extends it
     store.view((tx) =>
       storedVersions(tx, 'config', base).map((one) => one.spec?.annotations?.name),
     );
-  for (const number of [1, 2, 10]) await control.createConfig(version('db', number));
-  await control.createConfig(spec({ name: 'db.v3' }));
-  await control.createConfig(spec({ name: 'other', labels: { [VERSION_OF_LABEL]: 'db' } }));
-  const { id } = await control.createConfig(version(long, 2));
+  for (const number of [1, 2, 10]) await control.createConfig({ spec: version('db', number) });
+  await control.createConfig({ spec: spec({ name: 'db.v3' }) });
+  await control.createConfig({
+    spec: spec({ name: 'other', labels: { [VERSION_OF_LABEL]: 'db' } }),
+  });
+  const { id } = (await control.createConfig({ spec: version(long, 2) })).config;
   assert.deepEqual(names('db'), ['db.v10', 'db.v2', 'db']);
   assert.deepEqual(names('DB'), []);
   assert.equal(names(long).length, 1);
-  await control.removeConfig(id);
+  await control.removeConfig({ id });
   assert.deepEqual(names(long), []);
 });
 
 test('a rotated name is refused, also while the rotation is not yet committed', async () => {
   const { control } = await controlBench();
   for (const create of [control.createSecret, control.createConfig]) {
-    const rotation = create(version('db', 2));
-    await assert.rejects(create(spec({ name: 'db' })), {
+    const rotation = create({ spec: version('db', 2) });
+    await assert.rejects(create({ spec: spec({ name: 'db' }) }), {
       code: 'SWM_CONFLICT',
       message: /db already exists, as db\.v2/,
     });

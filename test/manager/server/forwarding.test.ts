@@ -6,8 +6,8 @@ import type { EntryId } from '../../../manager/consensus/types.ts';
 import { forwardingControl } from '../../../manager/server/control/forwarding-control.ts';
 import { LeaderCalls } from '../../../manager/server/control/leader-calls.ts';
 import { controlService } from '../../../manager/server/control/service.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { RequestId } from '../../../manager/store/types.ts';
-import type { ControlApi } from '../../../manager/types.ts';
 import {
   type ControlStreamServer,
   ControlStreamService,
@@ -97,12 +97,13 @@ function connect(t: TestContext, addr: string): Client {
 const spec = (name: string, data = '') =>
   ConfigSpec.fromPartial({ annotations: { name }, data: Buffer.from(data) });
 
-const created = async (wanted: ConfigSpec) =>
-  Config.fromPartial({ id: `id-${wanted.annotations?.name}`, spec: wanted });
+const created: ControlApi['createConfig'] = async ({ spec }) => ({
+  config: Config.fromPartial({ id: `id-${spec?.annotations?.name}`, spec }),
+});
 
 test('the answer is the leader’s, and this manager shows what was written', async (t) => {
   const { control, waited, learned } = await forwarding(t, { createConfig: created });
-  const config = await control.createConfig(spec('a', 'data'));
+  const { config } = await control.createConfig({ spec: spec('a', 'data') });
   assert.equal(config.id, 'id-a');
   assert.equal(config.spec?.data.toString(), 'data');
   assert.deepEqual(waited, [7]);
@@ -114,7 +115,7 @@ test('an error is the leader’s, with its code and what to do', async (t) => {
     throw new SwarmError('SWM_CONFLICT', 'it is in use', { hint: 'Remove the service first.' });
   };
   const { control } = await forwarding(t, { removeConfig: refuse });
-  await assert.rejects(control.removeConfig('x'), {
+  await assert.rejects(control.removeConfig({ id: 'x' }), {
     code: 'SWM_CONFLICT',
     message: 'it is in use',
     hint: 'Remove the service first.',
@@ -123,7 +124,7 @@ test('an error is the leader’s, with its code and what to do', async (t) => {
 
 test('the leader is told which request it is, in case it comes again', async (t) => {
   const { control, request, requests } = await forwarding(t, { createConfig: created });
-  await control.createConfig(spec('a'));
+  await control.createConfig({ spec: spec('a') });
   assert.deepEqual(requests, [request]);
 });
 
@@ -132,17 +133,19 @@ test('what a manager that leads no more cannot do is left to the next leader', a
     throw new SwarmError('SWM_UNAVAILABLE', 'This manager is stopping.');
   };
   const { control, leads } = await forwarding(t, { removeConfig: stopping });
-  await assert.rejects(control.removeConfig('x'), { code: 'SWM_UNAVAILABLE' });
+  await assert.rejects(control.removeConfig({ id: 'x' }), { code: 'SWM_UNAVAILABLE' });
   leads.current = false;
-  await assert.rejects(control.removeConfig('x'), { code: 'SWM_LEADER_LOST' });
+  await assert.rejects(control.removeConfig({ id: 'x' }), { code: 'SWM_LEADER_LOST' });
 });
 
 test('calls of one turn travel in one message, and each gets its own answer', async (t) => {
   const { control, messages } = await forwarding(t, { createConfig: created });
   const names = Array.from({ length: 50 }, (_, i) => `c${i}`);
-  const configs = await Promise.all(names.map((name) => control.createConfig(spec(name))));
+  const configs = await Promise.all(
+    names.map((name) => control.createConfig({ spec: spec(name) })),
+  );
   assert.deepEqual(
-    configs.map(({ id }) => id),
+    configs.map(({ config }) => config.id),
     names.map((name) => `id-${name}`),
   );
   assert.equal(messages.length, 1);
@@ -152,10 +155,10 @@ test('what is large travels by itself', async (t) => {
   const { control, messages } = await forwarding(t, { createConfig: created });
   const large = 'x'.repeat(900 * 1024);
   const configs = await Promise.all(
-    ['a', 'b', 'c'].map((name) => control.createConfig(spec(name, large))),
+    ['a', 'b', 'c'].map((name) => control.createConfig({ spec: spec(name, large) })),
   );
   assert.deepEqual(
-    configs.map(({ spec }) => spec?.data.length),
+    configs.map(({ config }) => config.spec?.data.length),
     [large.length, large.length, large.length],
   );
   assert.equal(messages.length, 3);
@@ -164,7 +167,7 @@ test('what is large travels by itself', async (t) => {
 test('a leader that dies leaves nobody waiting, and a new stream is made', async (t) => {
   const never = () => new Promise<never>(() => undefined);
   const { control, messages, server, client } = await forwarding(t, { removeConfig: never });
-  const lost = assert.rejects(control.removeConfig('x'), {
+  const lost = assert.rejects(control.removeConfig({ id: 'x' }), {
     code: 'SWM_LEADER_LOST',
     message: /ended before it answered; the request may or may not have been applied/,
   });
@@ -172,14 +175,14 @@ test('a leader that dies leaves nobody waiting, and a new stream is made', async
   server.forceShutdown();
   await lost;
   const service = controlService({
-    control: () => ({ removeConfig: async () => undefined }) as Partial<ControlApi> as ControlApi,
+    control: () => ({ removeConfig: async () => ({}) }) as Partial<ControlApi> as ControlApi,
     isLeader: () => true,
     store: { appliedIndex: 1 },
     lastApplied: () => undefined,
   });
   const next = await listen(t, service);
   client.current = connect(t, next.addr);
-  await control.removeConfig('x');
+  await control.removeConfig({ id: 'x' });
 });
 
 test('an old stream answers what it was asked before another leader was known', async (t) => {
@@ -188,13 +191,13 @@ test('an old stream answers what it was asked before another leader was known', 
     finish = resolve;
   });
   const { control, calls, messages, client, server } = await forwarding(t, {
-    removeConfig: () => slow,
-    removeSecret: async () => undefined,
+    removeConfig: () => slow.then(() => ({})),
+    removeSecret: async () => ({}),
   });
-  const removal = control.removeConfig('x');
+  const removal = control.removeConfig({ id: 'x' });
   await eventually(() => assert.equal(messages.length, 1));
   client.current = connect(t, client.current.getChannel().getTarget());
-  await control.removeSecret('y');
+  await control.removeSecret({ id: 'y' });
   finish?.();
   await removal;
   // It is ended then: a server that stops waits for every stream.
@@ -206,26 +209,26 @@ test('who waits for a leader that was replaced is told soon', async (t) => {
   const never = () => new Promise<never>(() => undefined);
   const { control, calls, clock, messages, client } = await forwarding(t, {
     removeConfig: never,
-    removeSecret: async () => undefined,
+    removeSecret: async () => ({}),
   });
-  const told = assert.rejects(control.removeConfig('x'), {
+  const told = assert.rejects(control.removeConfig({ id: 'x' }), {
     code: 'SWM_LEADER_LOST',
     message: /ended before it answered; the request may or may not have been applied/,
   });
   await eventually(() => assert.equal(messages.length, 1));
   calls.follow();
-  await control.removeSecret('the same leader');
+  await control.removeSecret({ id: 'the same leader' });
   client.current = connect(t, client.current.getChannel().getTarget());
   calls.follow();
   await clock.advance(1_000);
   await told;
-  await control.removeSecret('the new leader');
+  await control.removeSecret({ id: 'the new leader' });
 });
 
 test('a leader that says nothing is given up after a while', async (t) => {
   const never = () => new Promise<never>(() => undefined);
   const { control, clock } = await forwarding(t, { removeConfig: never });
-  const late = assert.rejects(control.removeConfig('x'), { code: 'SWM_TIMEOUT' });
+  const late = assert.rejects(control.removeConfig({ id: 'x' }), { code: 'SWM_TIMEOUT' });
   await clock.advance(20_000);
   await late;
 });

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { errorOfCode, fromServiceError } from '../../../common/grpc/errors.ts';
 import { routedControl } from '../../../manager/server/control/routing.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { RequestId } from '../../../manager/store/types.ts';
-import type { ControlApi } from '../../../manager/types.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
@@ -33,6 +33,7 @@ function removalUntil(leaderlessAfter: number, ...answers: readonly (SwarmError 
     removeService: async () => {
       const answer = answers[Math.min(calls++, answers.length - 1)];
       if (answer instanceof SwarmError) throw answer;
+      return {};
     },
   };
   const requests: RequestId[] = [];
@@ -48,7 +49,7 @@ function removalUntil(leaderlessAfter: number, ...answers: readonly (SwarmError 
     },
   });
   let outcome: unknown;
-  control.removeService('s1').then(
+  control.removeService({ id: 's1' }).then(
     () => {
       outcome = 'done';
     },
@@ -78,7 +79,7 @@ test('what may have happened is asked again as the same request', async () => {
   assert.equal(outcome(), 'done');
   assert.equal(requests.length, 2);
   assert.deepEqual(requests[0], requests[1]);
-  await control.removeService('s2');
+  await control.removeService({ id: 's2' });
   const { session, number } = requests[0]!;
   assert.deepEqual(requests[2], { session, number: number + 1, settled: number + 1 });
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceWarnings } from '../../../manager/admission/stored-problems.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -23,7 +24,7 @@ const reimaged = (spec: ServiceSpec | undefined, image: string) =>
 
 test('a service is made with its virtual IP and port', async () => {
   const { control, store } = await controlBench();
-  const service = await control.createService(serviceSpec('web', published(8080)));
+  const { service } = await control.createService({ spec: serviceSpec('web', published(8080)) });
   assert.match(service.id, /^[0-9a-z]{25}$/);
   assert.equal(service.specVersion?.index, 0);
   assert.equal(service.endpoint?.ports[0]?.publishedPort, 8080);
@@ -37,8 +38,8 @@ test('a service is made with its virtual IP and port', async () => {
 
 test('a taken name is refused, in any case', async () => {
   const { control } = await controlBench();
-  await control.createService(serviceSpec('web'));
-  await assert.rejects(control.createService(serviceSpec('WEB')), {
+  await control.createService({ spec: serviceSpec('web') });
+  await assert.rejects(control.createService({ spec: serviceSpec('WEB') }), {
     code: 'SWM_CONFLICT',
     message: 'name conflicts with an existing object: service WEB already exists',
   });
@@ -46,8 +47,10 @@ test('a taken name is refused, in any case', async () => {
 
 test('a taken port is refused, and leaves nothing behind', async () => {
   const { control, store } = await controlBench();
-  const web = await control.createService(serviceSpec('web', published(8080)));
-  await assert.rejects(control.createService(serviceSpec('two', published(8080))), {
+  const { service: web } = await control.createService({
+    spec: serviceSpec('web', published(8080)),
+  });
+  await assert.rejects(control.createService({ spec: serviceSpec('two', published(8080)) }), {
     code: 'SWM_INVALID_ARGUMENT',
     message: `port '8080' is already in use by service 'web' (${web.id}) as an ingress port`,
   });
@@ -59,21 +62,21 @@ test('a taken port is refused, and leaves nothing behind', async () => {
 
 test('networks are named by id after that, whatever the client wrote', async () => {
   const { control } = await controlBench();
-  const net = await control.createNetwork(networkSpec('net'));
+  const { network: net } = await control.createNetwork({ spec: networkSpec('net') });
   const spec = serviceSpec('web', {
     task: { ...serviceSpec('').task, networks: [{ target: 'net' }] },
   });
-  const service = await control.createService(spec);
+  const { service } = await control.createService({ spec });
   assert.equal(service.spec?.task?.networks[0]?.target, net.id);
   assert.equal(service.endpoint?.virtualIps[0]?.networkId, net.id);
 });
 
 test('one network by id and by name is refused', async () => {
   const { control } = await controlBench();
-  const net = await control.createNetwork(networkSpec('net'));
+  const { network: net } = await control.createNetwork({ spec: networkSpec('net') });
   const networks = [{ target: 'net' }, { target: net.id }];
   const spec = serviceSpec('web', { task: { ...serviceSpec('').task, networks } });
-  await assert.rejects(control.createService(spec), {
+  await assert.rejects(control.createService({ spec }), {
     message: 'the service is attached to the same network twice',
   });
 });
@@ -81,9 +84,9 @@ test('one network by id and by name is refused', async () => {
 test('unknown and forbidden networks are refused', async () => {
   const { control } = await controlBench();
   const on = (target: string) =>
-    control.createService(
-      serviceSpec('web', { task: { ...serviceSpec('').task, networks: [{ target }] } }),
-    );
+    control.createService({
+      spec: serviceSpec('web', { task: { ...serviceSpec('').task, networks: [{ target }] } }),
+    });
   await assert.rejects(on('nope'), { code: 'SWM_NOT_FOUND', message: 'network nope not found' });
   await assert.rejects(on('ingress'), {
     message: 'Service cannot be explicitly attached to the ingress network "ingress"',
@@ -93,7 +96,7 @@ test('unknown and forbidden networks are refused', async () => {
 test('the networks of each node serve services, with what they can do', async () => {
   const bench = await controlBench();
   const { control } = bench;
-  await control.createNetwork(networkSpec('net'));
+  await control.createNetwork({ spec: networkSpec('net') });
   for (const name of ['host', 'bridge']) await addPredefined(bench, name);
   let count = 0;
   const on = (
@@ -105,14 +108,14 @@ test('the networks of each node serve services, with what they can do', async ()
     const ports = [{ targetPort, publishedPort, publishMode: PortConfig_PublishMode[mode] }];
     const task = { ...serviceSpec('').task, networks };
     count += 1;
-    return control.createService(
-      serviceSpec(`web-${count}`, { task, endpoint: port ? { ports } : {} }),
-    );
+    return control.createService({
+      spec: serviceSpec(`web-${count}`, { task, endpoint: port ? { ports } : {} }),
+    });
   };
-  const { id, spec, endpoint, meta } = await on(['host'], [80, 80, 'HOST']);
+  const { id, spec, endpoint, meta } = (await on(['host'], [80, 80, 'HOST'])).service;
   assert.deepEqual([spec?.task?.networks[0]?.target, endpoint?.virtualIps], ['host-id', []]);
   await on(['host'], [81, 0, 'HOST']);
-  const both = await on(['bridge', 'net'], [80, 8080, 'INGRESS']);
+  const { service: both } = await on(['bridge', 'net'], [80, 8080, 'INGRESS']);
   assert.equal(both.endpoint?.virtualIps.length, 2);
 
   const refused = (message: string) => ({ code: 'SWM_INVALID_ARGUMENT', message });
@@ -127,7 +130,9 @@ test('the networks of each node serve services, with what they can do', async ()
     refused('port 82 cannot be published as 8082 by a service on the host network'),
   );
   const named = { ...serviceSpec('').task, networks: [{ target: 'host', aliases: ['x'] }] };
-  const aliased = await control.createService(serviceSpec('named', { task: named }));
+  const { service: aliased } = await control.createService({
+    spec: serviceSpec('named', { task: named }),
+  });
   const warnings = bench.store.view((tx) => serviceWarnings(tx, aliased.spec));
   assert.match(`${warnings}`, /^Aliases on network host are ignored/);
 
@@ -137,22 +142,32 @@ test('the networks of each node serve services, with what they can do', async ()
   };
   const version = meta?.version?.index ?? 0;
   await assert.rejects(
-    control.updateService(id, version, moved('host', 'net'), false),
+    control.updateService({
+      serviceId: id,
+      version: { index: version },
+      spec: moved('host', 'net'),
+      rollback: Rollback.NONE,
+    }),
     refused(mixed),
   );
-  const updated = await control.updateService(id, version, moved('net'), false);
+  const { service: updated } = await control.updateService({
+    serviceId: id,
+    version: { index: version },
+    spec: moved('net'),
+    rollback: Rollback.NONE,
+  });
   assert.equal(updated.endpoint?.virtualIps.length, 1);
 });
 
 test('secrets must exist by id and name', async () => {
   const { control } = await controlBench();
   const spec = SecretSpec.fromPartial({ annotations: { name: 'key' }, data: Buffer.from('x') });
-  const { id } = await control.createSecret(spec);
+  const { id } = (await control.createSecret({ spec })).secret;
   const using = (secretId: string, secretName: string) => {
     const secrets = [{ secretId, secretName, file: { name: 'key' } }];
     const container = { image: 'busybox', secrets };
     const task = { runtime: { $case: 'container' as const, container } };
-    return control.createService(serviceSpec(`web-${secretName}`, { task }));
+    return control.createService({ spec: serviceSpec(`web-${secretName}`, { task }) });
   };
   await using(id, 'key');
   await assert.rejects(using(id, 'other'), { message: 'secret not found: other' });
@@ -172,10 +187,17 @@ test('clients that do not know of the addresses of a port leave them as they are
       ],
     },
   });
-  let service = await control.createService(serviceSpec('web', on(['10.9.0.1'])));
+  let { service } = await control.createService({ spec: serviceSpec('web', on(['10.9.0.1'])) });
   const updated = async (ports: ReturnType<typeof on>) => {
     const spec = serviceSpec('web', ports);
-    service = await control.updateService(service.id, versionOf(service), spec, false);
+    service = (
+      await control.updateService({
+        serviceId: service.id,
+        version: { index: versionOf(service) },
+        spec,
+        rollback: Rollback.NONE,
+      })
+    ).service;
     const [port] = service.endpoint?.ports ?? [];
     return [port?.publishMode, port?.on?.names];
   };
@@ -193,8 +215,8 @@ test('clients that do not know of the addresses of a port leave them as they are
 test('ingress ports need an ingress network', async () => {
   const { control, store } = await controlBench();
   const [ingress] = store.view((tx) => tx.find('network', { name: 'ingress' }));
-  await control.removeNetwork(ingress?.id ?? '');
-  await assert.rejects(control.createService(serviceSpec('web', published(80))), {
+  await control.removeNetwork({ id: ingress?.id ?? '' });
+  await assert.rejects(control.createService({ spec: serviceSpec('web', published(80)) }), {
     code: 'SWM_FAILED_PRECONDITION',
     message: 'service needs ingress network, but no ingress network is present',
   });
@@ -202,13 +224,13 @@ test('ingress ports need an ingress network', async () => {
 
 test('an update keeps the spec before and counts versions', async () => {
   const { control } = await controlBench();
-  const first = await control.createService(serviceSpec('web'));
-  const second = await control.updateService(
-    first.id,
-    versionOf(first),
-    reimaged(first.spec, 'busybox:2'),
-    false,
-  );
+  const { service: first } = await control.createService({ spec: serviceSpec('web') });
+  const { service: second } = await control.updateService({
+    serviceId: first.id,
+    version: { index: versionOf(first) },
+    spec: reimaged(first.spec, 'busybox:2'),
+    rollback: Rollback.NONE,
+  });
   assert.deepEqual(second.previousSpec, first.spec);
   assert.equal(second.specVersion?.index, versionOf(first));
   assert.equal(second.previousSpecVersion?.index, 0);
@@ -217,40 +239,73 @@ test('an update keeps the spec before and counts versions', async () => {
 
 test('an update of an old version is refused', async () => {
   const { control } = await controlBench();
-  const first = await control.createService(serviceSpec('web'));
-  await control.updateService(first.id, versionOf(first), reimaged(first.spec, 'a'), false);
+  const { service: first } = await control.createService({ spec: serviceSpec('web') });
+  await control.updateService({
+    serviceId: first.id,
+    version: { index: versionOf(first) },
+    spec: reimaged(first.spec, 'a'),
+    rollback: Rollback.NONE,
+  });
   await assert.rejects(
-    control.updateService(first.id, versionOf(first), reimaged(first.spec, 'b'), false),
+    control.updateService({
+      serviceId: first.id,
+      version: { index: versionOf(first) },
+      spec: reimaged(first.spec, 'b'),
+      rollback: Rollback.NONE,
+    }),
     { code: 'SWM_OUT_OF_SEQUENCE', message: 'update out of sequence' },
   );
 });
 
 test('an update of what was read before the swarm rolled back is refused', async () => {
   const { control, store } = await controlBench();
-  const first = await control.createService(serviceSpec('web'));
+  const { service: first } = await control.createService({ spec: serviceSpec('web') });
   const spec = reimaged(first.spec, 'busybox:2');
-  const second = await control.updateService(first.id, versionOf(first), spec, false);
+  const { service: second } = await control.updateService({
+    serviceId: first.id,
+    version: { index: versionOf(first) },
+    spec,
+    rollback: Rollback.NONE,
+  });
   await store.update((tx) => {
     const service = tx.get('service', first.id) as Service;
     tx.update('service', { ...service, spec: service.previousSpec, previousSpec: undefined });
   });
-  await assert.rejects(control.updateService(first.id, versionOf(second), spec, false), {
-    code: 'SWM_OUT_OF_SEQUENCE',
-  });
+  await assert.rejects(
+    control.updateService({
+      serviceId: first.id,
+      version: { index: versionOf(second) },
+      spec,
+      rollback: Rollback.NONE,
+    }),
+    {
+      code: 'SWM_OUT_OF_SEQUENCE',
+    },
+  );
 });
 
 test('a rollback swaps the specs, and needs one before', async () => {
   const { control } = await controlBench();
-  const first = await control.createService(serviceSpec('web'));
+  const { service: first } = await control.createService({ spec: serviceSpec('web') });
   const back = (service: Service) =>
-    control.updateService(service.id, versionOf(service), service.spec as ServiceSpec, true);
+    control.updateService({
+      serviceId: service.id,
+      version: { index: versionOf(service) },
+      spec: service.spec as ServiceSpec,
+      rollback: Rollback.PREVIOUS,
+    });
   await assert.rejects(back(first), {
     code: 'SWM_FAILED_PRECONDITION',
     message: `service ${first.id} does not have a previous spec`,
   });
   const spec = reimaged(first.spec, 'busybox:2');
-  const second = await control.updateService(first.id, versionOf(first), spec, false);
-  const third = await back(second);
+  const { service: second } = await control.updateService({
+    serviceId: first.id,
+    version: { index: versionOf(first) },
+    spec,
+    rollback: Rollback.NONE,
+  });
+  const { service: third } = await back(second);
   assert.deepEqual(third.spec, first.spec);
   assert.deepEqual(third.previousSpec, second.spec);
   assert.equal(third.updateStatus?.state, UpdateStatus_UpdateState.ROLLBACK_STARTED);
@@ -259,9 +314,14 @@ test('a rollback swaps the specs, and needs one before', async () => {
 
 test('name and mode are for ever', async () => {
   const { control } = await controlBench();
-  const service = await control.createService(serviceSpec('web'));
+  const { service } = await control.createService({ spec: serviceSpec('web') });
   const change = (spec: ServiceSpec) =>
-    control.updateService(service.id, versionOf(service), spec, false);
+    control.updateService({
+      serviceId: service.id,
+      version: { index: versionOf(service) },
+      spec,
+      rollback: Rollback.NONE,
+    });
   await assert.rejects(change(serviceSpec('other')), {
     code: 'SWM_NOT_IMPLEMENTED',
     message: 'renaming services is not supported',
@@ -275,16 +335,29 @@ test('name and mode are for ever', async () => {
 test('a job runs again with every update', async () => {
   const { control } = await controlBench();
   const mode = { $case: 'replicatedJob' as const, replicatedJob: { totalCompletions: 1 } };
-  const job = await control.createService(serviceSpec('job', { mode }));
+  const { service: job } = await control.createService({ spec: serviceSpec('job', { mode }) });
   assert.equal(job.jobStatus?.jobIteration?.index, 0);
   const spec = job.spec as ServiceSpec;
-  const again = await control.updateService(job.id, versionOf(job), spec, false);
+  const { service: again } = await control.updateService({
+    serviceId: job.id,
+    version: { index: versionOf(job) },
+    spec,
+    rollback: Rollback.NONE,
+  });
   assert.equal(again.jobStatus?.jobIteration?.index, 1);
 });
 
 test('what is not there cannot be changed or removed', async () => {
   const { control } = await controlBench();
   const missing = { code: 'SWM_NOT_FOUND', message: 'service x not found' };
-  await assert.rejects(control.updateService('x', 1, serviceSpec('web'), false), missing);
-  await assert.rejects(control.removeService('x'), missing);
+  await assert.rejects(
+    control.updateService({
+      serviceId: 'x',
+      version: { index: 1 },
+      spec: serviceSpec('web'),
+      rollback: Rollback.NONE,
+    }),
+    missing,
+  );
+  await assert.rejects(control.removeService({ id: 'x' }), missing);
 });

@@ -5,6 +5,7 @@ import { findStack, isUnderWay } from '../../../manager/stacks/revisions.ts';
 import { containerOf, findByName, nameOf } from '../../../manager/stacks/specs.ts';
 import { stackStatus } from '../../../manager/stacks/status.ts';
 import type { StackPlanResponse } from '../../../proto/gen/swarm/control.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { Stack, StackService } from '../../../proto/gen/swarm/stacks.ts';
@@ -64,12 +65,12 @@ export class StackBench {
 
   async update(key: string, change: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
     const { id, meta, spec } = this.service(key) as Service;
-    await this.plane.control.updateService(
-      id,
-      meta?.version?.index ?? 0,
-      change(spec as ServiceSpec),
-      false,
-    );
+    await this.plane.control.updateService({
+      serviceId: id,
+      version: meta?.version,
+      spec: change(spec as ServiceSpec),
+      rollback: Rollback.NONE,
+    });
   }
 
   get stack(): Stack | undefined {

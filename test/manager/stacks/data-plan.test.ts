@@ -259,7 +259,9 @@ describe('a service that runs while another copy has writes of its slot', () => 
 describe('data that another service writes to', () => {
   it('is refused to its namesake in another stack, and shared with a warning if external', async (t) => {
     const bench = await StackBench.start(t);
-    await bench.plane.control.createService(volumeService({ name: 'old_db', stack: 'old' }));
+    await bench.plane.control.createService({
+      spec: volumeService({ name: 'old_db', stack: 'old' }),
+    });
     await bench.plane.run(5_000);
     const declared = service('db', { mounts: [labelled('data', { [STACK_LABEL]: 'app' })] });
     await assert.rejects(dryRun(bench, [declared]), /old_db also writes .* declare it external/);

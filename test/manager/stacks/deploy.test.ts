@@ -72,7 +72,7 @@ test('a plan shows changes made by hand, and keeps the scale and ForceUpdate', a
 test('nothing changes when any object is invalid', async (t) => {
   const bench = await StackBench.start(t);
   const { control, store } = bench.plane;
-  await control.createService(service('taken', { port: 81, networks: [] }).spec!);
+  await control.createService({ spec: service('taken', { port: 81, networks: [] }).spec! });
   await bench.deploy([service('web')]);
   const index = store.appliedIndex;
   const internal = { networks: [{ annotations: { name: 'app_default' }, internal: true }] };
@@ -182,13 +182,15 @@ test('a stack of the Docker CLI is adopted without restarting a task', async (t)
   const bench = await StackBench.start(t);
   const { control } = bench.plane;
   const labels = { [STACK_LABEL]: 'app' };
-  await control.createNetwork(
-    NetworkSpec.fromPartial({ annotations: { name: 'app_default', labels } }),
-  );
+  await control.createNetwork({
+    spec: NetworkSpec.fromPartial({ annotations: { name: 'app_default', labels } }),
+  });
   const data = Buffer.from('x');
-  const { id: secretId } = await control.createSecret(
-    SecretSpec.fromPartial({ annotations: { name: 'app_password', labels }, data }),
-  );
+  const { id: secretId } = (
+    await control.createSecret({
+      spec: SecretSpec.fromPartial({ annotations: { name: 'app_password', labels }, data }),
+    })
+  ).secret;
   const annotations = { name: 'app_web', labels: { ...labels, [STACK_IMAGE_LABEL]: 'web' } };
   const web = service('web', { secret: 'app_password', spec: { annotations } });
   const spec = withContainer(web.spec!, {
@@ -202,12 +204,12 @@ test('a stack of the Docker CLI is adopted without restarting a task', async (t)
       },
     ],
   });
-  await control.createService(
-    ServiceSpec.fromPartial({
+  await control.createService({
+    spec: ServiceSpec.fromPartial({
       ...spec,
       task: { ...spec.task, placement: { platforms: [{ os: 'linux' }] } },
     }),
-  );
+  });
   await bench.until(() => bench.started.length === 1);
   assert.equal(await bench.state(), 'unmanaged 0');
   const ours = { ...web, spec: withContainer(web.spec!, { labels: { b: '2', a: '1' } }) };

@@ -131,7 +131,7 @@ test('a removal supersedes a deploy, and ends when containers and networks are g
 test('the stack object goes when another client removes its services', async (t) => {
   const bench = await StackBench.start(t);
   await bench.deploy([service('web')]);
-  await bench.plane.control.removeService(bench.service('web')!.id);
+  await bench.plane.control.removeService({ id: bench.service('web')!.id });
   await bench.plane.run(100);
   assert.equal(bench.stack, undefined);
   assert.equal(

@@ -85,9 +85,9 @@ export class MoveBench {
       volumeOptions: { labels: { 'swarm.volume.policy': policy } },
     }));
     const runtime = { $case: 'container' as const, container: { image: 'busybox', mounts } };
-    await this.control.createService(
-      serviceSpec(name, { task: { ...task, runtime }, ...(mode ? { mode } : {}) }),
-    );
+    await this.control.createService({
+      spec: serviceSpec(name, { task: { ...task, runtime }, ...(mode ? { mode } : {}) }),
+    });
     await this.run();
   }
 

@@ -5,6 +5,7 @@ import { Session } from '../../../manager/dispatcher/session.ts';
 import { recordReport } from '../../../manager/dispatcher/volume-reports.ts';
 import { copyState } from '../../../manager/model/volumes/copy-state.ts';
 import { ClaimKeeper } from '../../../manager/volumes/claim-keeper.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import { ReportVolumesRequest } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
@@ -38,14 +39,20 @@ export async function recordBench(t: TestContext) {
       send(node, {
         volumes: [{ name, stamp: { id: 'x', generation: 1, ...stamp } as VolumeStamp }],
       }),
-    create: (init?: VolumeServiceInit) => settled(control.createService(volumeService(init))),
+    create: (init?: VolumeServiceInit) =>
+      settled(control.createService({ spec: volumeService(init) })),
     update(init: VolumeServiceInit) {
       const { id, meta } = service(init.name);
       return settled(
-        control.updateService(id, meta?.version?.index ?? 0, volumeService(init), false),
+        control.updateService({
+          serviceId: id,
+          version: meta?.version,
+          spec: volumeService(init),
+          rollback: Rollback.NONE,
+        }),
       );
     },
-    remove: (name?: string) => settled(control.removeService(service(name).id)),
+    remove: (name?: string) => settled(control.removeService({ id: service(name).id })),
     adopt: (nodeId: string) => settled(control.adoptVolume({ nodeId, volume: 'data' })),
     down: (node: string) => settled(bench.changeNode(node, { status: { state: NodeState.DOWN } })),
     /** Of the tasks that are meant to run: `db.1@a`, or why it waits. */

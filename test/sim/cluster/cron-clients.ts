@@ -1,7 +1,8 @@
 import { CRON_LABELS, OVERLAP_POLICIES } from '../../../common/cron/labels.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
-import type { ControlApi } from '../../../manager/types.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { cursorOf, periodMsOf, scheduleEvery } from '../checks/cron-oracle.ts';
@@ -43,7 +44,7 @@ export class CronClients {
     for (const job of jobsOf(life)) {
       const isSuspended = job.spec?.annotations?.labels[CRON_LABELS.suspend] === 'true';
       if (!isSuspended && cursorOf(job) + periodMsOf(job) < life.process.clock.now()) continue;
-      this.#perform(life, `rm ${job.id}`, (control) => control.removeService(job.id));
+      this.#perform(life, `rm ${job.id}`, (control) => control.removeService({ id: job.id }));
     }
   }
 
@@ -52,7 +53,9 @@ export class CronClients {
     if (!life) return;
     const [job] = jobsOf(life);
     if (!job) {
-      this.#perform(life, 'create a cron job', (control) => control.createService(this.#newSpec()));
+      this.#perform(life, 'create a cron job', (control) =>
+        control.createService({ spec: this.#newSpec() }),
+      );
       return;
     }
     const { id, meta, spec } = job;
@@ -62,7 +65,12 @@ export class CronClients {
     } else if (dice < 0.35) {
       const annotations = { ...spec!.annotations!, labels: this.#labels() };
       this.#perform(life, `reschedule ${id}`, (control) =>
-        control.updateService(id, meta?.version?.index ?? 0, { ...spec!, annotations }, false),
+        control.updateService({
+          serviceId: id,
+          version: meta?.version,
+          spec: { ...spec!, annotations },
+          rollback: Rollback.NONE,
+        }),
       );
     } else {
       for (const { engine } of this.#cluster.workers) engine.exitAllOf(id, dice < 0.5 ? 1 : 0);

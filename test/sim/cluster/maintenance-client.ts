@@ -2,7 +2,7 @@ import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import { moveIn } from '../../../manager/model/slots.ts';
 import { isRunnable } from '../../../manager/model/tasks.ts';
-import type { ControlApi } from '../../../manager/types.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { RebalanceRequest } from '../../../proto/gen/swarm/control.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { Violation, type World } from '../world/world.ts';
@@ -78,7 +78,7 @@ export class MaintenanceClient {
     if (spec.availability !== Availability.ACTIVE) {
       const active = { ...spec, availability: Availability.ACTIVE };
       void this.#perform(life, `activate ${id}`, async (control) => {
-        await control.updateNode(id, meta?.version?.index ?? 0, active);
+        await control.updateNode({ nodeId: id, version: meta?.version, spec: active });
         return `${(await control.rebalanceServices(ALL)).moves.length} moves`;
       });
     } else if (this.#random.float() < 0.5) {

@@ -1,8 +1,8 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import { isActive } from '../../../manager/model/volumes/moves.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { ReadTx, Store } from '../../../manager/store/types.ts';
-import type { ControlApi } from '../../../manager/types.ts';
 import { assertMoves, unfinishedMoves } from '../checks/move-oracle.ts';
 import type { World } from '../world/world.ts';
 import type { SimCluster } from './sim-cluster.ts';

@@ -1,9 +1,12 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
+import type { ControlApi } from '../../../manager/server/operations.ts';
 import { stackOf } from '../../../manager/store/index-keys.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
-import type { ControlApi } from '../../../manager/types.ts';
-import { KeyRotation } from '../../../proto/gen/swarm/control.ts';
+import {
+  KeyRotation,
+  UpdateServiceRequest_Rollback as Rollback,
+} from '../../../proto/gen/swarm/control.ts';
 import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,
@@ -19,7 +22,11 @@ const NETWORKS_MAX = 3;
 const REPLICAS_MAX = 5;
 const PAUSE_MS = [200, 4_000] as const;
 
-type Action = readonly [weight: number, what: string, act: (control: ControlApi) => Promise<void>];
+type Action = readonly [
+  weight: number,
+  what: string,
+  act: (control: ControlApi) => Promise<unknown>,
+];
 
 /** Mostly users ask the leader; other managers pass on what they are asked. */
 const AT_LEADER = 0.7;
@@ -69,7 +76,9 @@ export class ServiceClients {
       if (node.spec?.availability === Availability.ACTIVE) continue;
       const version = node.meta?.version?.index ?? 0;
       const active = { ...node.spec!, availability: Availability.ACTIVE };
-      life!.manager!.control.updateNode(node.id, version, active).catch(() => undefined);
+      life!
+        .manager!.control.updateNode({ nodeId: node.id, version: { index: version }, spec: active })
+        .catch(() => undefined);
     }
   }
 
@@ -127,11 +136,11 @@ export class ServiceClients {
       actions.push([
         4,
         `create ${name}`,
-        async (control) => this.#keep(await control.createService(spec)),
+        async (control) => this.#keep((await control.createService({ spec })).service),
       ]);
     }
     if (networks.length < NETWORKS_MAX) actions.push([1, 'network', (c) => this.#createNetwork(c)]);
-    if (network) actions.push([1, `rm ${network.id}`, (c) => c.removeNetwork(network.id)]);
+    if (network) actions.push([1, `rm ${network.id}`, (c) => c.removeNetwork({ id: network.id })]);
     if (service) actions.push(...this.#changes(service));
     if (node) actions.push(this.#availability(node));
     actions.push(...this.#locking(life));
@@ -154,16 +163,52 @@ export class ServiceClients {
     };
     const updated = inDir(spec, `/${randomInt(this.#random, 1, 3)}`);
     return [
-      [3, `scale ${id}`, async (c) => void (await c.updateService(id, version, scaled, false))],
-      [3, `update ${id}`, async (c) => void (await c.updateService(id, version, updated, false))],
-      [1, `rollback ${id}`, async (c) => void (await c.updateService(id, version, spec, true))],
+      [
+        3,
+        `scale ${id}`,
+        async (c) =>
+          void (
+            await c.updateService({
+              serviceId: id,
+              version: { index: version },
+              spec: scaled,
+              rollback: Rollback.NONE,
+            })
+          ).service,
+      ],
+      [
+        3,
+        `update ${id}`,
+        async (c) =>
+          void (
+            await c.updateService({
+              serviceId: id,
+              version: { index: version },
+              spec: updated,
+              rollback: Rollback.NONE,
+            })
+          ).service,
+      ],
+      [
+        1,
+        `rollback ${id}`,
+        async (c) =>
+          void (
+            await c.updateService({
+              serviceId: id,
+              version: { index: version },
+              spec,
+              rollback: Rollback.PREVIOUS,
+            })
+          ).service,
+      ],
       [
         1,
         `rm ${id}`,
         (c) => {
           this.#kept.delete(id);
           this.#removed.add(id);
-          return c.removeService(id);
+          return c.removeService({ id });
         },
       ],
     ];
@@ -182,7 +227,8 @@ export class ServiceClients {
     return [
       1,
       `${node.id} ${availability}`,
-      async (c) => void (await c.updateNode(node.id, version, spec)),
+      async (c) =>
+        void (await c.updateNode({ nodeId: node.id, version: { index: version }, spec })).node,
     ];
   }
 
@@ -195,7 +241,7 @@ export class ServiceClients {
     const change = async (control: ControlApi, autoLockManagers: boolean, rotate: boolean) => {
       const spec = { ...cluster.spec!, encryptionConfig: { autoLockManagers } };
       const rotation = KeyRotation.fromPartial({ managerUnlockKey: rotate });
-      await control.updateCluster(version, spec, rotation);
+      await control.updateCluster({ clusterId: '', version: { index: version }, spec, rotation });
     };
     if (!locked) return [[2, 'lock', (c) => change(c, true, false)]];
     return [
@@ -207,7 +253,9 @@ export class ServiceClients {
   async #createNetwork(control: ControlApi): Promise<void> {
     const name = `net-${++this.#names}`;
     const driverConfig = { name: 'overlay' };
-    await control.createNetwork(NetworkSpec.fromPartial({ annotations: { name }, driverConfig }));
+    await control.createNetwork({
+      spec: NetworkSpec.fromPartial({ annotations: { name }, driverConfig }),
+    });
   }
 
   #newSpec(networks: readonly string[]): ServiceSpec {

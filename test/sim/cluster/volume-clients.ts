@@ -110,7 +110,9 @@ export class VolumeClients {
     const init = this.#pick(absent);
     if (!init || SERVICES.length - absent.length >= SERVICES_MAX) return;
     const spec = volumeService({ ...init, startsFirst: this.#random.float() < 0.3 });
-    const request = life.manager?.control.createService({ ...spec, rollback: spec.update });
+    const request = life.manager?.control.createService({
+      spec: { ...spec, rollback: spec.update },
+    });
     this.#log(life, `create ${init.name}`, request);
   }
 

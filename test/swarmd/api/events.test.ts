@@ -162,12 +162,12 @@ test('the sources follow the manager as it comes and goes', async () => {
   await sources.start();
   const names = () =>
     events.past(0, Number.MAX_SAFE_INTEGER).map((event) => event.attributes['name']);
-  await bench.control.control.createNetwork(networkSpec('one'));
+  await bench.control.control.createNetwork({ spec: networkSpec('one') });
   bench.node.become({ role: 'worker' }, undefined);
-  await bench.control.control.createNetwork(networkSpec('two'));
+  await bench.control.control.createNetwork({ spec: networkSpec('two') });
   bench.node.become({ role: 'manager' }, bench.manager);
-  await bench.control.control.createNetwork(networkSpec('three'));
+  await bench.control.control.createNetwork({ spec: networkSpec('three') });
   await sources.stop();
-  await bench.control.control.createNetwork(networkSpec('four'));
+  await bench.control.control.createNetwork({ spec: networkSpec('four') });
   assert.deepEqual(names(), ['one', 'three']);
 });

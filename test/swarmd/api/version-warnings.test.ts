@@ -59,7 +59,7 @@ test('a worker recognizes an incompatible manager by what it dropped', () => {
 
 test('a node that lacks a feature in use is named', async () => {
   const { control, store } = await controlBench();
-  await control.createNetwork(networkSpec('six', { ipv6Enabled: true }));
+  await control.createNetwork({ spec: networkSpec('six', { ipv6Enabled: true }) });
   const nodes = [nodeOfRelease('manager-1', 'current'), nodeOfRelease('worker-1', '582bb62b')];
   await store.batch(nodes, (tx, node) => tx.create('node', node));
   assert.equal(

@@ -130,17 +130,19 @@ test('images list their nodes and services, and prune keeps service images', asy
   const container = (image: string) => ({
     task: { runtime: { $case: 'container' as const, container: { image } } },
   });
-  const { id } = await control.createService(
-    serviceSpec('web', container('docker.io/library/alpine')),
-  );
-  await control.createService(serviceSpec('odd', container(`alpine@sha512:${'1'.repeat(128)}`)));
+  const { id } = (
+    await control.createService({ spec: serviceSpec('web', container('docker.io/library/alpine')) })
+  ).service;
+  await control.createService({
+    spec: serviceSpec('odd', container(`alpine@sha512:${'1'.repeat(128)}`)),
+  });
   const list = async () => (await call(cluster, 'GET', '/images/json')).json;
   const [image] = await list();
   assert.deepEqual([image.Nodes, image.Services], [['host1', 'host2'], ['web']]);
   const all = `/images/prune?filters=${encodeURIComponent('{"dangling":["false"]}')}`;
   const kept = await call(cluster, 'POST', all);
   assert.deepEqual(kept.json.ImagesDeleted, []);
-  await control.removeService(id);
+  await control.removeService({ id });
   cluster.cut();
   const pruned = await call(cluster, 'POST', all);
   assert.deepEqual(pruned.json.ImagesDeleted, [{ Deleted: image.Id }]);
@@ -195,7 +197,7 @@ test('an ambiguous volume name is refused', async (t) => {
 test('a port that a service has on every node is refused before anything is made', async (t) => {
   const cluster = await testCluster(t);
   const { control, store } = cluster.manager.control;
-  const { id } = await control.createService(serviceSpec('web'));
+  const { id } = (await control.createService({ spec: serviceSpec('web') })).service;
   const endpoint = Endpoint.fromPartial({ ports: [{ publishedPort: 8080, targetPort: 80 }] });
   await store.update((tx) =>
     tx.update('service', { ...(tx.get('service', id) as Service), endpoint }),

@@ -29,7 +29,9 @@ async function cluster(
   for (const id of managers) await addNode(control, id, id, NodeRole.MANAGER);
   for (const id of ['worker-a', 'worker-b']) await addNode(control, id, id, NodeRole.WORKER);
   const runtime = { $case: 'container' as const, container: { image: IMAGE } };
-  const service = await control.control.createService(serviceSpec('web', { task: { runtime } }));
+  const { service } = await control.control.createService({
+    spec: serviceSpec('web', { task: { runtime } }),
+  });
   const run = (nodeId: string) =>
     store.update((tx) => {
       const container = { containerId: 'c', ...init };

@@ -1,0 +1,61 @@
+// The checks that a manager makes before it forwards a request to a leader of an older release, which
+// would accept the request and drop the fields that it does not know.
+import type {
+  CreateConfigRequest,
+  UpdateClusterRequest,
+  UpdateNodeRequest,
+} from '../../../proto/gen/swarm/control.ts';
+import { checkFeatures, checkPromotion, requireLevel } from '../../admission/feature-gate.ts';
+import { required } from '../../admission/required.ts';
+import { refuseRotatedName } from '../../secrets/operations.ts';
+import { emptyObject } from '../../store/kinds.ts';
+import type { FileKind, Kind, ObjectTypes, ReadTx } from '../../store/types.ts';
+import { ADOPTION } from '../../volumes/operations.ts';
+
+export type Guard<Request> = (tx: ReadTx, request: Request) => void;
+
+interface WithSpec {
+  readonly spec?: object | undefined;
+}
+
+/** For an operation that every release handles alike. */
+export const none: Guard<unknown> = () => undefined;
+
+/** For an operation that was added at feature level `level`. */
+export function since(level: number): Guard<unknown> {
+  return (tx) => requireLevel(tx, { name: 'this operation', level, scope: 'managers' });
+}
+
+export const adoption: Guard<unknown> = (tx) => requireLevel(tx, ADOPTION);
+
+export function newSpec(kind: Kind): Guard<WithSpec> {
+  return (tx, request) => checkSpec(tx, kind, '', request);
+}
+
+export function newFile(kind: FileKind): Guard<CreateConfigRequest> {
+  return (tx, request) => {
+    checkSpec(tx, kind, '', request);
+    refuseRotatedName(tx, kind, required(request, 'spec'));
+  };
+}
+
+export function changedSpec<K extends Kind>(kind: K): Guard<WithSpec & Record<`${K}Id`, string>> {
+  return (tx, request) => checkSpec(tx, kind, request[`${kind}Id`], request);
+}
+
+export function changedNode(tx: ReadTx, request: UpdateNodeRequest): void {
+  checkSpec(tx, 'node', request.nodeId, request);
+  const node = tx.get('node', request.nodeId);
+  if (node) checkPromotion(tx, node, required(request, 'spec'));
+}
+
+export function changedCluster(tx: ReadTx, request: UpdateClusterRequest): void {
+  const [cluster] = tx.all('cluster');
+  checkSpec(tx, 'cluster', cluster?.id ?? '', request);
+}
+
+function checkSpec<K extends Kind>(tx: ReadTx, kind: K, id: string, { spec }: WithSpec): void {
+  const before = tx.get(kind, id);
+  const after = { ...(before ?? emptyObject(kind, id)), spec } as ObjectTypes[K];
+  checkFeatures(tx, kind, { before, after });
+}
