@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify';
 import type { Startable } from '../../common/async/startable.ts';
-import type { Pacing } from '../../common/async/time-slices.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { type Random, systemRandom } from '../../common/random.ts';
 import { createApp } from './app.ts';
@@ -8,23 +7,15 @@ import type { ApiComponents } from './components.ts';
 import { EventHub } from './events/event-hub.ts';
 import { EventSources } from './events/event-sources.ts';
 import type { ListenAddress, RequestListener } from './listener.ts';
-import type { SwarmNodeApi } from './node-api.ts';
 import { rootListener } from './root-listener.ts';
 
 export { type ListenAddress, Listener, type RequestListener } from './listener.ts';
 export type * from './node-api.ts';
 export { type PortsInUse, portKey } from './ports-in-use.ts';
 
-export interface ApiServerComponents extends Pacing {
-  readonly node: SwarmNodeApi;
+export interface ApiServerComponents extends Omit<ApiComponents, 'events' | 'logger' | 'random'> {
   readonly logger?: Logger;
   readonly random?: Random;
-  readonly audit?: ApiComponents['audit'];
-  readonly readRemoteAudit?: ApiComponents['readRemoteAudit'];
-  readonly warnings?: ApiComponents['warnings'];
-  readonly userApiHost?: ApiComponents['userApiHost'];
-  readonly findHostListeners?: ApiComponents['findHostListeners'];
-  readonly clusterVolumes?: ApiComponents['clusterVolumes'];
 }
 
 export interface ApiServerInit {
@@ -42,28 +33,10 @@ export interface ApiServer extends Startable {
 
 /** The Docker Engine API of one node, on all the sockets of `init.listen`. */
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
-  const { audit, node, logger = silentLogger, readRemoteAudit } = components;
-  const { clock, random = systemRandom, yieldTurn, warnings, findHostListeners } = components;
-  const { clusterVolumes, userApiHost } = components;
+  const { clock, node, logger = silentLogger, random = systemRandom } = components;
   const events = new EventHub();
   const sources = new EventSources({ node, events, clock });
-  const app = createApp(
-    {
-      node,
-      logger,
-      clock,
-      yieldTurn,
-      random,
-      events,
-      warnings,
-      findHostListeners,
-      clusterVolumes,
-      audit,
-      readRemoteAudit,
-      userApiHost,
-    },
-    init.extend,
-  );
+  const app = createApp({ ...components, logger, random, events }, init.extend);
   const route: RequestListener = (request, response) => app.routing(request, response);
   const listeners = init.listen.map((address) => rootListener(route, address));
   return {

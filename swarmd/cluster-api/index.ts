@@ -35,8 +35,6 @@ import { volumeArchiveRoutes } from './routes/volume-archives.ts';
 import { volumeCopyRoutes } from './routes/volume-copies.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 
-export type { WantedImage } from '../node-rpc/protocol.ts';
-
 export const ROUTES = [
   systemRoutes,
   containerRoutes,

@@ -2,13 +2,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { arch, cpus, hostname, release, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { DEFAULT_LOG_DRIVER } from '../../common/docker/logs/log-config.ts';
 import { newId } from '../../common/ids.ts';
 import { systemRandom } from '../../common/random.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
 import { decodeCheckedText, encodeCheckedText } from '../../common/storage/checksum.ts';
 import { VERSION } from '../../common/version.ts';
+import { LOOPBACK_NETWORKS } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
+import { ociRuntimesOf } from '../options/oci-runtimes.ts';
+import type { DaemonOptions } from '../options/options.ts';
+import { registrySettings } from '../options/registry-options.ts';
 import { parseGenericResources } from './generic-resources.ts';
 
 const UNIFIED = '/sys/fs/cgroup/cgroup.controllers';
@@ -25,20 +28,11 @@ export function hasStartedBefore(stateDir: string): boolean {
  * Reads what GET /info and /version tell of this machine, at the start and after a reload. Makes this machine
  * known, so what must be there from the first start on is to be there before.
  */
-export async function readSystemInfo(init: {
-  stateDir: string;
-  labels: readonly string[];
-  ociRuntimes: SystemInfo['ociRuntimes'];
-  /** `kind=value` */
-  genericResources: readonly string[];
-  insecureRegistries: readonly string[];
-  logDriver?: string;
-  registryMirrors: SystemInfo['registryMirrors'];
-  proxy: SystemInfo['proxy'];
-}): Promise<MachineInfo> {
+export async function readSystemInfo(options: DaemonOptions): Promise<MachineInfo> {
+  const { mirrors, proxy } = registrySettings(options, process.env);
   const os = osRelease();
   return {
-    id: await daemonId(init.stateDir),
+    id: await daemonId(options.stateDir),
     hostname: hostname(),
     kernelVersion: release(),
     operatingSystem: os.get('PRETTY_NAME') ?? 'Linux',
@@ -46,20 +40,20 @@ export async function readSystemInfo(init: {
     architecture: machineName(),
     cpus: cpus().length,
     memoryBytes: totalmem(),
-    rootDir: init.stateDir,
+    rootDir: options.stateDir,
     storageDriver: 'overlayfs',
-    loggingDriver: init.logDriver ?? DEFAULT_LOG_DRIVER,
+    loggingDriver: options.logDriver,
     cgroupVersion: existsSync(UNIFIED) ? '2' : '1',
     securityOptions: securityOptions(),
     version: VERSION,
     gitCommit: '',
     buildTime: '',
-    labels: init.labels,
-    ociRuntimes: init.ociRuntimes,
-    genericResources: parseGenericResources(init.genericResources),
-    insecureRegistries: init.insecureRegistries,
-    registryMirrors: init.registryMirrors,
-    proxy: init.proxy,
+    labels: options.label,
+    ociRuntimes: ociRuntimesOf(options),
+    genericResources: parseGenericResources(options.nodeGenericResource),
+    insecureRegistries: [...LOOPBACK_NETWORKS, ...options.insecureRegistry],
+    registryMirrors: mirrors.map(({ registry, url }) => ({ registry, url: url.href })),
+    proxy,
   };
 }
 

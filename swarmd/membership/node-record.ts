@@ -52,11 +52,27 @@ export async function relocated(
   return record;
 }
 
+/** For `--force-new-cluster`: fields that the request omits keep their stored values. */
+export function amendedRecord(
+  stored: NodeRecord,
+  request: WantedAddresses & { readonly dataPathPort: number },
+): NodeRecord {
+  const { advertiseAddr, listenAddr, dataPathAddr, dataPathPort } = stored;
+  const kept = {
+    advertiseAddr: request.advertiseAddr || advertiseAddr,
+    listenAddr: request.listenAddr || listenAddr,
+    dataPathAddr: request.dataPathAddr || (request.advertiseAddr ? '' : dataPathAddr),
+  };
+  const record = nodeRecord(kept, request.dataPathPort || dataPathPort, []);
+  requireSameAddressFamily(stored, record);
+  return record;
+}
+
 /**
  * Containers that run are on networks of one family, with packets of its size. Throws SWM_FAILED_PRECONDITION
  * where `next` has another one than `stored`.
  */
-export function requireSameAddressFamily(stored: NodeRecord, next: NodeRecord): void {
+function requireSameAddressFamily(stored: NodeRecord, next: NodeRecord): void {
   const familyOf = ({ dataPathAddr }: NodeRecord) => (isIPv6(dataPathAddr) ? 'IPv6' : 'IPv4');
   const [was, is] = [familyOf(stored), familyOf(next)];
   if (was === is) return;

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import { errorMessage } from '../../common/errors.ts';
+import { type ListenAddress, Listener } from '../api/listener.ts';
 import type { EventLoopWatch } from './event-loop-watch.ts';
 import type { Metrics } from './metrics.ts';
 
@@ -31,4 +32,14 @@ export function metricsHandler(metrics: Metrics) {
       (error) => response.writeHead(500).end(`${errorMessage(error)}\n`),
     );
   };
+}
+
+export async function startMetricsListener(
+  metrics: Metrics,
+  address: ListenAddress,
+): Promise<Listener> {
+  const role = { component: 'the metrics endpoint', option: '--metrics-addr' };
+  const listener = new Listener(metricsHandler(metrics), address, role);
+  await listener.start();
+  return listener;
 }

@@ -4,7 +4,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { swarmDir } from '../../swarmd/membership/node-files.ts';
-import type { SwarmNode } from '../../swarmd/node.ts';
+import type { SwarmNode } from '../../swarmd/membership/swarm-node.ts';
 import { tempDir } from '../support/cleanup.ts';
 import { eventually } from '../support/eventually.ts';
 import { beginSwarm, join, startable, tokens } from './swarm-node.ts';

@@ -12,7 +12,7 @@ import {
   tasksDir,
   writeNodeRecord,
 } from '../../swarmd/membership/node-files.ts';
-import type { SwarmNode } from '../../swarmd/node.ts';
+import type { SwarmNode } from '../../swarmd/membership/swarm-node.ts';
 import { tempDir } from '../support/cleanup.ts';
 import { eventually } from '../support/eventually.ts';
 import { deafServer } from '../support/loopback.ts';

@@ -5,7 +5,7 @@ import { systemRandom } from '../../common/random.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import { defaultClusterSpec } from '../../swarmd/api/convert/cluster.ts';
-import { SwarmNode } from '../../swarmd/node.ts';
+import { SwarmNode } from '../../swarmd/membership/swarm-node.ts';
 import { onEnd } from '../support/cleanup.ts';
 import { freeAddr } from '../support/loopback.ts';
 import { SYSTEM } from './api/bench.ts';

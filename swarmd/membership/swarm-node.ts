@@ -1,16 +1,16 @@
-import { unlessAborted } from '../common/async/abort.ts';
-import { durationMs } from '../common/docker/duration.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
+import { unlessAborted } from '../../common/async/abort.ts';
+import { durationMs } from '../../common/docker/duration.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import {
   type ManagerApi,
   type ManagerMode,
   parseUnlockKey,
   SecurityConfig,
   unlockKeyNeeded,
-} from '../manager/index.ts';
-import type { NetDriverApi } from '../netdriver/index.ts';
-import { NodeRole } from '../proto/gen/swarm/types.ts';
-import { type AgentApi, type EngineApi, sweepContainers } from '../worker/index.ts';
+} from '../../manager/index.ts';
+import type { NetDriverApi } from '../../netdriver/index.ts';
+import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { type AgentApi, type EngineApi, sweepContainers } from '../../worker/index.ts';
 import type {
   InitRequest,
   JoinRequest,
@@ -18,10 +18,10 @@ import type {
   SwarmNodeApi,
   SwarmNodeState,
   SystemInfo,
-} from './api/node-api.ts';
-import { Changes } from './membership/changes.ts';
-import type { Membership, MembershipComponents } from './membership/membership.ts';
-import { MembershipFactory } from './membership/membership-factory.ts';
+} from '../api/node-api.ts';
+import { Changes } from './changes.ts';
+import type { Membership, MembershipComponents } from './membership.ts';
+import { MembershipFactory } from './membership-factory.ts';
 import {
   clearLeftovers,
   type NodeRecord,
@@ -29,16 +29,11 @@ import {
   removeMembership,
   swarmDir,
   writeNodeRecord,
-} from './membership/node-files.ts';
-import {
-  managerAddr,
-  nodeRecord,
-  relocated,
-  requireSameAddressFamily,
-} from './membership/node-record.ts';
-import { NodeState } from './membership/node-state.ts';
-import { recoverMembership } from './membership/recovery.ts';
-import { StartAttempts } from './membership/start-attempts.ts';
+} from './node-files.ts';
+import { amendedRecord, managerAddr, nodeRecord, relocated } from './node-record.ts';
+import { NodeState } from './node-state.ts';
+import { recoverMembership } from './recovery.ts';
+import { StartAttempts } from './start-attempts.ts';
 
 /** As Docker: after this `join` answers, and goes on in the background. */
 const JOIN_TIMEOUT_MS = 20_000;
@@ -371,7 +366,6 @@ export class SwarmNode implements SwarmNodeApi {
     this.#status.set('inactive');
   }
 
-  /** What the request leaves open stays as it is. */
   async #forceNewCluster(
     request: InitRequest,
     { nodeId, role }: Membership,
@@ -386,14 +380,7 @@ export class SwarmNode implements SwarmNodeApi {
     const status = this.#status;
     const old = status.membership;
     if (!old) throw status.damage ?? unlockKeyNeeded();
-    const { advertiseAddr, listenAddr, dataPathAddr, dataPathPort } = old.record;
-    const kept = {
-      advertiseAddr: request.advertiseAddr || advertiseAddr,
-      listenAddr: request.listenAddr || listenAddr,
-      dataPathAddr: request.dataPathAddr || (request.advertiseAddr ? '' : dataPathAddr),
-    };
-    const record = nodeRecord(kept, request.dataPathPort || dataPathPort, []);
-    requireSameAddressFamily(old.record, record);
+    const record = amendedRecord(old.record, request);
     await old.stop();
     status.set('pending');
     let membership: Membership | undefined;

@@ -1,0 +1,31 @@
+import type { DaemonContext } from '../daemon-context.ts';
+import { metricsRoute } from '../metrics/index.ts';
+import type { StaleMounts } from '../supervision/stale-mounts.ts';
+import { type ApiServer, createApiServer, type ListenAddress, type SwarmNodeApi } from './index.ts';
+
+export function createApi(
+  context: DaemonContext,
+  { node, staleMounts }: { readonly node: SwarmNodeApi; readonly staleMounts: StaleMounts },
+  listen: readonly ListenAddress[],
+): ApiServer {
+  const { audit, loopWatch, metrics, parts } = context;
+  return createApiServer(
+    {
+      ...context.base('api'),
+      node,
+      audit,
+      readRemoteAudit: (request, queryFor) => parts.clusterApi?.readRemoteAudit(request, queryFor),
+      warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
+      userApiHost: () => parts.userApi?.host,
+      findHostListeners: (request, ports) => parts.clusterApi?.findHostListeners(request, ports),
+      clusterVolumes: (request) => parts.clusterApi?.volumes(request),
+    },
+    {
+      listen,
+      extend(app) {
+        metricsRoute(metrics, loopWatch)(app);
+        parts.dashboard?.addRoutes(app);
+      },
+    },
+  );
+}

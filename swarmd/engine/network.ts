@@ -1,0 +1,44 @@
+import { join } from 'node:path';
+import {
+  createGossip,
+  type GossipApi,
+  LinuxKernel,
+  ManagerTunnels,
+  MemberLinks,
+  NetDriver,
+  RelayProcess,
+} from '../../netdriver/index.ts';
+import type { DaemonContext } from '../daemon-context.ts';
+import { hasStartedBefore } from '../machine/system-info.ts';
+
+/** The network driver, and the node-to-node connections that share its gossip port. */
+export interface Network {
+  readonly netdriver: NetDriver;
+  readonly gossip: GossipApi;
+  readonly links: MemberLinks;
+  readonly tunnels: ManagerTunnels;
+}
+
+export function createNetwork(context: DaemonContext): Network {
+  const { stateDir, runDir, balancer, dns, dnsOpt, dnsSearch, ipForwardNoDrop } = context.options;
+  const links = new MemberLinks();
+  const tunnels = new ManagerTunnels();
+  const gossip = createGossip(context.base('gossip'), { links, tunnels });
+  const netdriver = new NetDriver(
+    {
+      ...context.base('netdriver'),
+      kernel: new LinuxKernel(),
+      gossip,
+      onRepair: (kind) => context.metrics.repaired(kind),
+      relay: new RelayProcess(context.base('relay'), { runDir }),
+    },
+    {
+      stateDir: join(stateDir, 'network'),
+      saved: hasStartedBefore(stateDir),
+      balancer,
+      dns: { nameservers: dns, search: dnsSearch, options: dnsOpt },
+      ipForwardNoDrop: ipForwardNoDrop === 'true',
+    },
+  );
+  return { netdriver, gossip, links, tunnels };
+}

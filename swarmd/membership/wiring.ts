@@ -1,0 +1,39 @@
+import type { Engine } from '../../worker/index.ts';
+import { Forwarder } from '../api-sockets/forwarder.ts';
+import { TunnelServer } from '../api-sockets/tunnel-server.ts';
+import type { DaemonContext } from '../daemon-context.ts';
+import type { Network } from '../engine/network.ts';
+import type { MachineInfo } from '../machine/system-info.ts';
+import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
+import { SwarmNode } from './swarm-node.ts';
+
+export function createNode(
+  context: DaemonContext,
+  engine: Engine,
+  { netdriver, tunnels }: Network,
+): SwarmNode {
+  const { parts, metrics } = context;
+  const { stateDir, gossipPort, clusterApi } = context.options;
+  const manager = () => parts.node?.manager;
+  const apiTunnels = new TunnelServer({ manager, route: () => parts.api?.route });
+  const node = new SwarmNode(
+    {
+      ...context.base('node'),
+      engine,
+      netdriver,
+      tunnels,
+      acceptApiTunnel: apiTunnels.accept,
+      systemInfo: () => ({ ...(context.machine as MachineInfo), ...engine.runtimeInfo() }),
+      volumeCopier: leaderVolumeCopier({
+        hasClusterApi: clusterApi === 'true',
+        engines: () => parts.clusterApi?.engines,
+        manager,
+      }),
+      onProposed: (ms) => metrics.proposed(ms),
+    },
+    { stateDir, gossipPort },
+  );
+  const forwarder = new Forwarder({ ...context.base('node'), dialer: () => node.managerDialer });
+  engine.serveApiSockets((taskId, connection) => void forwarder.forward(taskId, connection));
+  return node;
+}
