@@ -59,6 +59,22 @@ tests:
           - exp_labels: { severity: "warning", service: "web", stack: "shop" }
             exp_annotations:
               summary: The update of service web failed and is paused.
+  - name: a rolled-back update, until the next one
+    interval: 1m
+    input_series:
+      - series: swarm_service_update_state{service="web", stack="shop", state="updating"}
+        values: 1 stale 1
+      - series: swarm_service_update_state{service="web", stack="shop", state="rollback_completed"}
+        values: _ 1 stale
+    alert_rule_test:
+      - { alertname: SwarmServiceUpdateRolledBack, eval_time: 0m }
+      - alertname: SwarmServiceUpdateRolledBack
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: "warning", service: "web", stack: "shop" }
+            exp_annotations:
+              summary: The last update of service web was rolled back.
+      - { alertname: SwarmServiceUpdateRolledBack, eval_time: 2m }
   - name: a failed deploy
     interval: 1m
     input_series:

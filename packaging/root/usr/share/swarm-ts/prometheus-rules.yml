@@ -29,6 +29,13 @@ groups:
           severity: warning
         annotations:
           summary: The update of service {{ $labels.service }} failed and is paused.
+      - alert: SwarmServiceUpdateRolledBack
+        expr: |
+          max by (service, stack) (swarm_service_update_state{state=~"rollback_started|rollback_completed"})
+        labels:
+          severity: warning
+        annotations:
+          summary: The last update of service {{ $labels.service }} was rolled back.
       - alert: SwarmStackDeployFailed
         expr: max by (stack) (swarm_stack_state{state=~"failed|rolled-back"})
         labels:
