@@ -19,11 +19,13 @@ test('each guide is short', () => {
   );
 });
 
-test('the README lists every page, and the architecture page every internals page', () => {
-  const isListed = (path: string) =>
-    path.startsWith('docs/internals/')
-      ? readFileSync('docs/architecture.md', 'utf8').includes(`(${path.slice('docs/'.length)})`)
-      : readFileSync('README.md', 'utf8').includes(`(${path})`);
+test('the index lists every page, and the architecture page every internals page', () => {
+  const isListed = (path: string): boolean => {
+    const index = path.startsWith('docs/internals/') ? 'docs/architecture.md' : 'docs/README.md';
+    return (
+      path === index || readFileSync(index, 'utf8').includes(`](${path.slice('docs/'.length)})`)
+    );
+  };
   assert.deepEqual(
     paths.filter((path) => !isListed(path)),
     [],

@@ -40,7 +40,8 @@ export function assertOutput({ command, output }: Step, actual: string): void {
   }
 }
 
-function blocks(page: string, language: string): string[][] {
+/** The lines of each code block in `language`. */
+export function blocks(page: string, language: string): string[][] {
   const found = readFileSync(page, 'utf8').matchAll(/^```(\w*)\n([\s\S]*?)\n```$/gm);
   return Array.from(found)
     .filter(([, name]) => name === language)
