@@ -200,7 +200,7 @@ export const reasons: Readonly<Record<string, Reason>> = {
   resolver: {
     where: '`/etc/resolv.conf`',
     reason:
-      'The default bridge uses the embedded DNS server too, and the network mode `none` has no name server.',
+      'On a host with only loopback name servers, the default bridge uses the embedded DNS server. The network mode `none` has no name server.',
   },
   consoleDevice: {
     where: 'the device cgroup',

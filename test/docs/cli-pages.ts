@@ -83,7 +83,9 @@ function configurationPage(program: Command): string {
     '## Command line only',
     termTable('Option or command', [
       ...optionsOf(program).filter(([name]) => !flags.has(name)),
-      ...leafCommands(program).map(({ name, description }): Term => [name, description]),
+      ...program.registeredArguments.map(
+        (operand): Term => [operand.argChoices?.join(', ') ?? operand.name(), operand.description],
+      ),
     ]),
     '## Signals',
     termTable('Signal', SIGNALS),

@@ -117,7 +117,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         'ignored: each deploy builds what has `build`, and nodes pull the images that they lack',
       ),
       warn('cpu_count cpu_percent credential_spec isolation', WINDOWS),
-      refuse('use_api_socket', 'credentials are not passed on: bind-mount the API socket instead'),
+      refuse('use_api_socket', 'credentials are not passed on: use `x-swarm.api_socket` instead'),
       refuse('provider', 'provider plugins are not run: create the resource before the deploy'),
       refuse('models', MODELS),
     ],
