@@ -1,43 +1,69 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { Command } from 'commander';
-import { programs } from '../../packaging/programs.ts';
-import { files, pages } from './pages.ts';
+import { commandProblems, lineProblems, NPM_SCRIPTS, quotedCommands } from './command-problems.ts';
+import { files, pages, parsePage } from './pages.ts';
 
-/** After the first operand of these comes the command that the container runs. */
-const WITH_COMMAND = new Set(['run', 'create', 'exec']);
-const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
-  readonly scripts: Readonly<Record<string, string>>;
-};
+const block = (text: string, language = 'sh'): string => `\`\`\`${language}\n${text}\n\`\`\``;
 
-test('the checks below notice what is not there', () => {
-  assert.equal(problemOf('swarmctl service crate web'), 'swarmctl service has no command crate');
-  assert.equal(problemOf('swarmctl ca --rotat'), 'swarmctl ca has no option --rotat');
-  assert.equal(problemOf('swarmd --state /x'), 'swarmd has no option --state');
-  assert.equal(problemOf('npm run nothing'), 'package.json has no script nothing');
-  assert.equal(problemOf('./cluster.sh explode manager'), 'cluster.sh has no verb explode');
-  assert.equal(problemOf('swarmctl run -itz busybox'), 'swarmctl run has no option -z');
+const MISTAKES: readonly (readonly [markdown: string, error: RegExp])[] = [
+  ['`swarmctl service crate web`', /unknown command 'crate'/],
+  ['`swarmctl run -itz busybox`', /unknown option '-z'/],
+  ['`swarmd --state /x`', /unknown option '--state'/],
+  ['`system df -v`', /unknown option '-v'/],
+  ['`service update --bad --image`', /unknown option '--bad'/],
+  ['`user create --bad`', /unknown option '--bad'/],
+  ['`npm run nothing`', /no script nothing/],
+  ['`./cluster.sh explode manager`', /no verb explode/],
+  [block('swarmctl service rm'), /missing required argument/],
+  [block('swarmctl service update a b'), /too many arguments/],
+  [block('swarmctl service create --publish 80:http nginx'), /--publish.* is invalid/],
+  [block('swarmd --balancer random'), /--balancer.* is invalid/],
+  [block('swarmctl service create \\\n  --bad nginx'), /unknown option '--bad'/],
+  [block('echo a | sudo A=b swarmctl -H ssh://m info --bad > b'), /unknown option '--bad'/],
+  [block('./cluster.sh exec manager swarmctl ca --bad'), /unknown option '--bad'/],
+  [block("ssh m 'true && /usr/bin/swarmctl ca --bad'"), /unknown option '--bad'/],
+  [block('echo "$(swarmctl ca --bad)"'), /unknown option '--bad'/],
+  [block('# swarmctl ca --bad', 'console'), /unknown option '--bad'/],
+  [block('Next: Run "swarmctl ca --bad".', 'text'), /unknown option '--bad'/],
+  [block('swarmctl service rm').replace(/^/gm, '   '), /missing required argument/],
+];
+
+/** Sentences, version lines, computed commands and addresses, and the internal `swarmd relay`. */
+const NOT_A_HINT = /^swarmd (does|could|relay) |^swarm\w+ (version |volume |-H )?\$\{/;
+
+test('a wrong command is found wherever a page has it', async () => {
+  for (const [markdown, error] of MISTAKES) {
+    assert.match((await commandProblems(parsePage('', markdown))).join(), error, markdown);
+  }
 });
 
-for (const { path, code, spans } of pages) {
-  test(`${path}: commands that it names are there`, () => {
-    assert.deepEqual(problemsIn([...code, ...spans]), []);
+for (const page of pages) {
+  test(`${page.path}: its commands parse`, async () => {
+    assert.deepEqual(await commandProblems(page), []);
   });
 }
 
-test('commands that errors and hints name are there', () => {
+test('commands that errors and hints name parse', async () => {
   const product = /^(common|manager|netdriver|swarmctl|swarmd|worker)\/.*\.ts$/;
-  const quoted = /["`]((?:swarmctl|swarmd) [^"`\\\n]*)["`\\]/g;
   const named = files
     .filter((path) => product.test(path))
-    .flatMap((path) => Array.from(readFileSync(path, 'utf8').matchAll(quoted), ([, text]) => text));
+    .flatMap((path) => quotedCommands(readFileSync(path, 'utf8')));
   assert.ok(named.length > 10, 'there are some');
-  assert.deepEqual(problemsIn(named as string[]), []);
+  const problems: string[] = [];
+  for (const line of new Set(named)) {
+    if (NOT_A_HINT.test(line)) continue;
+    const found = await lineProblems(
+      line.replace(/\$\{[^}]*\}?/g, 'VALUE').replace(/ ….*/, ''),
+      'mention',
+    );
+    problems.push(...found.map((problem) => `${line}: ${problem}`));
+  }
+  assert.deepEqual(problems, []);
 });
 
 test('files that scripts start are there', () => {
-  const started = Object.values(manifest.scripts).flatMap((script) =>
+  const started = Object.values(NPM_SCRIPTS).flatMap((script) =>
     Array.from(script.matchAll(/(?:dist\/)?(test\/[\w/-]+)\.[jt]s\b/g), ([, path]) => `${path}.ts`),
   );
   assert.deepEqual(
@@ -45,76 +71,3 @@ test('files that scripts start are there', () => {
     [],
   );
 });
-
-/** What these lines use that does not exist: programs' commands and options, scripts, verbs. */
-function problemsIn(lines: readonly string[]): string[] {
-  // The arrows of a picture lead from swarmctl too.
-  const commands = lines.filter((line) => !line.includes('-->'));
-  return commands.flatMap((line) => {
-    // A quoted value is one word, whatever flags it contains.
-    const uncommented = line.replace(/(^|\s)#.*/, '').replace(/ '[^']*'/g, ' VALUE');
-    return uncommented
-      .split(/\||&&|;|\$\(|\)"/)
-      .flatMap((command) => problemOf(command) ?? [])
-      .map((problem) => `${problem}: ${line.trim()}`);
-  });
-}
-
-function problemOf(text: string): string | undefined {
-  const words = text
-    .replace(/[.,:]$/, '')
-    .trim()
-    .split(/\s+/);
-  const at = words.findIndex((word) => word === 'npm' || word === './cluster.sh' || programs[word]);
-  const [name = '', ...rest] = words.slice(Math.max(at, 0));
-  const program = programs[name];
-  if (program) return problemWith(program, name, rest);
-  const [verb = '', subject = ''] = rest;
-  if (name === './cluster.sh' && verb !== '' && !isVerb(verb)) {
-    return `cluster.sh has no verb ${verb}`;
-  }
-  if (name === './cluster.sh' && verb === 'exec') return problemOf(rest.slice(2).join(' '));
-  if (name !== 'npm' || verb !== 'run' || manifest.scripts[subject]) return undefined;
-  return `package.json has no script ${subject}`;
-}
-
-function isVerb(word: string): boolean {
-  return new RegExp(`^ {2}${word}\\)`, 'm').test(readFileSync('cluster.sh', 'utf8'));
-}
-
-function problemWith(program: Command, name: string, words: readonly string[]): string | undefined {
-  let [command, path, isOver] = [program, name, false];
-  for (let i = 0; i < words.length && !isOver; i++) {
-    const word = words[i] as string;
-    if (/^-\w|^--\w/.test(word)) {
-      const { missing, takesNext } = optionsIn(command, word);
-      if (missing !== undefined) return `${path} has no option ${missing}`;
-      if (takesNext) i++;
-    } else if (command.commands.length > 0 && /^[a-z]/.test(word)) {
-      const next = command.commands.find((sub) => [sub.name(), ...sub.aliases()].includes(word));
-      if (!next) return `${path} has no command ${word}`;
-      command = next;
-      path += ` ${word}`;
-    } else isOver = WITH_COMMAND.has(command.name());
-  }
-  return undefined;
-}
-
-/** `--name`, `--name=value`, `-n` or a group of those. */
-function optionsIn(command: Command, word: string): { missing?: string; takesNext: boolean } {
-  const [long = ''] = word.split('=');
-  const flags = word.startsWith('--')
-    ? [long]
-    : Array.from(word.slice(1), (letter) => `-${letter}`);
-  let takesNext = false;
-  for (const flag of flags) {
-    const option = allOptions(command).find((one) => one.long === flag || one.short === flag);
-    if (!option && flag !== '--help') return { missing: flag, takesNext };
-    takesNext = (option?.required ?? false) && !word.includes('=');
-  }
-  return { takesNext };
-}
-
-function allOptions(command: Command): Command['options'] {
-  return [...command.options, ...(command.parent ? allOptions(command.parent) : [])];
-}

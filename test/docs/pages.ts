@@ -6,18 +6,25 @@ const SKIPPED = new Set(['.git', 'node_modules', 'dist', 'gen', 'testdata']);
 /** Every file that belongs to the sources, relative to the root of the repository. */
 export const files: readonly string[] = walk('.');
 
+interface CodeBlock {
+  readonly language: string;
+  /** A line that ends in a backslash is joined with the next. */
+  readonly lines: readonly string[];
+}
+
 export interface Page {
   readonly path: string;
   /** Without code blocks. */
   readonly prose: string;
-  /** The lines of its code blocks. */
-  readonly code: readonly string[];
+  readonly blocks: readonly CodeBlock[];
   /** What its prose has between backticks. */
   readonly spans: readonly string[];
 }
 
 /** All documentation: every Markdown file. */
-export const pages: readonly Page[] = files.filter((path) => path.endsWith('.md')).map(read);
+export const pages: readonly Page[] = files
+  .filter((path) => path.endsWith('.md'))
+  .map((path) => parsePage(path, readFileSync(path, 'utf8')));
 
 function walk(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
@@ -27,13 +34,15 @@ function walk(directory: string): string[] {
   });
 }
 
-function read(path: string): Page {
-  const text = readFileSync(path, 'utf8');
-  const blocks = /^```.*\n([\s\S]*?)^```$/gm;
-  const code = Array.from(text.matchAll(blocks), ([, block = '']) => block.split('\n')).flat();
-  const prose = text.replace(blocks, '');
+export function parsePage(path: string, text: string): Page {
+  const fenced = /^ *```(.*)\n([\s\S]*?)^ *```$/gm;
+  const blocks = Array.from(text.matchAll(fenced), ([, language = '', code = '']) => ({
+    language,
+    lines: code.replaceAll('\\\n', '').split('\n'),
+  }));
+  const prose = text.replace(fenced, '');
   const spans = Array.from(prose.matchAll(/`([^`]+)`/g), ([, span = '']) => oneLine(span));
-  return { path, prose, code, spans };
+  return { path, prose, blocks, spans };
 }
 
 function oneLine(text: string): string {
