@@ -10,10 +10,10 @@ import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
+import { containerOf, networksOf } from '../model/specs.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasNewLogOption, isNewLogDriver } from './log-driver.ts';
-import { networksOf } from './service/spec.ts';
 import { usesVolumePolicies } from './service/volume-policy.ts';
 
 /** Something that a stored object can use, and that releases below `level` do not implement. */
@@ -115,9 +115,7 @@ function prefersLocal({ preferLocal }: PortConfig): boolean {
 }
 
 function hasTmpfsOptions({ spec }: Service): boolean {
-  const runtime = spec?.task?.runtime;
-  if (runtime?.$case !== 'container') return false;
-  return runtime.container.mounts.some(({ tmpfsOptions }) => tmpfsOptions?.options);
+  return containerOf(spec)?.mounts.some(({ tmpfsOptions }) => tmpfsOptions?.options) ?? false;
 }
 
 function hasSeededVolume({ spec }: Service): boolean {
@@ -127,18 +125,13 @@ function hasSeededVolume({ spec }: Service): boolean {
 }
 
 function listsUnreadyTasks({ spec }: Service): boolean {
-  const runtime = spec?.task?.runtime;
-  return runtime?.$case === 'container' && includesUnready(runtime.container.labels);
+  return includesUnready(containerOf(spec)?.labels ?? {});
 }
 
 function hasFixedVip({ spec }: Service): boolean {
-  const networks = spec ? networksOf(spec) : [];
-  return networks.some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
+  return networksOf(spec).some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
 }
 
 function hasOption(name: ServiceOptionName): (service: Service) => boolean {
-  return ({ spec }) => {
-    const runtime = spec?.task?.runtime;
-    return runtime?.$case === 'container' && runtime.container.enabledOptions.includes(name);
-  };
+  return ({ spec }) => containerOf(spec)?.enabledOptions.includes(name) ?? false;
 }

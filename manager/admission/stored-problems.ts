@@ -1,6 +1,7 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { containerOf } from '../model/specs.ts';
 import { constraintWarnings } from '../model/unknown-attributes.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
@@ -87,8 +88,8 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
     for (const { error, redacted } of violations)
       yield `The stored spec is no longer valid: ${redacted ?? error.message}`;
   }
-  const runtime = spec.task?.runtime;
-  if (runtime?.$case === 'container') yield* containerWarnings(runtime.container);
+  const container = containerOf(spec);
+  if (container) yield* containerWarnings(container);
   if (spec.annotations?.labels[INCLUDE_UNREADY_LABEL]) {
     yield `The service label ${INCLUDE_UNREADY_LABEL} is ignored: set it as a container label`;
   }

@@ -22,11 +22,11 @@ import type { SlotProblem } from '../findings/slot-problem.ts';
 import { slotProblem, slotsOf } from '../findings/slot-problems.ts';
 import { updateFinding } from '../findings/update-findings.ts';
 import { waitingRun } from '../findings/waiting-runs.ts';
-import { isJob } from '../model/modes.ts';
+import { jobOutcome } from '../model/jobs.ts';
+import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
 import { slotKey } from '../model/slots.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
-import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -250,8 +250,7 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
     missing.set(slotKey(service, first), hasError ? SLOT_FAILED_MS : SLOT_STARTING_MS);
     if (hasError || !cause) cause = problem;
   }
-  const mode = service.spec?.mode;
-  const desired = mode?.$case === 'replicated' ? mode.replicated.replicas : slots;
+  const desired = replicasOf(service.spec) ?? slots;
   if (slots < desired) missing.set('uncreated', SLOT_FAILED_MS);
   const found: Found[] = [];
   if (loop) {

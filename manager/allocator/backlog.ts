@@ -1,6 +1,7 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isAllocated, isIngress } from '../model/networks.ts';
+import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
 import { positionedNetworks } from './position.ts';
 
@@ -147,12 +148,8 @@ export class Backlog {
   }
 }
 
-export function isNew({ status, desiredState }: Task): boolean {
-  return (status?.state ?? TaskState.NEW) === TaskState.NEW && desiredState <= TaskState.COMPLETE;
-}
-
-function hasEnded({ status }: Task): boolean {
-  return (status?.state ?? TaskState.NEW) > TaskState.RUNNING;
+export function isNew(task: Task): boolean {
+  return stateOf(task) === TaskState.NEW && isRunnable(task);
 }
 
 function freedAddress(old: Node, node: Node): boolean {

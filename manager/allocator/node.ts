@@ -1,6 +1,7 @@
 import type { Network, Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { findIngress, isAllocated, isIngress, isOverlay } from '../model/networks.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { takeAddresses } from './addresses.ts';
 import { attachmentTo } from './task.ts';
@@ -47,7 +48,6 @@ function neededNetworks(tx: ReadTx, nodeId: string, coming: readonly Task[]): Ma
   return needed;
 }
 
-function needsNode({ status }: Task): boolean {
-  const state = status?.state ?? TaskState.NEW;
-  return state >= TaskState.PENDING && state <= TaskState.RUNNING;
+function needsNode(task: Task): boolean {
+  return stateOf(task) >= TaskState.PENDING && !hasEnded(task);
 }

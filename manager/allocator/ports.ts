@@ -3,6 +3,7 @@ import { groupBy } from '../../common/group-by.ts';
 import { bindTargetsOf, isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
+import { portKey } from '../model/networks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { invalidRequest } from './errors.ts';
 
@@ -36,11 +37,6 @@ export function hasIngressPorts(ports: readonly PortConfig[]): boolean {
 
 function isExplicit(port: PortConfig): boolean {
   return port.publishedPort !== 0;
-}
-
-/** Each protocol has a port space of its own. */
-function portKey({ protocol, publishedPort }: PortConfig): string {
-  return `${protocol}/${publishedPort}`;
 }
 
 function refuseDuplicates(ports: readonly PortConfig[]): void {

@@ -6,6 +6,7 @@ import {
   EndpointSpec_ResolutionMode as ResolutionMode,
 } from '../../proto/gen/swarm/specs.ts';
 import { findIngress, findNetwork, isAllocated, isOverlay } from '../model/networks.ts';
+import { networksOf } from '../model/specs.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { heldAddressOf, takeAddresses, takeRequested } from './addresses.ts';
@@ -39,8 +40,7 @@ export function allocateService(tx: WriteTx, service: Service): Service {
 
 /** The networks that a service's template names, in its order, and how its tasks are attached. */
 function serviceNetworks(tx: ReadTx, { spec }: Service): [Network, NetworkAttachmentConfig][] {
-  const configs = spec?.task?.networks.length ? spec.task.networks : (spec?.networks ?? []);
-  return configs.map((config) => {
+  return networksOf(spec).map((config) => {
     const network = findNetwork(tx, config.target);
     if (!network) throw new SwarmError('SWM_NOT_FOUND', `network ${config.target} not found`);
     return [network, config];

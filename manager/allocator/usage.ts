@@ -2,6 +2,7 @@ import { contains, formatIp, parseIp } from '../../common/net/cidr.ts';
 import type { Network, NetworkAttachment } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { taskName } from '../model/task-name.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type Pool, poolsOf } from './addresses.ts';
 
@@ -89,7 +90,7 @@ function* objectHolders(tx: ReadTx, networkId: string): Iterable<UsedAddress> {
     }
   }
   for (const task of tx.find('task', { networkId })) {
-    if ((task.status?.state ?? TaskState.NEW) > TaskState.RUNNING) continue;
+    if (hasEnded(task)) continue;
     yield* attached(task.networks, networkId, 'task', task.id, taskName(task));
   }
   for (const node of tx.find('node', { networkId })) {
@@ -116,7 +117,7 @@ function waitingTasks(tx: ReadTx, network: Network): WaitingTask[] {
   const targets = new Set([network.id, ...(name ? [name] : [])]);
   const tasks = [...targets].flatMap((networkId) => tx.find('task', { networkId }));
   return [...new Set(tasks)]
-    .filter(({ status }) => (status?.state ?? TaskState.NEW) === TaskState.NEW && status?.err)
+    .filter((task) => stateOf(task) === TaskState.NEW && task.status?.err)
     .map((task) => ({ taskId: task.id, name: taskName(task), reason: task.status?.err ?? '' }));
 }
 

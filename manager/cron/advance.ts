@@ -5,7 +5,7 @@ import { formatDuration } from '../../common/docker/duration.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
-import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { jobOutcome, latestIteration } from '../model/jobs.ts';
 import type { ReadTx } from '../store/types.ts';
 import { ended, isActive, type Span, trimmed, withSkipped } from './history.ts';
 
@@ -79,7 +79,7 @@ export function startRun(
   now: number,
   scheduledAt?: Date,
 ): Service {
-  const number = (service.jobStatus?.jobIteration?.index ?? 0) + 1;
+  const number = latestIteration(service) + 1;
   const earlier = runsOf(service).map((run) =>
     overlap === 'replace' && isActive(run)
       ? ended(run, State.REPLACED, `replaced by run ${number}`, now)

@@ -6,8 +6,8 @@ import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import { validateCron } from '../admission/service/cron.ts';
 import { type ControlContext, requireObject, writeOnce } from '../admission/write.ts';
+import { jobOutcome, nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
-import { jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
   advance,
@@ -32,12 +32,6 @@ export async function runJob(
     return `${started.jobStatus?.jobIteration?.index}`;
   });
   return { number: Number(number) };
-}
-
-/** Every update of a job without a schedule runs it again. */
-export function nextIteration(service: Service, now: number): Service['jobStatus'] {
-  const index = (service.jobStatus?.jobIteration?.index ?? 0) + 1;
-  return { jobIteration: { index }, lastExecution: new Date(now) };
 }
 
 /**

@@ -7,6 +7,7 @@ import {
 import { Config, Secret, type Task, type VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { ResourceType } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 
 type DependencyKind = 'secret' | 'config';
@@ -43,7 +44,7 @@ export class AssignmentSet {
 
   #assign(tx: ReadTx, task: Task, changes: AssignmentChange[]): void {
     const sent = this.#sent.get(task.id);
-    if (isLive(task)) this.#hold(tx, task, changes);
+    if (!hasEnded(task)) this.#hold(tx, task, changes);
     else this.#release(task.id, changes);
     this.#sent.set(task.id, task);
     // The node is where status comes from: it need not hear its own words again.
@@ -104,14 +105,6 @@ export function stampChanges(claims: readonly VolumeClaim[]): AssignmentChange[]
 /** Tasks are the node's business from ASSIGNED until the manager deletes them. */
 export function belongsTo(nodeId: string, task: Task): boolean {
   return task.nodeId === nodeId && stateOf(task) >= TaskState.ASSIGNED;
-}
-
-function stateOf(task: Task): TaskState {
-  return task.status?.state ?? TaskState.NEW;
-}
-
-function isLive(task: Task): boolean {
-  return stateOf(task) <= TaskState.RUNNING;
 }
 
 /** The same order to the node: equal in all but what the node itself reports. */

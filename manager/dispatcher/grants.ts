@@ -13,7 +13,9 @@ import type {
   Task,
 } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
+import { portKey } from '../model/networks.ts';
 import { taskName } from '../model/task-name.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import type { Store } from '../store/types.ts';
 import { signingSeed } from './grant-keys.ts';
 import { findCluster } from './session-message.ts';
@@ -54,7 +56,7 @@ export class Grants {
     for (const change of changes) {
       const item = change.assignment?.item;
       const task = item?.$case === 'task' ? item.task : undefined;
-      if (!task || !isLive(task) || (isHeld && stateOf(task) > TaskState.ASSIGNED)) {
+      if (!task || hasEnded(task) || (isHeld && stateOf(task) > TaskState.ASSIGNED)) {
         granted.push(change);
         continue;
       }
@@ -151,18 +153,6 @@ function serviceGrant(
 
 function ingressPorts(holder: Task | Service | undefined): PortConfig[] {
   return (holder?.endpoint?.ports ?? []).filter(isIngressPort);
-}
-
-function portKey({ protocol, publishedPort }: PortConfig): string {
-  return `${protocol} ${publishedPort}`;
-}
-
-function stateOf(task: Task): TaskState {
-  return task.status?.state ?? TaskState.NEW;
-}
-
-function isLive(task: Task): boolean {
-  return stateOf(task) <= TaskState.RUNNING;
 }
 
 /** The IPv4 address by which nodes know an endpoint or a service: see `ordinalsOf`. */

@@ -1,14 +1,12 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
-import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
+import { CONNTRACK_FULL, isConntrackFull } from '../model/nodes.ts';
 import type { ReadTx, Store } from '../store/types.ts';
 import { noteDiskUsage } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
 import type { Session } from './session.ts';
 
-/** Stored, and compared by managers of every release; the API shows another text. */
-const CONNTRACK_FULL = 'its table of connections is full';
 /** Between two writes for one session: a node may beat as often as it likes. */
 const REST_MS = 4_000;
 
@@ -20,11 +18,6 @@ interface ShutdownStatus {
 /** Not DOWN yet: that would start replacements while the old tasks are in their grace period. */
 const STOPPING = { state: NodeState.DISCONNECTED, message: 'host is shutting down' };
 const STOPPED = { state: NodeState.DOWN, message: 'host was shut down' };
-
-/** Whether the node says that its host takes no new connections. */
-export function isConntrackFull({ status }: Pick<Node, 'status'>): boolean {
-  return status?.message === CONNTRACK_FULL;
-}
 
 /** What a heartbeat reports about the node's host. */
 export type Condition = Partial<Omit<HeartbeatRequest, 'sessionId'>>;

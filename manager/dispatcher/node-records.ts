@@ -7,6 +7,7 @@ import {
   type NodeStatus,
   TaskState,
 } from '../../proto/gen/swarm/types.ts';
+import { mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { checkGossipIdentity } from './gossip-identity.ts';
 import { needsFullReport } from './volume-reports.ts';
@@ -114,8 +115,7 @@ async function orphan(
 ): Promise<void> {
   await store.batch(tasks, (tx, { id }) => {
     const task = tx.get('task', id);
-    const state = task?.status?.state ?? TaskState.NEW;
-    if (!task || state < TaskState.ASSIGNED || state > TaskState.RUNNING) return;
+    if (!task || !mayBeRunning(task)) return;
     // The node may have registered since the tasks were listed.
     if (tx.get('node', task.nodeId)?.status?.state === NodeState.READY) return;
     const status = {

@@ -4,6 +4,7 @@ import { isSameReport } from '../../common/task-status.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { supportsLevel } from '../model/cluster-level.ts';
+import { stateOf } from '../model/tasks.ts';
 import { confirmClaims, withdrawClaims } from '../model/volumes/claim-lifecycle.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
@@ -106,7 +107,7 @@ function write(tx: WriteTx, { taskId, nodeId, status }: Report): void {
   if (task?.nodeId !== nodeId || !advances(task, status)) return;
   const { neverStarted, ...stored } = status;
   tx.update('task', { ...task, status: stored });
-  const wasStarting = (task.status?.state ?? TaskState.NEW) < TaskState.RUNNING;
+  const wasStarting = stateOf(task) < TaskState.RUNNING;
   if (!wasStarting || status.state < TaskState.RUNNING) return;
   // Older agents do not set `neverStarted`, but reject only tasks that they have not started.
   if (neverStarted || status.state === TaskState.REJECTED) withdrawClaims(tx, task);

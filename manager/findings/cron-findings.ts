@@ -2,7 +2,7 @@ import type { Finding } from '../../common/findings.ts';
 import { type JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
 import { cursorOf, isCursorAhead, nextRunOf, readCronSettings, runsOf } from '../cron/advance.ts';
 import { isActive } from '../cron/history.ts';
-import { jobOutcome } from '../orchestrator/job-outcome.ts';
+import { jobOutcome } from '../model/jobs.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, plural, serviceRef, timestamp } from './describe.ts';
 

@@ -2,9 +2,9 @@ import type { Diagnosis, Finding } from '../../common/findings.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal, isJob } from '../model/modes.ts';
+import { acceptsTasks } from '../model/nodes.ts';
 import { isRunnable, stateOf } from '../model/tasks.ts';
-import { acceptsTasks } from '../orchestrator/global.ts';
-import { isFrozen } from '../store/footprint.ts';
+import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Context } from './context.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
@@ -52,9 +52,8 @@ function statusOf(context: Context, service: Service, slots: Slots): string {
 }
 
 function wantedTasks(service: Service, slots: Slots): number {
-  const mode = service.spec?.mode;
-  if (mode?.$case === 'replicated') return mode.replicated.replicas;
-  if (mode?.$case === 'replicatedJob') return mode.replicatedJob.totalCompletions;
+  const count = slotCount(service.spec);
+  if (count !== undefined) return count;
   return isJob(service) ? slots.length : slots.filter((slot) => slot.some(isRunnable)).length;
 }
 

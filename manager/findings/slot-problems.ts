@@ -7,13 +7,19 @@ import {
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { latestIteration } from '../model/jobs.ts';
 import { isGlobal, isJob } from '../model/modes.ts';
-import { restartOf } from '../model/restart-policy.ts';
+import { acceptsTasks } from '../model/nodes.ts';
+import { isExhausted, restartOf } from '../model/restart-policy.ts';
 import { slotKey } from '../model/slots.ts';
-import { byAge, endedByItself, isRunnable, stateOf, stateSince } from '../model/tasks.ts';
-import { acceptsTasks } from '../orchestrator/global.ts';
-import { iterationOf } from '../orchestrator/jobs.ts';
-import { isExhausted } from '../orchestrator/restart.ts';
+import {
+  byAge,
+  endedByItself,
+  isRunnable,
+  iterationOf,
+  stateOf,
+  stateSince,
+} from '../model/tasks.ts';
 import type { Context } from './context.ts';
 import { activeRuns } from './cron-findings.ts';
 import { createdAt, plural, serviceRef } from './describe.ts';
@@ -28,7 +34,7 @@ const RECOVERING_MS = 30_000;
 
 /** The tasks of each slot, oldest first, without those of removed slots and finished job runs. */
 export function slotsOf({ tx }: Pick<Context, 'tx'>, service: Service): Task[][] {
-  const latest = service.jobStatus?.jobIteration?.index ?? 0;
+  const latest = latestIteration(service);
   const iterations = service.cronStatus ? activeRuns(service) : [latest];
   const tasks = tx
     .find('task', { serviceId: service.id })

@@ -1,11 +1,10 @@
 import { type Finding, START_BLOCKERS } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { isRunnable, isRunning } from '../model/tasks.ts';
+import { isComplete, jobOutcome, latestIteration } from '../model/jobs.ts';
+import { isRunnable, isRunning, iterationOf } from '../model/tasks.ts';
 import { holdAgainst } from '../model/volumes/holds.ts';
 import { firstTask } from '../model/volumes/local-volumes.ts';
-import { jobOutcome } from '../orchestrator/job-outcome.ts';
-import { isComplete, iterationOf } from '../orchestrator/jobs.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { volumeClaimFilter } from '../scheduler/filters/volume-claim.ts';
 import type { Context } from './context.ts';
@@ -58,7 +57,7 @@ export function nextRunFinding({ tx }: Context, service: Service): Finding | und
 
 function unfinishedRuns({ tx }: Context, service: Service): number[] {
   if (service.cronStatus) return activeRuns(service);
-  const latest = service.jobStatus?.jobIteration?.index ?? 0;
+  const latest = latestIteration(service);
   return jobOutcome(tx, service).state === 'running' ? [latest] : [];
 }
 

@@ -1,6 +1,7 @@
 import type { LogSelector } from '../../proto/gen/swarm/logs.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { stateOf } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 
 export interface Selection {
@@ -36,5 +37,5 @@ export function selects(selector: LogSelector, task: Task): boolean {
 
 /** What has not been started has nothing to say, and need not be waited for. */
 function hasRun(task: Task): boolean {
-  return (task.status?.state ?? TaskState.NEW) >= TaskState.RUNNING;
+  return stateOf(task) >= TaskState.RUNNING;
 }

@@ -1,14 +1,15 @@
 import { isIngressPort } from '../../common/net/published-ports.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 
 export type Mode = 'replicated' | 'global' | 'replicatedJob' | 'globalJob';
 
-export function modeOf(service: Service): Mode {
+export function modeOf(service: Pick<Service, 'spec'>): Mode {
   return service.spec?.mode?.$case ?? 'replicated';
 }
 
-export function isJob(service: Service): boolean {
+export function isJob(service: Pick<Service, 'spec'>): boolean {
   const mode = modeOf(service);
   return mode === 'replicatedJob' || mode === 'globalJob';
 }
@@ -27,4 +28,9 @@ export function hasHostPorts({ spec }: Service): boolean {
 export function isGlobal(service: Service): boolean {
   const mode = modeOf(service);
   return mode === 'global' || mode === 'globalJob';
+}
+
+/** Undefined for global services and jobs. */
+export function replicasOf(spec: ServiceSpec | undefined): number | undefined {
+  return spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : undefined;
 }

@@ -1,5 +1,6 @@
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
+import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
 
 const DEFAULT_DRIVER = 'overlay';
@@ -58,4 +59,9 @@ export function findNetwork(tx: ReadTx, target: string): Network | undefined {
 /** True once `allocateNetwork` did its work. */
 export function isAllocated(network: Network): boolean {
   return network.driverState !== undefined;
+}
+
+/** Each protocol has a port space of its own. */
+export function portKey({ protocol, publishedPort }: PortConfig): string {
+  return `${protocol}/${publishedPort}`;
 }

@@ -1,15 +1,16 @@
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
+import { containerOf, networksOf } from './specs.ts';
 
 /**
  * What a stored spec refers to and the store no longer has, as `secret NAME`. Only the current spec of a
  * service protects secrets, configs and networks from removal, so a previous spec may have lost some.
  */
-export function removedReferences(tx: ReadTx, { task, networks }: ServiceSpec): string[] {
-  const container = task?.runtime?.$case === 'container' ? task.runtime.container : undefined;
+export function removedReferences(tx: ReadTx, spec: ServiceSpec): string[] {
+  const container = containerOf(spec);
   const secrets = container?.secrets.filter(({ secretId }) => !tx.get('secret', secretId)) ?? [];
   const configs = container?.configs.filter(({ configId }) => !tx.get('config', configId)) ?? [];
-  const targets = (task?.networks.length ? task.networks : networks).map(({ target }) => target);
+  const targets = networksOf(spec).map(({ target }) => target);
   return [
     ...secrets.map(({ secretName }) => `secret ${secretName}`),
     ...configs.map(({ configName }) => `config ${configName}`),

@@ -1,6 +1,12 @@
+import { durationMs } from '../../common/docker/duration.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { taskTime, updateTime } from './logical-time.ts';
+
+/** An old task that does not stop holds up its successor this long, and not longer. */
+const OLD_TASK_TIMEOUT_MS = 60_000;
+
+const GRACE_DEFAULT_MS = 10_000;
 
 export function stateOf(task: Task): TaskState {
   return task.status?.state ?? TaskState.NEW;
@@ -53,4 +59,20 @@ export function stateSince(task: Task): number {
 /** Oldest first; the id makes the order whole. */
 export function byAge(a: Task, b: Task): number {
   return taskTime(a) - taskTime(b) || (a.id < b.id ? -1 : 1);
+}
+
+export function iterationOf(task: Task): number {
+  return task.jobIteration?.index ?? 0;
+}
+
+export function stopTimeoutMs(task: Task): number {
+  const runtime = task.spec?.runtime;
+  if (runtime?.$case !== 'container') return OLD_TASK_TIMEOUT_MS;
+  const grace = durationMs(runtime.container.stopGracePeriod, GRACE_DEFAULT_MS);
+  return Math.max(OLD_TASK_TIMEOUT_MS, grace + GRACE_DEFAULT_MS);
+}
+
+/** A task that occupies its node: it is wanted there and has not ended. */
+export function occupies(task: Task): boolean {
+  return mayBeRunning(task) && isRunnable(task);
 }

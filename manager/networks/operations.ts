@@ -22,6 +22,7 @@ import {
 import { allocateNetwork } from '../allocator/network.ts';
 import { findIngress, isIngress } from '../model/networks.ts';
 import { describeTask } from '../model/task-name.ts';
+import { hasEnded } from '../model/tasks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 
 /**
@@ -107,10 +108,7 @@ function refuseInUse(tx: ReadTx, network: Network): void {
   if (service) throw inUse(`service ${service.id}`);
   const task = tx
     .find('task', by)
-    .find(
-      ({ desiredState, status }) =>
-        desiredState <= TaskState.RUNNING && (status?.state ?? TaskState.NEW) <= TaskState.RUNNING,
-    );
+    .find((task) => task.desiredState <= TaskState.RUNNING && !hasEnded(task));
   if (!task) return;
   const hint = `Stop or disconnect ${describeTask(tx, task)}.`;
   throw inUse(`task ${task.id}`, task.serviceId ? {} : { hint });

@@ -16,6 +16,7 @@ import {
   writeOnce,
 } from '../admission/write.ts';
 import { drainAfterUpdate } from '../maintenance/operations.ts';
+import { hasEnded } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { losesQuorum } from './quorum.ts';
 
@@ -124,8 +125,7 @@ async function orphanTasks(context: ControlContext, nodeId: string): Promise<voi
   const tasks = store.view((tx) => tx.find('task', { nodeId }));
   await store.batch(tasks, (tx, { id }) => {
     const task = tx.get('task', id);
-    const state = task?.status?.state ?? TaskState.NEW;
-    if (!task?.status || state > TaskState.RUNNING) return;
+    if (!task?.status || hasEnded(task)) return;
     const status = {
       ...task.status,
       state: TaskState.ORPHANED,

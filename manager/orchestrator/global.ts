@@ -1,11 +1,8 @@
 import type { Steps } from '../../common/async/time-slices.ts';
-import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
-import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isInvalid } from '../model/nodes.ts';
-import { satisfies } from '../model/satisfies.ts';
+import { acceptsTasks, keepsTasks } from '../model/nodes.ts';
+import { isExhausted } from '../model/restart-policy.ts';
 import type { Placement, Plan } from './plan.ts';
-import { isExhausted } from './restart.ts';
 
 /** One task on every node that takes part, none elsewhere. */
 export function* spreadGlobally(plan: Plan): Steps {
@@ -29,14 +26,4 @@ export function* spreadGlobally(plan: Plan): Steps {
 export function mayRestartOn(plan: Plan, { nodeId }: Placement): boolean {
   const node = plan.view.node(nodeId);
   return node !== undefined && acceptsTasks(plan.service, node);
-}
-
-function keepsTasks(service: Service, node: Node): boolean {
-  if (isInvalid(node)) return false;
-  return satisfies(node, service.spec?.task?.placement?.constraints ?? []);
-}
-
-export function acceptsTasks(service: Service, node: Node): boolean {
-  const availability = node.spec?.availability ?? Availability.ACTIVE;
-  return availability === Availability.ACTIVE && keepsTasks(service, node);
 }

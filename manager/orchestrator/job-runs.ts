@@ -2,30 +2,14 @@ import type { Steps } from '../../common/async/time-slices.ts';
 import { CRON_LABELS } from '../../common/cron/labels.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { JobRun_State as RunState, type Task } from '../../proto/gen/swarm/objects.ts';
-import { RestartPolicy_RestartCondition, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { runSpecOf } from '../model/jobs.ts';
 import { isGlobal } from '../model/modes.ts';
 import { slotKey } from '../model/slots.ts';
-import { stateOf } from '../model/tasks.ts';
-import { iterationOf, runGlobalJob, runReplicatedJob } from './jobs.ts';
+import { iterationOf, stateOf } from '../model/tasks.ts';
+import { runGlobalJob, runReplicatedJob } from './jobs.ts';
 import type { Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTasks } from './start-times.ts';
-
-const DEFAULT_RETRIES = 2;
-
-/** Cached, so that the tasks of a job share one task spec. */
-const runSpecs = new WeakMap<ServiceSpec, ServiceSpec>();
-
-/** The spec of a cron job's runs. Retries are never unlimited: a failing run would block all later ones. */
-export function runSpecOf(spec: ServiceSpec): ServiceSpec {
-  const { task } = spec;
-  if (!task || task.restart?.maxAttempts) return spec;
-  const condition = RestartPolicy_RestartCondition.ON_FAILURE;
-  const restart = { condition, ...task.restart, maxAttempts: DEFAULT_RETRIES };
-  const limited = runSpecs.get(spec) ?? { ...spec, task: { ...task, restart } };
-  runSpecs.set(spec, limited);
-  return limited;
-}
 
 /**
  * Gives each active run of a cron job its tasks, stops those of runs that were ended, and removes those

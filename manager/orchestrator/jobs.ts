@@ -1,10 +1,13 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
-import { acceptsTasks, mayRestartOn } from './global.ts';
+import { isComplete, latestIteration } from '../model/jobs.ts';
+import { acceptsTasks } from '../model/nodes.ts';
+import { isExhausted } from '../model/restart-policy.ts';
+import { hasEnded, isRunnable, iterationOf } from '../model/tasks.ts';
+import { mayRestartOn } from './global.ts';
 import type { Plan } from './plan.ts';
-import { isExhausted, restartTasks } from './restart.ts';
+import { restartTasks } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
 
 /**
@@ -54,21 +57,13 @@ export function* runGlobalJob(plan: Plan, starts: StartTimes): Steps {
 
 /** Every update of a job is a new run: the tasks of the one before count for nothing. */
 function* removeOtherIterations(plan: Plan): Steps {
-  const iteration = plan.service.jobStatus?.jobIteration?.index ?? 0;
+  const iteration = latestIteration(plan.service);
   const isCurrent = (task: Task) => iterationOf(task) === iteration;
   for (const [key, tasks] of plan.slots) {
     for (const task of tasks) if (!isCurrent(task)) plan.desire(task, TaskState.REMOVE);
     plan.slots.set(key, tasks.filter(isCurrent));
     yield;
   }
-}
-
-export function iterationOf(task: Task): number {
-  return task.jobIteration?.index ?? 0;
-}
-
-export function isComplete(tasks: readonly Task[]): boolean {
-  return tasks.some((task) => stateOf(task) === TaskState.COMPLETE);
 }
 
 function isTaken(tasks: readonly Task[]): boolean {

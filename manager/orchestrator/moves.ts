@@ -12,6 +12,7 @@ import {
   isRunning,
   isUnplaced,
   stateOf,
+  stopTimeoutMs,
 } from '../model/tasks.ts';
 import {
   budgetLeft,
@@ -23,7 +24,7 @@ import {
 } from '../model/update-config.ts';
 import type { Plan } from './plan.ts';
 import { Spread } from './spread.ts';
-import { mustWait, type StartTimes, stopTimeoutMs } from './start-times.ts';
+import { mustWait, type StartTimes } from './start-times.ts';
 
 /**
  * Moves the tasks of a replicated service off draining nodes, and to the targets of a rebalance. A

@@ -1,8 +1,8 @@
 import type { Cluster, Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal } from '../model/modes.ts';
+import { restartHistory } from '../model/restart-policy.ts';
 import { byAge, hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
-import { restartHistory } from './restart.ts';
 
 const DEFAULT_HISTORY_LIMIT = 5;
 

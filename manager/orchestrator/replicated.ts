@@ -1,14 +1,14 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { replicasOf } from '../model/modes.ts';
+import { isExhausted } from '../model/restart-policy.ts';
 import type { Plan } from './plan.ts';
-import { isExhausted } from './restart.ts';
 import { slotsToKeep } from './scale-down.ts';
 
 /** Brings the number of slots to the number of replicas. */
 export function* scaleReplicas(plan: Plan): Steps {
-  const mode = plan.service.spec?.mode;
-  const replicas = mode?.$case === 'replicated' ? mode.replicated.replicas : 0;
+  const replicas = replicasOf(plan.service.spec) ?? 0;
   const taken = yield* takenSlots(plan);
   if (taken.size < replicas) yield* addSlots(plan, taken, plan.allowedSlots(replicas - taken.size));
   else if (taken.size > replicas) yield* dropSlots(plan, taken, replicas);

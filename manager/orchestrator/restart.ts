@@ -1,12 +1,11 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order, TaskState } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
 import { isGlobal, isJob, targetStateOf } from '../model/modes.ts';
 import { isDown, isInvalid } from '../model/nodes.ts';
-import { restartOf } from '../model/restart-policy.ts';
-import { endedByItself, hasEnded, isRunnable, stateOf, stateSince } from '../model/tasks.ts';
+import { mayRestart, restartOf } from '../model/restart-policy.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
 import type { Placement, Plan } from './plan.ts';
@@ -104,53 +103,6 @@ function replaceBeside(plan: Plan, task: Task, siblings: readonly Task[]): boole
 export function isBeingReplaced(plan: Plan, task: Task): boolean {
   const node = plan.nodeOf(task);
   return isDirty(plan.service, task, node) || (task.nodeId !== '' && isInvalid(node));
-}
-
-/**
- * What the restart policy says after the end of `task`, given all tasks of its slot. Attempts are
- * counted in the store, not in memory: those that ended by themselves with the same spec.
- */
-function mayRestart(task: Task, history: readonly Task[]): boolean {
-  const policy = restartOf(task.spec?.restart);
-  if (policy.condition === Condition.NONE) return false;
-  if (policy.condition === Condition.ON_FAILURE && stateOf(task) === TaskState.COMPLETE) {
-    return false;
-  }
-  if (policy.maxAttempts === 0 || !endedByItself(task)) return true;
-  const end = stateSince(task);
-  const ends = attempts(task, history).filter(
-    (other) => policy.windowMs === 0 || end - stateSince(other) < policy.windowMs,
-  );
-  return ends.length <= policy.maxAttempts;
-}
-
-/** The tasks of a slot that ended by themselves with the same spec as `task`. */
-function attempts(task: Task, history: readonly Task[]): Task[] {
-  return history.filter(
-    (other) => endedByItself(other) && other.specVersion?.index === task.specVersion?.index,
-  );
-}
-
-/**
- * The tasks of a slot, given oldest first, by which the restart policy knows that it has to stop:
- * without them the slot would begin anew.
- */
-export function restartHistory(slot: readonly Task[]): Task[] {
-  const last = slot.at(-1);
-  if (!last) return [];
-  const { maxAttempts } = restartOf(last.spec?.restart);
-  const counted = maxAttempts > 0 ? attempts(last, slot).slice(-(maxAttempts + 1)) : [];
-  return isExhausted(slot) ? [...counted, last] : counted;
-}
-
-/**
- * True when a slot has no task that is meant to run because the last one may not be restarted: it
- * is taken, and stays as it is.
- */
-export function isExhausted(slot: readonly Task[]): boolean {
-  const last = slot.at(-1);
-  if (!last || slot.some(isRunnable) || last.desiredState !== TaskState.SHUTDOWN) return false;
-  return !mayRestart(last, slot);
 }
 
 /** Where a successor goes: anywhere with the same number, or for a global service the same node. */

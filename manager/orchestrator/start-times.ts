@@ -1,12 +1,11 @@
 import type { Steps } from '../../common/async/time-slices.ts';
-import { durationMs } from '../../common/docker/duration.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { hasHostPorts, targetStateOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
 import { restartOf } from '../model/restart-policy.ts';
 import { moveIn, slotKey } from '../model/slots.ts';
-import { endedByItself, isRunnable, mayBeRunning, stateOf } from '../model/tasks.ts';
+import { endedByItself, isRunnable, mayBeRunning, stateOf, stopTimeoutMs } from '../model/tasks.ts';
 import { isUpdating } from '../model/update-config.ts';
 import type { Plan } from './plan.ts';
 
@@ -15,10 +14,6 @@ import type { Plan } from './plan.ts';
  * only: a new leader derives it from the task before.
  */
 export type StartTimes = Map<string, number>;
-
-/** An old task that does not stop holds up its successor this long, and not longer. */
-const OLD_TASK_TIMEOUT_MS = 60_000;
-const GRACE_DEFAULT_MS = 10_000;
 
 /** Lets the tasks start whose delay is over and whose predecessors have stopped. */
 export function* startTasks(plan: Plan, starts: StartTimes): Steps {
@@ -74,11 +69,4 @@ function predecessorsStopped(plan: Plan, task: Task): boolean {
   const until = Math.max(plan.watchedSince(task), readyAt) + timeoutMs;
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
-}
-
-export function stopTimeoutMs(task: Task): number {
-  const runtime = task.spec?.runtime;
-  if (runtime?.$case !== 'container') return OLD_TASK_TIMEOUT_MS;
-  const grace = durationMs(runtime.container.stopGracePeriod, GRACE_DEFAULT_MS);
-  return Math.max(OLD_TASK_TIMEOUT_MS, grace + GRACE_DEFAULT_MS);
 }

@@ -11,7 +11,7 @@ import {
 import { isDirty } from '../model/dirty.ts';
 import { updateTime } from '../model/logical-time.ts';
 import { hasHostPorts } from '../model/modes.ts';
-import { restartOf } from '../model/restart-policy.ts';
+import { isExhausted, restartOf } from '../model/restart-policy.ts';
 import { moveIn } from '../model/slots.ts';
 import {
   endedByItself,
@@ -31,7 +31,7 @@ import {
 } from '../model/update-config.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
 import type { Plan } from './plan.ts';
-import { isBeingReplaced, isExhausted, placementOf } from './restart.ts';
+import { isBeingReplaced, placementOf } from './restart.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';
 

@@ -1,5 +1,6 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isRunnable, stateOf } from '../model/tasks.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
 import { faultKey, NodeInfo } from './node-info.ts';
@@ -149,7 +150,7 @@ export class ClusterState {
   }
 
   #noteTask(task: Task, old: Task | undefined): void {
-    const state = task.status?.state ?? TaskState.NEW;
+    const state = stateOf(task);
     if (state === TaskState.PENDING) {
       this.#noteWaiting(task, old);
       return;
@@ -163,7 +164,7 @@ export class ClusterState {
 
   #noteWaiting(task: Task, old: Task | undefined): void {
     if (this.#inFlight.has(task.id)) return;
-    if (task.desiredState > TaskState.COMPLETE) {
+    if (!isRunnable(task)) {
       this.#drop(task.id);
       if (task.desiredState === TaskState.SHUTDOWN) this.#obsolete.add(task.id);
       return;

@@ -1,6 +1,8 @@
 import { isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
-import { type GenericResource, type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
+import type { GenericResource, PortConfig } from '../../proto/gen/swarm/types.ts';
+import { portKey } from '../model/networks.ts';
+import { occupies } from '../model/tasks.ts';
 import { taskBytes } from '../store/sizes.ts';
 import { noneReserved, type Reserved } from './resources.ts';
 
@@ -14,14 +16,6 @@ interface Occupant {
   readonly generic: readonly GenericResource[];
 }
 
-/** A task that occupies its node: it is wanted there and has not ended. */
-export function occupies({ status, desiredState }: Task): boolean {
-  const state = status?.state ?? TaskState.NEW;
-  return (
-    state >= TaskState.ASSIGNED && state <= TaskState.RUNNING && desiredState <= TaskState.COMPLETE
-  );
-}
-
 /** A failing service is held against a node by version: the next version may be good. */
 export function faultKey({ serviceId, specVersion }: Task): string {
   return `${serviceId}/${specVersion?.index ?? ''}`;
@@ -29,10 +23,6 @@ export function faultKey({ serviceId, specVersion }: Task): string {
 
 export function hostPorts({ endpoint }: Task): PortConfig[] {
   return (endpoint?.ports ?? []).filter((port) => !isIngressPort(port) && port.publishedPort !== 0);
-}
-
-export function portKey({ protocol, publishedPort }: PortConfig): string {
-  return `${protocol}/${publishedPort}`;
 }
 
 /** One node and what is on it, as the filters and the spread look at it. */

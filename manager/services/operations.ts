@@ -23,7 +23,7 @@ import {
 } from '../admission/service/limits.ts';
 import { withoutInheritedOptions } from '../admission/service/options.ts';
 import { withSettledPorts } from '../admission/service/settled-ports.ts';
-import { isJob, networksOf, validateService } from '../admission/service/spec.ts';
+import { validateService } from '../admission/service/spec.ts';
 import { withVolumeDefaults } from '../admission/service/volume-defaults.ts';
 import { refuseNew, type Violations } from '../admission/violations.ts';
 import {
@@ -36,10 +36,13 @@ import {
   writeOnce,
 } from '../admission/write.ts';
 import { allocateService } from '../allocator/service.ts';
-import { nextIteration, withCronStatus } from '../cron/operations.ts';
+import { withCronStatus } from '../cron/operations.ts';
+import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
+import { isJob } from '../model/modes.ts';
 import { findNetwork } from '../model/networks.ts';
 import { removedReferences } from '../model/references.ts';
+import { networksOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 
@@ -67,7 +70,7 @@ export function insertService(
   const service = Service.fromPartial({
     id: newId(context.random),
     specVersion: { index: 0 },
-    jobStatus: isJob(spec)
+    jobStatus: isJob({ spec })
       ? { jobIteration: { index: 0 }, lastExecution: now(context) }
       : undefined,
   });
@@ -176,7 +179,7 @@ function respecified(context: WriteContext, service: Service, spec: ServiceSpec)
     previousSpec: service.spec,
     previousSpecVersion: service.specVersion,
     updateStatus: undefined,
-    jobStatus: isJob(spec) ? nextIteration(service, context.clock.now()) : undefined,
+    jobStatus: isJob({ spec }) ? nextIteration(service, context.clock.now()) : undefined,
   };
 }
 

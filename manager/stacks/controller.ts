@@ -10,6 +10,7 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
 import { isRelevantNodeChange } from '../model/relevance.ts';
+import { nameOf } from '../model/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, StoreChange } from '../store/types.ts';
@@ -18,7 +19,6 @@ import { startRollback } from './operations.ts';
 import { findStack, isUnderWay } from './revisions.ts';
 import { collectGarbage, removeAll, removeUnused } from './rollout/cleanup.ts';
 import { endRollout, Rollout } from './rollout/rollout.ts';
-import { nameOf } from './specs.ts';
 
 export interface StackReconcilerComponents extends StackContext {
   readonly logger: Logger;

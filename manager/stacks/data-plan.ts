@@ -9,6 +9,7 @@ import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../proto/gen/swarm/specs.ts';
 import type { StackData } from '../../proto/gen/swarm/stacks.ts';
 import { isActive, isInvalid } from '../model/nodes.ts';
+import { containerOf } from '../model/specs.ts';
 import { copyState } from '../model/volumes/copy-state.ts';
 import { dataName, isOnNodeDisk, type SlotTask } from '../model/volumes/local-volumes.ts';
 import { type LocatedVolume, mayRunAt } from '../model/volumes/locate-volume.ts';
@@ -24,7 +25,6 @@ import {
   surveyData,
 } from './data-survey.ts';
 import type { PlanContext } from './plan-service.ts';
-import { containerOf } from './specs.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];

@@ -8,6 +8,7 @@ import { bindName, isBindName } from '../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { isGlobal } from '../model/modes.ts';
 import { nodeName } from '../model/node-name.ts';
+import { containerOf, nameOf } from '../model/specs.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
 import { mayRunAt, otherWriters } from '../model/volumes/locate-volume.ts';
 import { describeData } from '../model/volumes/obstacles.ts';
@@ -24,7 +25,6 @@ import {
 } from './colocation.ts';
 import type { Survey, SurveyedSlot } from './data-survey.ts';
 import { serviceKey } from './revisions.ts';
-import { containerOf, nameOf } from './specs.ts';
 import { writtenData } from './writers.ts';
 
 interface Problem {

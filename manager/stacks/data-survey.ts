@@ -6,6 +6,7 @@ import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../model/node-name.ts';
+import { nameOf } from '../model/specs.ts';
 import { copyState } from '../model/volumes/copy-state.ts';
 import {
   dataMounts,
@@ -16,9 +17,9 @@ import {
 } from '../model/volumes/local-volumes.ts';
 import { type LocatedVolume, locateVolumes } from '../model/volumes/locate-volume.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
+import { slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
 import { preStartOf } from './pre-start.ts';
-import { nameOf } from './specs.ts';
 
 export interface Survey {
   readonly tx: ReadTx;
@@ -44,7 +45,7 @@ export function* surveyData(tx: ReadTx, stack: string): Steps<Survey> {
   for (const service of tx.find('service', { stack })) {
     if (preStartOf(service)) continue;
     const first = firstTask(service);
-    const count = serviceVolumes(service).length > 0 ? slotCount(service) : 1;
+    const count = serviceVolumes(service).length > 0 ? (slotCount(service.spec) ?? 1) : 1;
     const slots: SurveyedSlot[] = [];
     do {
       const task = { ...first, slot: first.slot + slots.length };
@@ -89,10 +90,4 @@ export function localCopies(tx: ReadTx, volume: string): VolumeClaim[] {
 
 export function nodeNames(tx: ReadTx, copies: Iterable<VolumeClaim>): string[] {
   return Array.from(copies, ({ nodeId }) => nodeName(tx, nodeId)).sort();
-}
-
-function slotCount({ spec }: Service): number {
-  const mode = spec?.mode;
-  if (mode?.$case === 'replicatedJob') return mode.replicatedJob.totalCompletions;
-  return mode?.$case === 'replicated' ? mode.replicated.replicas : 1;
 }

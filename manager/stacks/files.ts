@@ -11,9 +11,10 @@ import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackFile } from '../../proto/gen/swarm/stacks.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
+import { nameOf } from '../model/specs.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
 import { findOwned } from './ownership.ts';
-import { findByName, nameOf } from './specs.ts';
+import { findByName } from './specs.ts';
 
 export const FILE_KINDS = ['secret', 'config'] as const;
 

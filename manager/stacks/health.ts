@@ -2,14 +2,19 @@ import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
-import { isJob } from '../model/modes.ts';
+import { jobOutcome } from '../model/jobs.ts';
+import { isJob, replicasOf } from '../model/modes.ts';
+import { acceptsTasks } from '../model/nodes.ts';
+import { isExhausted } from '../model/restart-policy.ts';
 import { slotKey } from '../model/slots.ts';
+import { containerOf } from '../model/specs.ts';
 import {
   byAge,
   endedByItself,
   isRunnable,
   isRunning,
   isUnplaced,
+  iterationOf,
   stateOf,
   stateSince,
 } from '../model/tasks.ts';
@@ -17,12 +22,7 @@ import { isUpdatePaused, isUpdating } from '../model/update-config.ts';
 import { pinningClaims } from '../model/volumes/claims.ts';
 import { rivalsOf } from '../model/volumes/copy-state.ts';
 import { severalCopies } from '../model/volumes/obstacles.ts';
-import { acceptsTasks } from '../orchestrator/global.ts';
-import { jobOutcome } from '../orchestrator/job-outcome.ts';
-import { iterationOf } from '../orchestrator/jobs.ts';
-import { isExhausted } from '../orchestrator/restart.ts';
 import type { ReadTx } from '../store/types.ts';
-import { containerOf } from './specs.ts';
 
 /** A task whose spec has no health check counts as healthy when it has run for this long. */
 export const STABILITY_MS = 3_000;
@@ -159,9 +159,8 @@ function slotsOf(
   tasks: readonly Task[],
 ): { desired: number; slots: Task[][] } {
   const bySlot = groupBy(tasks, (task) => slotKey(service, task));
-  const mode = service.spec?.mode;
-  if (mode?.$case === 'replicated')
-    return { desired: mode.replicated.replicas, slots: [...bySlot.values()] };
+  const desired = replicasOf(service.spec);
+  if (desired !== undefined) return { desired, slots: [...bySlot.values()] };
   const nodes = [...tx.all('node')].filter((node) => acceptsTasks(service, node));
   return { desired: nodes.length, slots: nodes.map(({ id }) => bySlot.get(id) ?? []) };
 }

@@ -3,6 +3,7 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
 import type { Stack, StackContent } from '../../proto/gen/swarm/stacks.ts';
+import { nameOf } from '../model/specs.ts';
 import { describeTask } from '../model/task-name.ts';
 import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -11,7 +12,6 @@ import { FILE_KINDS, fileKey, versionIn } from './files.ts';
 import { preStartName, preStartOf } from './pre-start.ts';
 import { isLingering } from './progress.ts';
 import { contentOf, filesOf, partIds, serviceOf } from './revisions.ts';
-import { nameOf } from './specs.ts';
 
 export interface ObjectRef {
   readonly kind: Kind;

@@ -20,6 +20,7 @@ import { admitFeatures } from '../admission/feature-gate.ts';
 import { serviceWarnings } from '../admission/stored-problems.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
+import { nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type DataPlan, planData } from './data-plan.ts';
@@ -28,7 +29,7 @@ import type { StackPlan } from './plan.ts';
 import type { PlanContext } from './plan-service.ts';
 import type { Step } from './progress.ts';
 import { appendRevision, findStack, serviceOf, splitContent } from './revisions.ts';
-import { findByName, nameOf } from './specs.ts';
+import { findByName } from './specs.ts';
 import { about } from './validate.ts';
 import { ensureNetwork, writeFile, writeStep } from './writes.ts';
 

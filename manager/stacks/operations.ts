@@ -20,6 +20,7 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { writeOnce } from '../admission/write.ts';
+import { nameOf } from '../model/specs.ts';
 import { notFound } from '../store/errors.ts';
 import { planData } from './data-plan.ts';
 import { healthOf } from './health.ts';
@@ -43,7 +44,7 @@ import {
   rollbackTarget,
   stackState,
 } from './revisions.ts';
-import { findByName, nameOf } from './specs.ts';
+import { findByName } from './specs.ts';
 import { checkedModel } from './validate.ts';
 
 const DEFAULT_TIMEOUT_SECONDS = 300;

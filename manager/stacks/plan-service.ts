@@ -9,6 +9,7 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { isDirty } from '../model/dirty.ts';
 import { isJob } from '../model/modes.ts';
+import { containerOf, nameOf, withContainer } from '../model/specs.ts';
 import { isRunnable } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -16,15 +17,7 @@ import { healthOf } from './health.ts';
 import { findOwned } from './ownership.ts';
 import { preStartName, preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
-import {
-  byId,
-  byName,
-  containerOf,
-  isSameSpec,
-  mergedSpec,
-  nameOf,
-  withContainer,
-} from './specs.ts';
+import { byId, byName, isSameSpec, mergedSpec } from './specs.ts';
 
 export interface PlanContext {
   readonly tx: ReadTx;

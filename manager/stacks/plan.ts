@@ -12,6 +12,7 @@ import {
   type StackModel,
   StackService,
 } from '../../proto/gen/swarm/stacks.ts';
+import { containerOf, nameOf, withContainer } from '../model/specs.ts';
 import type { FileKind } from '../store/types.ts';
 import { FileVersions, type FileWrite, fileKey } from './files.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
@@ -28,16 +29,7 @@ import {
   serviceKey,
   serviceOf,
 } from './revisions.ts';
-import {
-  byName,
-  containerOf,
-  findByName,
-  isSameMessage,
-  mapFiles,
-  nameOf,
-  withContainer,
-  withResolvedImage,
-} from './specs.ts';
+import { byName, findByName, isSameMessage, mapFiles, withResolvedImage } from './specs.ts';
 import { withVolumeGroups } from './volume-groups.ts';
 import { writtenData } from './writers.ts';
 

@@ -12,10 +12,11 @@ import {
   TaskSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
+import { type JobOutcome, jobOutcome } from '../model/jobs.ts';
+import { containerOf, nameOf, withContainer } from '../model/specs.ts';
 import { servicePolicy } from '../model/volumes/local-volumes.ts';
-import { type JobOutcome, jobOutcome } from '../orchestrator/job-outcome.ts';
 import type { ReadTx } from '../store/types.ts';
-import { containerOf, findByName, nameOf, registryOf, withContainer } from './specs.ts';
+import { findByName, registryOf } from './specs.ts';
 
 /** `<service>-pre-start-<n>`, shortened to fit a DNS label. */
 export function preStartName(service: string, step: number): string {

@@ -9,14 +9,15 @@ import {
   type StackDependency,
   type StackEntry,
 } from '../../proto/gen/swarm/stacks.ts';
-import { isJob } from '../model/modes.ts';
+import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
+import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type Health, healthOf } from './health.ts';
 import { preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
-import { findByName, nameOf } from './specs.ts';
+import { findByName } from './specs.ts';
 import { describeWritten, type OutgoingWriters, wantedData, writtenData } from './writers.ts';
 
 /** A write of a rollout. */
@@ -56,8 +57,7 @@ export function assess(context: ProgressContext, entry: StackEntry): Progress {
   const writes = entry.action >= Action.WRITE && !stack.spec?.verifiesOnly;
   const blocker = blockerOf(context, entry);
   if (writes && service?.stackStamp?.revisionId !== revision?.id) {
-    const mode = spec?.mode;
-    const desired = mode?.$case === 'replicated' ? mode.replicated.replicas : 0;
+    const desired = replicasOf(spec) ?? 0;
     const next = blocker
       ? { state: 'waiting' as const, message: blocker }
       : nextStep(context, entry);

@@ -16,10 +16,10 @@ import {
   type StackService,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { containerOf, nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
-import { containerOf, nameOf } from './specs.ts';
 
 /** Content that is still being put together. */
 export type ContentDraft = { -readonly [K in keyof StackContent]: StackContent[K][number][] };

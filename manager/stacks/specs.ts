@@ -1,5 +1,6 @@
 // Service specs as revisions hold them: networks, secrets and configs go by name, since ids do not
 // survive the removal and re-creation that a rollback can bring.
+
 import { isDeepStrictEqual } from 'node:util';
 import { STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
 import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
@@ -10,8 +11,8 @@ import {
   TaskSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
-import type { Annotations } from '../../proto/gen/swarm/types.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
+import { containerOf, withContainer } from '../model/specs.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
 
 type NamedKind = FileKind | 'service' | 'network';
@@ -19,12 +20,6 @@ type NamedKind = FileKind | 'service' | 'network';
 interface Codec<T> {
   encode(message: T): { finish(): Uint8Array };
   decode(bytes: Uint8Array): T;
-}
-
-export function nameOf(
-  spec: { readonly annotations?: Annotations | undefined } | undefined,
-): string {
-  return spec?.annotations?.name ?? '';
 }
 
 export function findByName<K extends NamedKind>(
@@ -43,18 +38,6 @@ export function isSameMessage<T>(codec: Codec<T>, a: T | undefined, b: T | undef
   return (
     Buffer.compare(one, other) === 0 || isDeepStrictEqual(codec.decode(one), codec.decode(other))
   );
-}
-
-export function containerOf(spec: ServiceSpec | undefined): ContainerSpec | undefined {
-  const runtime = spec?.task?.runtime;
-  return runtime?.$case === 'container' ? runtime.container : undefined;
-}
-
-export function withContainer(spec: ServiceSpec, fields: Partial<ContainerSpec>): ServiceSpec {
-  const container = containerOf(spec);
-  if (!spec.task || !container) return spec;
-  const runtime = { $case: 'container' as const, container: { ...container, ...fields } };
-  return { ...spec, task: { ...spec.task, runtime } };
 }
 
 /** Replaces the id and name of each secret and config reference. */

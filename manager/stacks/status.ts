@@ -6,13 +6,14 @@ import {
   type StackFailure,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { nameOf } from '../model/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { healthOf } from './health.ts';
 import { preStartOf } from './pre-start.ts';
 import { assess, type Progress } from './progress.ts';
 import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';
-import { findByName, nameOf } from './specs.ts';
+import { findByName } from './specs.ts';
 import { outgoingWriters } from './writers.ts';
 
 export interface StackStatus {

@@ -16,11 +16,11 @@ import {
 import { Annotations } from '../../proto/gen/swarm/types.ts';
 import { invalid, validateDnsName, validateFileName } from '../admission/names.ts';
 import { withSettledPorts } from '../admission/service/settled-ports.ts';
-import { isJob } from '../admission/service/spec.ts';
+import { isJob } from '../model/modes.ts';
 import { restartOf } from '../model/restart-policy.ts';
+import { nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import { preStartName } from './pre-start.ts';
-import { nameOf } from './specs.ts';
 
 /** Runs `check`, and names `subject` in its error: a stack has many objects. */
 export function about<T>(subject: string, check: () => T): T {
@@ -129,7 +129,7 @@ function validateEntry(
 }
 
 function canComplete(spec: ServiceSpec): boolean {
-  return isJob(spec) || restartOf(spec.task?.restart).condition !== Restart.ANY;
+  return isJob({ spec }) || restartOf(spec.task?.restart).condition !== Restart.ANY;
 }
 
 function serviceNames({ spec, preStart }: StackService): string[] {

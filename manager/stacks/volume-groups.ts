@@ -7,6 +7,7 @@ import type { Mount } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { isGlobal } from '../model/modes.ts';
+import { nameOf } from '../model/specs.ts';
 import {
   hasOneSlot,
   isOnNodeDisk,
@@ -18,7 +19,7 @@ import type { ReadTx } from '../store/types.ts';
 import { colocate, eligibleNodes, type Group, type Member } from './colocation.ts';
 import type { PlanContext } from './plan-service.ts';
 import { serviceOf } from './revisions.ts';
-import { findByName, mergedSpec, nameOf } from './specs.ts';
+import { findByName, mergedSpec } from './specs.ts';
 import { writtenData } from './writers.ts';
 
 interface PlannedMember extends Member {

@@ -4,8 +4,10 @@ import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/sw
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
-import { isJob, validateService } from '../admission/service/spec.ts';
+import { validateService } from '../admission/service/spec.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
+import { isJob } from '../model/modes.ts';
+import { nameOf } from '../model/specs.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { insertNetwork } from '../networks/operations.ts';
 import { insertConfig, insertSecret, relabelled } from '../secrets/operations.ts';
@@ -18,15 +20,7 @@ import { withForcedUpdate } from './plan-service.ts';
 import { preStartName, preStartSpec } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';
-import {
-  byId,
-  byName,
-  findByName,
-  isSameMessage,
-  isSameSpec,
-  mergedSpec,
-  nameOf,
-} from './specs.ts';
+import { byId, byName, findByName, isSameMessage, isSameSpec, mergedSpec } from './specs.ts';
 import { about } from './validate.ts';
 
 export interface RolloutContext extends WriteContext {
@@ -88,7 +82,7 @@ export function writeStep(
     // The status of an earlier rollback by the orchestrator must not count against this revision.
     tx.update('service', { ...current, stackStamp: stamp, updateStatus: undefined });
   } else {
-    const wanted = current && restarts && !isJob(spec) ? withForcedUpdate(spec) : spec;
+    const wanted = current && restarts && !isJob({ spec }) ? withForcedUpdate(spec) : spec;
     putService(context, tx, {
       current,
       spec: wanted,

@@ -21,7 +21,7 @@ export function footprintOf(tx: ReadTx, spec: ServiceSpec, nodes = tx.count('nod
     bytes = plannedTaskBytes(spec, networks);
     bytesPerTask.set(spec, bytes);
   }
-  return { tasks: slotsOf(spec) ?? nodes, bytesPerTask: bytes };
+  return { tasks: slotCount(spec) ?? nodes, bytesPerTask: bytes };
 }
 
 /**
@@ -29,14 +29,15 @@ export function footprintOf(tx: ReadTx, spec: ServiceSpec, nodes = tx.count('nod
  * restarts and updates the tasks that it has, and gets no more until it is within the limits.
  */
 export function isFrozen(tx: ReadTx, spec: ServiceSpec | undefined): boolean {
-  const slots = spec && slotsOf(spec);
+  const slots = slotCount(spec);
   if (!spec || !slots) return false;
   if (slots > CLUSTER_LIMITS.replicas.max) return true;
   return slots * footprintOf(tx, spec).bytesPerTask > CLUSTER_LIMITS.serviceTaskBytes.max;
 }
 
 /** A job keeps each completed task. Undefined for global services. */
-export function slotsOf({ mode }: ServiceSpec): number | undefined {
+export function slotCount(spec: ServiceSpec | undefined): number | undefined {
+  const mode = spec?.mode;
   if (mode?.$case === 'replicated') return mode.replicated.replicas;
   return mode?.$case === 'replicatedJob' ? mode.replicatedJob.totalCompletions : undefined;
 }

@@ -1,6 +1,6 @@
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import { footprintOf, isFrozen, slotsOf } from './footprint.ts';
+import { footprintOf, isFrozen, slotCount } from './footprint.ts';
 import { serviceSpecBytes } from './sizes.ts';
 import type { ReadTx, ServiceTotals } from './types.ts';
 
@@ -24,7 +24,7 @@ export function totalsOf(tx: ReadTx, spec: ServiceSpec | undefined): ServiceTota
   };
   // A frozen service does not get the tasks that it asks for, and must not block the others.
   if (isFrozen(tx, spec)) return own;
-  return slotsOf(spec) === undefined
+  return slotCount(spec) === undefined
     ? { ...own, tasksPerNode: 1, taskBytesPerNode: bytesPerTask }
     : { ...own, tasks, taskBytes: tasks * bytesPerTask };
 }

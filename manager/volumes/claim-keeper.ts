@@ -6,7 +6,8 @@ import { isStale } from '../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { clusterLevel, mayLead } from '../model/cluster-level.ts';
 import { isDown } from '../model/nodes.ts';
-import { adoptVolumes, isLive } from '../model/volumes/claim-lifecycle.ts';
+import { occupies } from '../model/tasks.ts';
+import { adoptVolumes } from '../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../model/volumes/claims.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
 import { isActive } from '../model/volumes/moves.ts';
@@ -107,7 +108,7 @@ export class ClaimKeeper implements Startable {
   *#tasksOn(nodeIds: readonly string[]): Iterable<string> {
     for (const nodeId of nodeIds) {
       for (const task of this.#store.view((tx) => tx.find('task', { nodeId }))) {
-        if (isLive(task) && dataMounts(task.spec).length > 0) yield task.id;
+        if (occupies(task) && dataMounts(task.spec).length > 0) yield task.id;
       }
     }
   }

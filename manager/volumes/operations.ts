@@ -10,7 +10,8 @@ import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { requireLevel } from '../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeOnce } from '../admission/write.ts';
 import { taskName } from '../model/task-name.ts';
-import { isLive, releaseOldCopies } from '../model/volumes/claim-lifecycle.ts';
+import { occupies } from '../model/tasks.ts';
+import { releaseOldCopies } from '../model/volumes/claim-lifecycle.ts';
 import { claimId, disown, tasksUsing, updateClaim } from '../model/volumes/claims.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -58,7 +59,7 @@ export function adoptVolume(
 
 /** A live task would go on writing data that no claim covers. */
 function refuseInUse(tx: ReadTx, claim: VolumeClaim): void {
-  const task = tasksUsing(tx, claim).find(isLive);
+  const task = tasksUsing(tx, claim).find(occupies);
   if (!task) return;
   throw new SwarmError(
     'SWM_CONFLICT',

@@ -4,7 +4,7 @@ import { Trigger } from '../../common/async/trigger.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { VolumeMove } from '../../proto/gen/swarm/objects.ts';
 import { taskName } from '../model/task-name.ts';
-import { stopTimeoutMs } from '../orchestrator/start-times.ts';
+import { stopTimeoutMs } from '../model/tasks.ts';
 import type { Store, StoreChange } from '../store/types.ts';
 import { type Copy, tasksMounting } from './holds/holds.ts';
 import { isSealed } from './moves/steps.ts';

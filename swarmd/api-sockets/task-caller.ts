@@ -1,16 +1,16 @@
 import type { Caller } from '../../common/access.ts';
 import { parseApiSocket } from '../../common/docker/api-socket.ts';
 import { activeOptions, optionValues } from '../../common/docker/service-option-labels.ts';
+import { containerIn } from '../../manager/index.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 
 /** The caller on the API socket of a stored task; undefined if `nodeId` may not use that socket. */
 export function taskCaller(task: Task | undefined, nodeId: string): Caller | undefined {
   if (task?.nodeId !== nodeId || !isLive(task)) return undefined;
-  const runtime = task.spec?.runtime;
-  if (runtime?.$case !== 'container') return undefined;
-  if (!activeOptions(runtime.container).includes('api-socket')) return undefined;
-  const [value = ''] = optionValues(runtime.container.labels, 'api-socket');
+  const container = containerIn(task.spec);
+  if (!container || !activeOptions(container).includes('api-socket')) return undefined;
+  const [value = ''] = optionValues(container.labels, 'api-socket');
   const Name = `service:${task.serviceAnnotations?.name ?? task.serviceId}`;
   return { Name, ...parseApiSocket(value), Via: 'service' };
 }

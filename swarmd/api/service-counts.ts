@@ -1,4 +1,4 @@
-import type { ReadTx } from '../../manager/index.ts';
+import { isRunnable, type ReadTx } from '../../manager/index.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ServiceCounts } from './convert/service.ts';
@@ -13,7 +13,7 @@ export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
   const tasks = tx
     .find('task', { serviceId: service.id })
     .filter((task) => iteration === undefined || task.jobIteration?.index === iteration);
-  const wanted = tasks.filter((task) => task.desiredState <= TaskState.COMPLETE);
+  const wanted = tasks.filter(isRunnable);
   return {
     RunningTasks: wanted.filter(isIn(TaskState.RUNNING)).length,
     DesiredTasks: desired(service, tasks, wanted),

@@ -1,8 +1,8 @@
-import { type Commit, explainPlacement, type ReadTx } from '../../manager/index.ts';
+import { type Commit, explainPlacement, imageOf, type ReadTx } from '../../manager/index.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { nodeOrder } from '../../worker/index.ts';
-import { imageOf, imagesOf } from '../api/service-images.ts';
+import { imagesOf } from '../api/service-images.ts';
 
 /** An image that a service needs and no registry has, as reported by the nodes that run its tasks. */
 export interface LocalOnlyImage {

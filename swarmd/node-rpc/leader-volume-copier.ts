@@ -1,5 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
-import { type ManagerApi, nodeName, tasksMounting } from '../../manager/index.ts';
+import { containerIn, type ManagerApi, nodeName, tasksMounting } from '../../manager/index.ts';
 import type { NodeApiClient } from './client.ts';
 import { NodeVolumeCopier } from './volume-copier.ts';
 
@@ -23,9 +23,7 @@ export function leaderVolumeCopier(components: Components): NodeVolumeCopier {
     },
     imagesOf({ fromNodeId: nodeId, volume }) {
       const tasks = manager()?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? [];
-      return tasks.flatMap(({ spec }) =>
-        spec?.runtime?.$case === 'container' ? [spec.runtime.container.image] : [],
-      );
+      return tasks.flatMap(({ spec }) => containerIn(spec)?.image ?? []);
     },
     nodeName: (id) => manager()?.readLocal((tx) => nodeName(tx, id)) ?? id,
   });

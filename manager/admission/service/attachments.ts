@@ -10,11 +10,11 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
 import { driverOf, isIngress, networkName } from '../../model/networks.ts';
+import { networksOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { invalid } from '../names.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
-import { networksOf } from './spec.ts';
 
 export interface WantedAttachment {
   readonly network: Network;

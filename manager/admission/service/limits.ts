@@ -4,6 +4,7 @@ import { isIngressPort, toGossipPort } from '../../../common/net/published-ports
 import { ServiceGrant } from '../../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+import { containerOf } from '../../model/specs.ts';
 import { footprintOf } from '../../store/footprint.ts';
 import { addTotals, totalsOf } from '../../store/service-totals.ts';
 import { fileBytes, serviceSpecBytes } from '../../store/sizes.ts';
@@ -86,9 +87,8 @@ function countRanges(ports: readonly PortConfig[]): number {
   return [...keys].filter((key) => !keys.has(key - 1)).length;
 }
 
-function referencedBytes(tx: ReadTx, { task }: ServiceSpec): number {
-  if (task?.runtime?.$case !== 'container') return 0;
-  const { secrets, configs } = task.runtime.container;
+function referencedBytes(tx: ReadTx, spec: ServiceSpec): number {
+  const { secrets = [], configs = [] } = containerOf(spec) ?? {};
   const files = new Set([
     ...secrets.map(({ secretId }) => tx.get('secret', secretId)?.spec),
     ...configs.map(({ configId }) => tx.get('config', configId)?.spec),

@@ -24,6 +24,7 @@ import {
   Mount_MountType as MountType,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
+import { containerOf, withContainer } from '../../model/specs.ts';
 import { invalid } from '../names.ts';
 import { amountOver, attempt, type Violations, violation } from '../violations.ts';
 
@@ -35,14 +36,13 @@ const LABELS = SERVICE_OPTION_NAMES.map(optionLabel);
  */
 export function withoutInheritedOptions(sent: ServiceSpec, stored?: ServiceSpec): ServiceSpec {
   const [before, container] = [containerOf(stored), containerOf(sent)];
-  if (!before || !container || !sent.task) return sent;
+  if (!before || !container) return sent;
   const inherited: string[] = disabledOptions(before).filter(
     (name) => container.labels[optionLabel(name)] === before.labels[optionLabel(name)],
   );
   if (inherited.length === 0) return sent;
   const enabledOptions = container.enabledOptions.filter((name) => !inherited.includes(name));
-  const runtime = { $case: 'container', container: { ...container, enabledOptions } } as const;
-  return { ...sent, task: { ...sent.task, runtime } };
+  return withContainer(sent, { enabledOptions });
 }
 
 export function* optionViolations(container: ContainerSpec): Violations {
@@ -103,11 +103,6 @@ export function* optionWarnings(spec: ServiceSpec): Iterable<string> {
 
 function disabledOptions({ labels, enabledOptions }: ContainerSpec): ServiceOptionName[] {
   return optionsIn(labels).filter((name) => !enabledOptions.includes(name));
-}
-
-function containerOf(spec: ServiceSpec | undefined): ContainerSpec | undefined {
-  const runtime = spec?.task?.runtime;
-  return runtime?.$case === 'container' ? runtime.container : undefined;
 }
 
 function checkKnown(label: string): void {

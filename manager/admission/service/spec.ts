@@ -11,6 +11,8 @@ import {
   PortConfig_Protocol,
   type UpdateConfig,
 } from '../../../proto/gen/swarm/types.ts';
+import { isJob } from '../../model/modes.ts';
+import { containerOf, networksOf } from '../../model/specs.ts';
 import { negative } from '../duration.ts';
 import { invalid, validateDnsName } from '../names.ts';
 import { attempt, refuseNew, type Violations, violation } from '../violations.ts';
@@ -33,15 +35,14 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   yield* specOverLimits(spec);
   yield* attempt(() => validateDnsName(spec.annotations));
   yield* taskViolations(spec.task);
-  if (spec.task?.runtime?.$case === 'container') {
-    yield* templateViolations(spec.task.runtime.container, spec.annotations);
-  }
+  const container = containerOf(spec);
+  if (container) yield* templateViolations(container, spec.annotations);
   if (!spec.mode) {
     yield violation(invalid('the service has no mode: specify replicated, global or a job mode'));
   }
   yield* attempt(validateUpdateConfig, 'update', spec.update);
   yield* attempt(validateUpdateConfig, 'rollback', spec.rollback);
-  if (isJob(spec) && (spec.update || spec.rollback)) {
+  if (isJob({ spec }) && (spec.update || spec.rollback)) {
     yield violation(invalid('Jobs may not have an update config'));
   }
   yield* volumePolicyViolations(spec);
@@ -51,15 +52,6 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
   yield* networkModeViolations(spec);
-}
-
-export function isJob(spec: ServiceSpec): boolean {
-  return spec.mode?.$case === 'replicatedJob' || spec.mode?.$case === 'globalJob';
-}
-
-/** The networks that tasks of `spec` are attached to; the old field counts if the new one is empty. */
-export function networksOf(spec: ServiceSpec) {
-  return spec.task?.networks.length ? spec.task.networks : spec.networks;
 }
 
 function validateUpdateConfig(name: 'update' | 'rollback', config: UpdateConfig | undefined) {

@@ -5,6 +5,7 @@ import type {
   Resources,
 } from '../../../proto/gen/swarm/types.ts';
 import { isAttribute, parseConstraints } from '../../model/constraint.ts';
+import { containerIn } from '../../model/specs.ts';
 import { negative } from '../duration.ts';
 import { logDriverViolations } from '../log-driver.ts';
 import { invalid } from '../names.ts';
@@ -29,8 +30,7 @@ export function* taskViolations(spec: TaskSpec | undefined): Violations {
   for (const { preference } of placement?.preferences ?? []) {
     yield* attempt(validatePreference, preference?.spread.spreadDescriptor ?? '');
   }
-  const labels = runtime.$case === 'container' ? runtime.container.labels : {};
-  yield* logDriverViolations(spec.logDriver, labels);
+  yield* logDriverViolations(spec.logDriver, containerIn(spec)?.labels);
   if (runtime.$case === 'container') yield* containerViolations(runtime.container);
   else {
     const message = `TaskSpec: the tasks of a service run containers, not "${runtime.$case}"`;

@@ -5,7 +5,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType } from '../../../proto/gen/swarm/specs.ts';
 import { MountDefault_Rule as Rule, type VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { supportsLevel } from '../../model/cluster-level.ts';
-import { hasHostPorts, isGlobal, isJob } from '../../model/modes.ts';
+import { hasHostPorts, isGlobal, isJob, replicasOf } from '../../model/modes.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../../model/volumes/claim-lifecycle.ts';
 import { pinnedUsers } from '../../model/volumes/copy-state.ts';
 import { slotTargetsOf } from '../../model/volumes/learned-mounts.ts';
@@ -130,12 +130,12 @@ function hasPinnedData(tx: ReadTx, service: Service, mount: Mount): boolean {
 }
 
 function needsSeveralNodes(service: Service): boolean {
-  const { mode, task } = service.spec ?? {};
-  if (mode?.$case !== 'replicated') return false;
-  const perNode = hasHostPorts(service) ? 1 : task?.placement?.maxReplicas || Infinity;
-  return mode.replicated.replicas > perNode;
+  const perNode = hasHostPorts(service)
+    ? 1
+    : service.spec?.task?.placement?.maxReplicas || Infinity;
+  return (replicasOf(service.spec) ?? 0) > perNode;
 }
 
 function hasSlots({ spec }: Service): boolean {
-  return spec?.mode?.$case !== 'replicated' || spec.mode.replicated.replicas > 0;
+  return replicasOf(spec) !== 0;
 }

@@ -6,6 +6,7 @@ import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
+import { containerOf, nameOf } from '../../model/specs.ts';
 import {
   dataMounts,
   firstTask,
@@ -36,11 +37,11 @@ export function* volumePolicyWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<s
   if (applies && label !== undefined && !servicePolicy({ spec })) {
     yield `The label ${VOLUME_POLICY_LABEL}=${abbreviate(label, SHOWN_LENGTH)} is ignored: it must be pin, prefer or any`;
   }
-  const misplaced = [applies ? undefined : labels, containerLabels(spec)];
+  const misplaced = [applies ? undefined : labels, containerOf(spec)?.labels];
   if (misplaced.some((each) => each?.[VOLUME_POLICY_LABEL] !== undefined)) {
     yield `The label ${VOLUME_POLICY_LABEL} is ignored here: set it on the mount, with volume-label=`;
   }
-  const [stored] = tx.find('service', { name: spec.annotations?.name ?? '' });
+  const [stored] = tx.find('service', { name: nameOf(spec) });
   if (!stored) return;
   const service = { ...stored, spec };
   const startsFirst = [spec.update, spec.rollback].some((one) => one?.order === Order.START_FIRST);
@@ -88,8 +89,4 @@ function validatePolicy(spec: ServiceSpec, mount: Mount): void {
   if (policy !== 'any' && stableName(mount, firstTask({ id: 'id', spec })) === undefined) {
     throw refuse('requires a volume name that does not depend on the task ID or the node');
   }
-}
-
-function containerLabels({ task }: ServiceSpec): Readonly<Record<string, string>> | undefined {
-  return task?.runtime?.$case === 'container' ? task.runtime.container.labels : undefined;
 }

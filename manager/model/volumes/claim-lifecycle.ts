@@ -4,6 +4,7 @@ import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { raiseRequiredLevel, supportsLevel } from '../cluster-level.ts';
 import { taskTime } from '../logical-time.ts';
+import { isRunnable, isRunning, occupies, stateOf } from '../tasks.ts';
 import {
   claimId,
   claimVolume,
@@ -18,13 +19,6 @@ import { copyState, generationsOf, hasStamps } from './copy-state.ts';
 import { dataMounts, dataName, isOnNodeDisk, labelledPolicy } from './local-volumes.ts';
 
 export const CLAIMS_FEATURE_LEVEL = 2;
-
-/** The task is on its node, and runs there or is still to run. */
-export function isLive({ desiredState, status }: Task): boolean {
-  const state = status?.state ?? TaskState.NEW;
-  const isActive = state >= TaskState.ASSIGNED && state <= TaskState.RUNNING;
-  return isActive && desiredState <= TaskState.COMPLETE;
-}
 
 /** False while none of the owner's tasks is known to have started with this copy. */
 export function isConfirmed({ tentative }: VolumeClaim, owner: VolumeOwner): boolean {
@@ -56,7 +50,7 @@ export function confirmClaims(tx: WriteTx, task: Task): void {
     });
   }
   // A late report from a task that was replaced must not take the claim from its successor.
-  if (task.desiredState > TaskState.COMPLETE) return;
+  if (!isRunnable(task)) return;
   for (const { name, owner, claim, policy } of claimableVolumes(tx, task)) {
     // A pinned slot changes its copy only when the data moves, or by a user's choice.
     if (claim && (claim.nodeId === task.nodeId || policy === 'pin')) continue;
@@ -81,11 +75,11 @@ export function withdrawClaims(tx: WriteTx, task: Task): void {
 
 /** Claims for a task that was assigned without a claim, as before an upgrade. */
 export function adoptVolumes(tx: WriteTx, task: Task): void {
-  if (!isLive(task)) return;
+  if (!occupies(task)) return;
   for (const volume of claimableVolumes(tx, task)) {
     // The node reports a task's slot volumes, which one from before an upgrade may lack.
     if (volume.claim || volume.target) continue;
-    if (task.status?.state !== TaskState.RUNNING) addTentativeOwner(tx, task, volume);
+    if (!isRunning(task)) addTentativeOwner(tx, task, volume);
     else claimVolume(tx, { volume: volume.name, nodeId: task.nodeId }, [volume.owner]);
   }
 }
@@ -96,7 +90,7 @@ export function adoptFromPredecessor(tx: WriteTx, task: Task): void {
   if (unclaimed.length === 0 || !task.slot) return;
   const last = tx
     .find('task', { slot: { serviceId: task.serviceId, slot: task.slot } })
-    .filter(({ status }) => (status?.state ?? TaskState.NEW) >= TaskState.RUNNING)
+    .filter((other) => stateOf(other) >= TaskState.RUNNING)
     .filter(({ nodeId }) => nodeId)
     .sort((a, b) => taskTime(a) - taskTime(b))
     .at(-1);

@@ -1,8 +1,8 @@
 // What a record says about its copy of a volume.
+
 import { levelOf } from '../../../common/feature-level.ts';
 import { isStale, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import {
   VolumeStamp_State as State,
   type VolumeStamp,
@@ -10,6 +10,7 @@ import {
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../cluster-level.ts';
+import { isDown } from '../nodes.ts';
 import { includesOwner } from './claims.ts';
 
 export type CopyState = 'current' | 'moving' | 'stale' | 'missing';
@@ -58,8 +59,7 @@ export function rivalsOf(tx: ReadTx, claim: VolumeClaim): VolumeClaim[] {
 }
 
 export function isOnLostNode(tx: ReadTx, { nodeId }: VolumeClaim): boolean {
-  const node = tx.get('node', nodeId);
-  return !node || node.status?.state === NodeState.DOWN;
+  return isDown(tx.get('node', nodeId));
 }
 
 /** Without a stamp, only its former owners show a release. No slot waits for the node of such a copy. */

@@ -1,4 +1,5 @@
 // Which of a task's mounts keep data on a node, and under which policy.
+
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import {
   expandTemplate,
@@ -18,6 +19,7 @@ import type { Service, Task, VolumeOwner } from '../../../proto/gen/swarm/object
 import { type Mount, Mount_MountType, type TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
 import { MountDefault_Rule as Rule } from '../../../proto/gen/swarm/volumes.ts';
+import { containerIn } from '../specs.ts';
 
 /** Data that stays on one node, and which the slot's next task mounts too. */
 export interface LocalVolume {
@@ -197,7 +199,7 @@ function isKeptAnonymous(mount: Mount): boolean {
 }
 
 function mountsOf(spec: TaskSpec | undefined): readonly Mount[] {
-  return spec?.runtime?.$case === 'container' ? spec.runtime.container.mounts : [];
+  return containerIn(spec)?.mounts ?? [];
 }
 
 /** Ignores an unknown value, which 0.1.0 may have stored. */

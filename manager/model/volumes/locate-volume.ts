@@ -1,9 +1,11 @@
 // Finds the data that a task is to run with.
+
 import { isBindName, isSameSlot, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
 import type { Node, Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../cluster-level.ts';
+import { replicasOf } from '../modes.ts';
 import { satisfies } from '../satisfies.ts';
 import { includesOwner, type TaskVolume, taskVolumes, usesOf } from './claims.ts';
 import {
@@ -57,8 +59,7 @@ export function otherWriters(
   service: Service,
   { volume, location }: LocatedVolume,
 ): Service[] {
-  const keepsRunning = ({ spec }: Service) =>
-    spec?.mode?.$case === 'replicated' && spec.mode.replicated.replicas > 0;
+  const keepsRunning = ({ spec }: Service) => (replicasOf(spec) ?? 0) > 0;
   if (!volume.isWritable || location.kind !== 'at' || !keepsRunning(service)) return [];
   return location.copies
     .flatMap((claim) => usesOf(tx, claim))

@@ -1,6 +1,7 @@
 import type { Node, Task } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts';
 import type { PluginDescription } from '../../../proto/gen/swarm/types.ts';
+import { containerIn } from '../../model/specs.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** The node has the volume, network and log drivers of the task. */
@@ -23,9 +24,8 @@ export const pluginFilter: Filter = {
 };
 
 function wantedPlugins(task: Task): PluginDescription[] {
-  const container = task.spec?.runtime?.$case === 'container' ? task.spec.runtime.container : null;
   const wanted: PluginDescription[] = [];
-  for (const { type, volumeOptions } of container?.mounts ?? []) {
+  for (const { type, volumeOptions } of containerIn(task.spec)?.mounts ?? []) {
     const name = volumeOptions?.driverConfig?.name ?? '';
     if (type === MountType.VOLUME && name && name !== 'local')
       wanted.push({ type: 'Volume', name });

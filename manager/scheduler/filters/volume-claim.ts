@@ -1,6 +1,7 @@
 import { isBindName } from '../../../common/volume-stamp.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
+import { isDown } from '../../model/nodes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import { admitsNode, type Pin, type VolumeAffinity } from '../volume-affinity.ts';
 import { type Filter, type Mismatch, nodes } from './filter.ts';
@@ -19,7 +20,7 @@ export const volumeClaimFilter: Filter = {
         const [first] = pins;
         if (obstacle || !first) return obstacle;
         // A move needs both nodes, so a lost one is the first problem.
-        const lost = pins.find(({ node }) => !node || node.status?.state === NodeState.DOWN);
+        const lost = pins.find(({ node }) => isDown(node));
         if (lost)
           return unavailableData(
             lost,
@@ -78,7 +79,7 @@ function problemOf(pin: Pin, reason: string | undefined): string | undefined {
   const { node, nodeName } = pin;
   if (!node)
     return 'was removed from the swarm: join that machine again, or restore the volume from a backup';
-  if (node.status?.state === NodeState.DOWN) return 'is down: start the node';
+  if (isDown(node)) return 'is down: start the node';
   if (node.status?.state !== NodeState.READY) return 'is not connected: wait for the node';
   const move = isBindName(pin.volume)
     ? ''

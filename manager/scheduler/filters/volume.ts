@@ -4,6 +4,7 @@ import {
   Mount_MountType as MountType,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Topology } from '../../../proto/gen/swarm/types.ts';
+import { containerIn } from '../../model/specs.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** Each cluster volume that the task mounts can be used on the node. */
@@ -26,8 +27,7 @@ export const volumeFilter: Filter = {
 };
 
 function clusterSources({ spec }: Task): string[] {
-  if (spec?.runtime?.$case !== 'container') return [];
-  const { mounts } = spec.runtime.container;
+  const mounts = containerIn(spec)?.mounts ?? [];
   return mounts.filter(({ type }) => type === MountType.CLUSTER).map(({ source }) => source);
 }
 

@@ -1,10 +1,10 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
+import { nameOf } from '../../model/specs.ts';
 import type { Kind, Store } from '../../store/types.ts';
 import { garbageOf, isInUse, type ObjectRef, SHARED_KINDS } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
 import { isLingering } from '../progress.ts';
-import { nameOf } from '../specs.ts';
 
 /** Leaves the networks, secrets and configs that are in use. */
 export function removeUnused(store: Store, objects: readonly ObjectRef[]): Promise<void> {

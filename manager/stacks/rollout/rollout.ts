@@ -7,11 +7,11 @@ import {
   StackFailure,
   Stack_State as State,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { nameOf } from '../../model/specs.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
 import { contentOf, keyOf } from '../revisions.ts';
-import { nameOf } from '../specs.ts';
 import { describeFailure } from '../status.ts';
 import { ensureNetwork, type RolloutContext, regroup, writeStep } from '../writes.ts';
 import { removeUnused } from './cleanup.ts';

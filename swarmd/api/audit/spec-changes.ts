@@ -1,6 +1,7 @@
 // What an update changed, in a few words. Only counts, images and field names: other values may be secret.
+
 import { isDeepStrictEqual } from 'node:util';
-import { containerOf } from '../../../manager/index.ts';
+import { containerOf, replicasOf } from '../../../manager/index.ts';
 import {
   type NodeSpec,
   NodeSpec_Availability,
@@ -72,8 +73,4 @@ function withoutEmpty(value: unknown): unknown {
   const entries = Object.entries(value).map(([key, field]) => [key, withoutEmpty(field)]);
   const kept = entries.filter(([, field]) => field !== undefined);
   return kept.length > 0 ? Object.fromEntries(kept) : undefined;
-}
-
-function replicasOf(spec: ServiceSpec | undefined): number | undefined {
-  return spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : undefined;
 }

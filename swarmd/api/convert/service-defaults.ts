@@ -1,4 +1,5 @@
 import { msToDuration } from '../../../common/docker/duration.ts';
+import { containerIn, isJob } from '../../../manager/index.ts';
 import {
   RestartPolicy_RestartCondition as Condition,
   EndpointSpec_ResolutionMode as ResolutionMode,
@@ -25,19 +26,19 @@ const updateDefaults: UpdateConfig = {
 
 /** The spec with everything the user left unset spelled out, as `insertDefaults=true` shows it. */
 export function withDefaults(spec: ServiceSpec): ServiceSpec {
-  const isJob = spec.mode?.$case === 'replicatedJob' || spec.mode?.$case === 'globalJob';
+  const forJob = isJob({ spec });
   return {
     ...spec,
-    task: spec.task && taskDefaults(spec.task, isJob),
+    task: spec.task && taskDefaults(spec.task, forJob),
     // A job is neither updated in steps nor rolled back.
-    update: isJob ? spec.update : { ...updateDefaults, ...defined(spec.update) },
-    rollback: isJob ? spec.rollback : { ...updateDefaults, ...defined(spec.rollback) },
+    update: forJob ? spec.update : { ...updateDefaults, ...defined(spec.update) },
+    rollback: forJob ? spec.rollback : { ...updateDefaults, ...defined(spec.rollback) },
     endpoint: spec.endpoint ?? { mode: ResolutionMode.VIP, ports: [] },
   };
 }
 
-function taskDefaults(task: TaskSpec, isJob: boolean): TaskSpec {
-  const container = task.runtime?.$case === 'container' ? task.runtime.container : undefined;
+function taskDefaults(task: TaskSpec, forJob: boolean): TaskSpec {
+  const container = containerIn(task);
   return {
     ...task,
     ...(container && {
@@ -51,7 +52,7 @@ function taskDefaults(task: TaskSpec, isJob: boolean): TaskSpec {
       },
     }),
     restart: {
-      condition: isJob ? Condition.ON_FAILURE : Condition.ANY,
+      condition: forJob ? Condition.ON_FAILURE : Condition.ANY,
       delay: msToDuration(RESTART_DELAY_MS),
       maxAttempts: 0,
       ...defined(task.restart),

@@ -3,6 +3,7 @@ import { decodeAuthHeader } from '../../../common/docker/registry-auth.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { containerOf, withContainer } from '../../../manager/index.ts';
 import type {
   DeployStackRequest,
   RollbackStackRequest,
@@ -103,14 +104,12 @@ function serviceFromApi(json: JsonReader): StackService {
 }
 
 function withCredentials(spec: ServiceSpec, registryAuth: string): ServiceSpec {
-  const { task } = spec;
-  if (registryAuth === '' || task?.runtime?.$case !== 'container') return spec;
+  if (registryAuth === '' || !containerOf(spec)) return spec;
   checkLimit(REQUEST_LIMITS.registryAuth, 'RegistryAuth', registryAuth.length);
   if (!decodeAuthHeader(registryAuth, 'RegistryAuth')) {
     throw badRequest('invalid RegistryAuth: expected a base64-encoded JSON object');
   }
-  const container = { ...task.runtime.container, pullOptions: { registryAuth } };
-  return { ...spec, task: { ...task, runtime: { $case: 'container', container } } };
+  return withContainer(spec, { pullOptions: { registryAuth } });
 }
 
 function networkFromApi(json: JsonReader): NetworkSpec {

@@ -1,4 +1,5 @@
 import type * as Api from '../../../common/docker/api-types.ts';
+import { containerIn } from '../../../manager/index.ts';
 import type {
   NetworkAttachmentConfig,
   Placement,
@@ -68,7 +69,7 @@ function runtimeToApi({ runtime }: TaskSpec) {
 function resourcesToApi(spec: TaskSpec): Api.ResourceRequirements | undefined {
   const resources = spec.resources;
   if (!resources) return undefined;
-  const pids = spec.runtime?.$case === 'container' ? spec.runtime.container.pidsLimit : 0;
+  const pids = containerIn(spec)?.pidsLimit ?? 0;
   const limits = resources.limits;
   const { swapBytes, memorySwappiness } = resources;
   return {

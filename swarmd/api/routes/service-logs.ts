@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
 import { isSwarmError } from '../../../common/errors.ts';
-import type { ManagerApi } from '../../../manager/index.ts';
+import { containerIn, type ManagerApi } from '../../../manager/index.ts';
 import {
   type LogMessage,
   type LogSelector,
@@ -51,8 +51,7 @@ async function sendLogs(
 ): Promise<void> {
   const query = readLogQuery(request, clock.now());
   const options = optionsOf(query);
-  const { runtime } = spec ?? {};
-  const tty = runtime?.$case === 'container' && runtime.container.tty;
+  const tty = containerIn(spec)?.tty ?? false;
   const messages = manager.subscribeLogs({ selector, options }, clientSignal(reply));
   const output = lines(messages, query, tty);
   await logReply(reply, tty, tty ? endingInWarning(output) : output);

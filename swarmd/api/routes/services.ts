@@ -7,10 +7,11 @@ import {
   type ManagerApi,
   type ReadTx,
   serviceWarnings,
+  withContainer,
 } from '../../../manager/index.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import type { PullOptions, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
 import { admitServiceCreate, admitServiceUpdate } from '../access/service-writes.ts';
 import { annotate } from '../audit/annotations.ts';
@@ -116,7 +117,7 @@ async function create(
     ? spec
     : { ...spec, annotations: { ...annotations!, name: generatedName(random) } };
   const registryAuth = registryAuthHeader(request);
-  const complete = registryAuth ? withPullOptions(named, { registryAuth }) : named;
+  const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
   const access = restrictedAccess(request);
   if (access) await admitServiceCreate(access, complete);
   const inUse = await hostListeners(components, request, spec);
@@ -143,7 +144,7 @@ async function update(
     ? undefined
     : credentialsSource(current, query.string('registryAuthFrom'));
   const pullOptions = registryAuth ? { registryAuth } : containerOf(credentialsFrom)?.pullOptions;
-  const sent = withPullOptions(spec, pullOptions);
+  const sent = withContainer(spec, { pullOptions });
   const access = restrictedAccess(request);
   const complete = access
     ? await admitServiceUpdate(access, { current, version, spec: sent, rollback, credentialsFrom })
@@ -219,13 +220,6 @@ function credentialsSource(service: Service, from: string): ServiceSpec {
   const spec = from === 'previous-spec' ? service.previousSpec : service.spec;
   if (!spec) throw badRequest('service does not have a previous spec');
   return spec;
-}
-
-function withPullOptions(spec: ServiceSpec, pullOptions: PullOptions | undefined): ServiceSpec {
-  const { task } = spec;
-  if (task?.runtime?.$case !== 'container') return spec;
-  const container = { ...task.runtime.container, pullOptions };
-  return { ...spec, task: { ...task, runtime: { $case: 'container', container } } };
 }
 
 async function resolve(node: SwarmNodeApi, manager: ManagerApi, spec: ServiceSpec) {

@@ -1,3 +1,4 @@
+import { containerIn } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 
@@ -32,8 +33,7 @@ export function newest<T extends ContainerSummary>(containers: readonly T[], lim
 
 /** The last known state of a task's container on an unreachable node. */
 export function lostContainer(task: Task, name: string, node: ClusterNode) {
-  const { runtime: kind } = task.spec ?? {};
-  const runtime = kind?.$case === 'container' ? kind.container : undefined;
+  const runtime = containerIn(task.spec);
   return {
     Id: task.status?.container?.containerId ?? '',
     Names: [`/${node.name}/${name}`],

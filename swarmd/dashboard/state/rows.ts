@@ -9,8 +9,12 @@ import type {
 } from '../../../common/dashboard.ts';
 import { encryptionOf } from '../../../common/docker/network-options.ts';
 import {
+  imageOf,
   isDirty,
+  isRunnable,
+  isRunning,
   type MemberStatus,
+  networksOf,
   ownerName,
   type ReadTx,
   stackOf,
@@ -68,18 +72,15 @@ function managerState({ leader, reachable }: MemberStatus): NodeRow['manager'] {
 export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
   const { id, spec, endpoint, updateStatus } = service;
   const { RunningTasks, DesiredTasks, CompletedTasks } = countTasks(tx, service);
-  const runtime = spec?.task?.runtime;
-  const networks = spec?.task?.networks.length ? spec.task.networks : (spec?.networks ?? []);
+  const networks = networksOf(spec);
   const state = updateStatus?.state ? updateStateOf(service) : '';
   const isUpToDate = (task: Task) =>
-    task.status?.state === TaskState.RUNNING &&
-    task.desiredState <= TaskState.COMPLETE &&
-    !isDirty(service, task, tx.get('node', task.nodeId));
+    isRunning(task) && isRunnable(task) && !isDirty(service, task, tx.get('node', task.nodeId));
   return {
     id,
     name: spec?.annotations?.name ?? '',
     stack: stackOf('service', service),
-    image: runtime?.$case === 'container' ? runtime.container.image : '',
+    image: imageOf(spec?.task),
     mode: MODES[spec?.mode?.$case ?? 'replicated'],
     running: RunningTasks,
     desired: DesiredTasks,

@@ -6,8 +6,7 @@ import { within } from '../../../common/async/deadline.ts';
 import type { UsageMessage, UsageSample, Watch } from '../../../common/dashboard.ts';
 import { type NodeUsage, ratesOf, type Usage } from '../../../common/docker/usage.ts';
 import { errorMessage } from '../../../common/errors.ts';
-import type { ManagerApi, ReadTx } from '../../../manager/index.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { isRunning, type ManagerApi, type ReadTx } from '../../../manager/index.ts';
 import type { NodeApiClient } from '../../node-rpc/client.ts';
 import { requireUp } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from '../../node-rpc/nodes.ts';
@@ -72,7 +71,7 @@ function watchedNodes(tx: ReadTx, watches: readonly Watch[]): ClusterNode[] {
   const tasks = watches.flatMap(({ serviceId }) =>
     serviceId ? tx.find('task', { serviceId }) : [],
   );
-  const running = tasks.filter(({ status }) => status?.state === TaskState.RUNNING);
+  const running = tasks.filter(isRunning);
   const ids = new Set(running.map(({ nodeId }) => nodeId));
   return clusterNodes(tx).filter(({ id }) => ids.has(id));
 }

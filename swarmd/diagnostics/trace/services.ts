@@ -1,5 +1,5 @@
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
-import type { ReadTx } from '../../../manager/index.ts';
+import { containerIn, isRunning, type ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol, TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -67,7 +67,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
       .filter(({ desiredState }) => desiredState <= TaskState.RUNNING)
       .map((task) => ({
         nodeId: task.nodeId,
-        isRunning: task.status?.state === TaskState.RUNNING,
+        isRunning: isRunning(task),
         state: stateOf(task),
       })),
     lastFailure: lastFailureOf(tx.find('task', { serviceId: id })),
@@ -77,7 +77,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
 /** The port numbers that nodes assigned dynamically. */
 function chosenFor({ protocol, targetPort }: PortConfig, tasks: readonly Task[]) {
   return tasks
-    .filter(({ status }) => status?.state === TaskState.RUNNING)
+    .filter(isRunning)
     .flatMap(({ nodeId, status }) =>
       (status?.portStatus?.ports ?? [])
         .filter((one) => one.protocol === protocol && one.targetPort === targetPort)
@@ -87,8 +87,7 @@ function chosenFor({ protocol, targetPort }: PortConfig, tasks: readonly Task[])
 
 function stateOf({ spec, status }: Task): string {
   const name = TaskState[status?.state ?? TaskState.NEW].toLowerCase();
-  const runtime = spec?.runtime;
-  const hasCheck = runtime?.$case === 'container' && runtime.container.healthcheck !== undefined;
+  const hasCheck = containerIn(spec)?.healthcheck !== undefined;
   if (status?.state === TaskState.STARTING && hasCheck) {
     return `${name}: its health check has not passed yet`;
   }

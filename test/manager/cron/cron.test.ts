@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { jobOutcome } from '../../../manager/orchestrator/job-outcome.ts';
+import { jobOutcome } from '../../../manager/model/jobs.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import {
   NodeState,

@@ -1,8 +1,9 @@
 import type { TestContext } from 'node:test';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { StackObject } from '../../../common/docker/api-stack.ts';
+import { containerOf, nameOf } from '../../../manager/model/specs.ts';
 import { findStack, isUnderWay } from '../../../manager/stacks/revisions.ts';
-import { containerOf, findByName, nameOf } from '../../../manager/stacks/specs.ts';
+import { findByName } from '../../../manager/stacks/specs.ts';
 import { stackStatus } from '../../../manager/stacks/status.ts';
 import type { StackPlanResponse } from '../../../proto/gen/swarm/control.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';

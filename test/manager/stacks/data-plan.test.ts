@@ -4,7 +4,7 @@ import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { describeStackData } from '../../../common/docker/stack-data-text.ts';
 import { SEED_LABEL, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { withContainer } from '../../../manager/stacks/specs.ts';
+import { withContainer } from '../../../manager/model/specs.ts';
 import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability, Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { withContainer } from '../../../manager/model/specs.ts';
 import { mayBeRunning } from '../../../manager/model/tasks.ts';
-import { withContainer } from '../../../manager/stacks/specs.ts';
 import { Mount } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_FailureAction as FailureAction } from '../../../proto/gen/swarm/types.ts';
 import { StackBench } from './bench.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { containerOf } from '../../../manager/stacks/specs.ts';
+import { containerOf } from '../../../manager/model/specs.ts';
 import { StackPart } from '../../../proto/gen/swarm/stacks.ts';
 import { StackBench } from './bench.ts';
 import { service } from './models.ts';

@@ -1,6 +1,6 @@
+import { containerOf, nameOf } from '../../../manager/model/specs.ts';
 import { preStartOf } from '../../../manager/stacks/pre-start.ts';
 import { findStack } from '../../../manager/stacks/revisions.ts';
-import { containerOf, nameOf } from '../../../manager/stacks/specs.ts';
 import { stackOf } from '../../../manager/store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';

@@ -1,12 +1,18 @@
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { nodeName } from '../model/node-name.ts';
-import { slotKey } from '../model/slots.ts';
-import { byAge, isRunnable } from '../model/tasks.ts';
+import { RestartPolicy_RestartCondition, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
-import { acceptsTasks } from './global.ts';
-import { isComplete, iterationOf } from './jobs.ts';
-import { isExhausted } from './restart.ts';
+import { nodeName } from './node-name.ts';
+import { acceptsTasks } from './nodes.ts';
+import { isExhausted } from './restart-policy.ts';
+import { slotKey } from './slots.ts';
+import { byAge, isRunnable, iterationOf, stateOf } from './tasks.ts';
+
+const DEFAULT_RETRIES = 2;
+
+/** Cached, so that the tasks of a job share one task spec. */
+const runSpecs = new WeakMap<ServiceSpec, ServiceSpec>();
 
 export interface JobOutcome {
   /** `failed` once the job cannot succeed and none of its tasks is left to run. */
@@ -22,7 +28,7 @@ export interface JobOutcome {
 export function jobOutcome(
   tx: ReadTx,
   service: Service,
-  iteration = service.jobStatus?.jobIteration?.index ?? 0,
+  iteration = latestIteration(service),
 ): JobOutcome {
   const tasks = tx
     .find('task', { serviceId: service.id })
@@ -62,4 +68,29 @@ export function jobOutcome(
 function errorOf(tx: ReadTx, { status, nodeId }: Task): string {
   const error = status?.err || 'the task was interrupted: its node became unavailable';
   return nodeId ? `${error} (on ${nodeName(tx, nodeId)})` : error;
+}
+
+export function isComplete(tasks: readonly Task[]): boolean {
+  return tasks.some((task) => stateOf(task) === TaskState.COMPLETE);
+}
+
+/** The spec of a cron job's runs. Retries are never unlimited: a failing run would block all later ones. */
+export function runSpecOf(spec: ServiceSpec): ServiceSpec {
+  const { task } = spec;
+  if (!task || task.restart?.maxAttempts) return spec;
+  const condition = RestartPolicy_RestartCondition.ON_FAILURE;
+  const restart = { condition, ...task.restart, maxAttempts: DEFAULT_RETRIES };
+  const limited = runSpecs.get(spec) ?? { ...spec, task: { ...task, restart } };
+  runSpecs.set(spec, limited);
+  return limited;
+}
+
+/** Every update of a job without a schedule runs it again. */
+export function nextIteration(service: Service, now: number): Service['jobStatus'] {
+  const index = latestIteration(service) + 1;
+  return { jobIteration: { index }, lastExecution: new Date(now) };
+}
+
+export function latestIteration({ jobStatus }: Service): number {
+  return jobStatus?.jobIteration?.index ?? 0;
 }
