@@ -1,39 +1,28 @@
 // The differences between two service specs, field by field.
+
 import type { FieldChange } from '../../common/docker/api-stack.ts';
 import { formatDuration } from '../../common/docker/duration.ts';
+import { diffSpecs, isDurationField } from '../../common/docker/spec-diff.ts';
 
 const HIDDEN = '(hidden)';
 /** Their values often hold credentials, and a dashboard is often on a shared screen. */
 const SENSITIVE = /\.(Env|Options)\./;
-/** The API has these in nanoseconds. */
-const DURATION = /(Delay|Monitor|Window|Period|Interval|Timeout)$/;
 
-export function specDiff(from: object, to: object): FieldChange[] {
-  const [before, after] = [new Map(leavesOf(from, '')), new Map(leavesOf(to, ''))];
-  return [...new Set([...before.keys(), ...after.keys()])]
-    .filter((path) => before.get(path) !== after.get(path))
-    .map((path) => {
-      const shown = (value?: string) =>
-        value !== undefined && SENSITIVE.test(path) ? HIDDEN : value;
-      return {
-        Path: path.replace(/^\.(TaskTemplate\.)?(ContainerSpec\.)?/, ''),
-        From: shown(before.get(path)),
-        To: shown(after.get(path)),
-      };
-    });
+export function specDiff(before: object, after: object): FieldChange[] {
+  const isSet = (value: unknown) =>
+    typeof value !== 'object' || Object.keys(value ?? {}).length > 0;
+  return diffSpecs(before, after, { isSet, byPosition: true }).map(({ path, from, to }) => ({
+    Path: path.replace(/^(TaskTemplate\.)?(ContainerSpec\.)?/, ''),
+    From: display(path, from),
+    To: display(path, to),
+  }));
 }
 
-function leavesOf(value: unknown, path: string): [string, string][] {
-  if (value === null || value === undefined) return [];
-  if (typeof value === 'number' && DURATION.test(path))
-    return [[path, formatDuration(value / 1e6)]];
-  if (typeof value !== 'object') return [[path, String(value)]];
-  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) {
-    if (path.endsWith('.Env'))
-      return value.map((entry) => [`${path}.${entry.split('=')[0]}`, entry]);
-    return value.length === 0 ? [] : [[path, commandLine(value)]];
-  }
-  return Object.entries(value).flatMap(([key, item]) => leavesOf(item, `${path}.${key}`));
+function display(path: string, value: unknown): string | undefined {
+  if (value === undefined) return undefined;
+  if (SENSITIVE.test(path)) return HIDDEN;
+  if (typeof value === 'number' && isDurationField(path)) return formatDuration(value / 1e6);
+  return Array.isArray(value) ? commandLine(value) : String(value);
 }
 
 /** Quotes the words whose boundaries would be unclear. */

@@ -1,3 +1,4 @@
+import { comparisonKey } from '../../common/docker/spec-diff.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { type Limit, limitExceeded } from '../../common/limits/limit.ts';
 
@@ -44,7 +45,7 @@ export function* attempt<A extends readonly unknown[]>(
 }
 
 export function violation(error: SwarmError, value?: unknown): Violation {
-  return { key: `${error.message}\n${JSON.stringify(canonical(value))}`, error };
+  return { key: `${error.message}\n${comparisonKey(value)}`, error };
 }
 
 /** For a single value. If it is stored, an update may keep it or bring it within the limit. */
@@ -78,14 +79,4 @@ function ceilingsOf(violations: Violations): Map<string, number> {
     ceilings.set(key, Math.max(ceiling, ceilings.get(key) ?? 0));
   }
   return ceilings;
-}
-
-/** Without what a round trip through the API changes: key order, and unset against empty fields. */
-function canonical(value: unknown): unknown {
-  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64') || undefined;
-  if (typeof value !== 'object' || value === null) return value || undefined;
-  const entries = Object.entries(value)
-    .map(([key, field]) => [key, canonical(field)] as const)
-    .filter(([, field]) => field !== undefined);
-  return entries.length > 0 ? entries.sort(([a], [b]) => (a < b ? -1 : 1)) : undefined;
 }

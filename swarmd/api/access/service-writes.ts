@@ -1,14 +1,14 @@
 // What a caller who is not an admin may store as a service.
-import { isDeepStrictEqual } from 'node:util';
+
 import { isAllowed } from '../../../common/access.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
 import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
+import { diffSpecs } from '../../../common/docker/spec-diff.ts';
 import { containerOf, outOfSequence, stackOf, withContainer } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { withDefaults } from '../convert/service-defaults.ts';
 import { serviceSpecToApi } from '../convert/service-spec.ts';
-import { fieldsOf } from '../convert/stack-changes.ts';
 import { type Access, lacksRight, refuseViolations, scopeFor } from './access.ts';
 import { judge, judgeRollback, type Subject } from './policy/judge.ts';
 import { redactServiceSpec } from './redact.ts';
@@ -72,14 +72,9 @@ export async function admitServiceUpdate(
  */
 function changedFields(stored: ServiceSpec, sent: ServiceSpec, isRedacted: boolean): string[] {
   const read = comparable(stored);
-  const before = setFields(isRedacted ? redactServiceSpec(read) : read);
-  const after = setFields(comparable(sent));
-  return [...new Set([...before.keys(), ...after.keys()])].filter(
-    (path) =>
-      !OPERATED.test(path) &&
-      (after.has(path) || !DROPPED.test(path)) &&
-      !isDeepStrictEqual(before.get(path), after.get(path)),
-  );
+  return diffSpecs(isRedacted ? redactServiceSpec(read) : read, comparable(sent), { isSet })
+    .filter(({ path, to }) => !OPERATED.test(path) && (to !== undefined || !DROPPED.test(path)))
+    .map(({ path }) => path);
 }
 
 /** Clients fill in defaults. On every update, the Docker CLI also sorts ulimits and respells the image. */
@@ -94,7 +89,6 @@ function comparable(spec: ServiceSpec): Api.ServiceSpec {
 }
 
 /** Go clients do not tell a zero value from an absent one. */
-function setFields(spec: Api.ServiceSpec): Map<string, unknown> {
-  const isSet = (value: unknown) => (Array.isArray(value) ? value.length > 0 : Boolean(value));
-  return new Map([...fieldsOf(spec)].filter(([, value]) => isSet(value)));
+function isSet(value: unknown): boolean {
+  return Array.isArray(value) ? value.length > 0 : Boolean(value);
 }

@@ -1,6 +1,6 @@
 // What an update changed, in a few words. Only counts, images and field names: other values may be secret.
 
-import { isDeepStrictEqual } from 'node:util';
+import { comparisonKey } from '../../../common/docker/spec-diff.ts';
 import { containerOf, replicasOf } from '../../../manager/index.ts';
 import {
   type NodeSpec,
@@ -65,12 +65,5 @@ function changedFields<T extends object>(
 
 /** Clients send back absent fields as empty ones, which is no change. */
 function isSame(a: unknown, b: unknown): boolean {
-  return isDeepStrictEqual(withoutEmpty(a), withoutEmpty(b));
-}
-
-function withoutEmpty(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value || undefined;
-  const entries = Object.entries(value).map(([key, field]) => [key, withoutEmpty(field)]);
-  const kept = entries.filter(([, field]) => field !== undefined);
-  return kept.length > 0 ? Object.fromEntries(kept) : undefined;
+  return comparisonKey(a) === comparisonKey(b);
 }

@@ -1,0 +1,83 @@
+// Compares specs. Stack plans, access checks, the audit log and the dashboard format the result.
+
+/** A field that differs. `from` or `to` is undefined if that spec does not set it. */
+export interface FieldDifference {
+  readonly path: string;
+  readonly from: unknown;
+  readonly to: unknown;
+}
+
+export interface DiffOptions {
+  /** A value that fails this test counts as absent. */
+  readonly isSet?: (value: unknown) => boolean;
+  /** Names list items by position (`Mounts.0`) instead of by target (`Mounts[/data]`). */
+  readonly byPosition?: boolean;
+}
+
+/** The leaves in which two service specs of the API differ. A list of strings is one leaf. */
+export function diffSpecs(
+  before: object,
+  after: object,
+  options: DiffOptions = {},
+): FieldDifference[] {
+  const [from, to] = [leavesOf(before, options), leavesOf(after, options)];
+  return [...new Set([...from.keys(), ...to.keys()])]
+    .map((path) => ({ path, from: from.get(path), to: to.get(path) }))
+    .filter((field) => JSON.stringify(field.from) !== JSON.stringify(field.to));
+}
+
+/** The API has these in nanoseconds. */
+export function isDurationField(path: string): boolean {
+  return /(Delay|Monitor|Window|Interval|Timeout|Period)$/.test(path);
+}
+
+/** Equal for values that differ only by a round trip through the API: key order, unset against empty fields. */
+export function comparisonKey(value: unknown): string {
+  return JSON.stringify(canonical(value)) ?? '';
+}
+
+function leavesOf(
+  spec: object,
+  { isSet = () => true, byPosition = false }: DiffOptions,
+): Map<string, unknown> {
+  const leaves = new Map<string, unknown>();
+  const add = (path: string, value: unknown): void => {
+    if (isSet(value)) leaves.set(path, value);
+  };
+  const visit = (path: string, value: unknown): void => {
+    if (value === undefined || value === null) return;
+    const items = Array.isArray(value) ? value : [];
+    if (path === 'TaskTemplate.ContainerSpec.Env') {
+      for (const entry of items) add(`${path}.${entry.split('=', 1)[0]}`, entry);
+    } else if (byPosition && items.some((item) => typeof item !== 'string')) {
+      for (const [index, item] of items.entries()) visit(`${path}.${index}`, item);
+    } else if (items.some(isObject)) {
+      for (const [index, item] of items.entries())
+        visit(`${path}[${identityOf(item) ?? index}]`, item);
+    } else if (isObject(value)) {
+      const entries = Object.entries(value);
+      if (entries.length === 0 && path.startsWith('Mode.')) add(path, value);
+      for (const [key, field] of entries) visit(path ? `${path}.${key}` : key, field);
+    } else add(path, value);
+  };
+  visit('', spec);
+  return leaves;
+}
+
+/** Mounts, networks, secrets and configs go by their target, so that an insertion shifts no other. */
+function identityOf(item: { Target?: string; File?: { Name?: string } }): string | undefined {
+  return item.Target ?? item.File?.Name;
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function canonical(value: unknown): unknown {
+  if (value instanceof Uint8Array) return value.join() || undefined;
+  if (typeof value !== 'object' || value === null) return value || undefined;
+  const entries = Object.entries(value)
+    .map(([key, field]) => [key, canonical(field)] as const)
+    .filter(([, field]) => field !== undefined);
+  return entries.length > 0 ? entries.sort(([a], [b]) => (a < b ? -1 : 1)) : undefined;
+}
