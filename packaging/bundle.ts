@@ -28,7 +28,7 @@ export const nativeBeside: Plugin = {
 };
 
 /** fastify requires these only for JSON schemas and `inject`, which the daemon does not use. */
-const UNUSED = [
+export const UNUSED = [
   '@fastify/ajv-compiler',
   '@fastify/fast-json-stringify-compiler',
   'light-my-request',

@@ -1,5 +1,13 @@
-import { Command, type Help, type Option } from 'commander';
+import { Command, Help, type Option } from 'commander';
 import { booleanOf } from '../common/boolean.ts';
+
+class CliHelp extends Help {
+  /** Repeatable options default to an empty list, which commander would print as `default: []`. */
+  override optionDescription(option: Option): string {
+    const text = super.optionDescription(option);
+    return text.replace('(default: [])', '(repeatable)').replace(' (default: "")', '');
+  }
+}
 
 /** Commander's command, with Docker's `--flag=true` and `--flag=false` for boolean options. */
 export class CliCommand extends Command {
@@ -9,13 +17,8 @@ export class CliCommand extends Command {
     return new CliCommand(name);
   }
 
-  /** Repeatable options default to an empty list, which commander would print as `default: []`. */
   override createHelp(): Help {
-    const help = super.createHelp();
-    const describe = help.optionDescription.bind(help);
-    help.optionDescription = (option) =>
-      describe(option).replace('(default: [])', '(repeatable)').replace(' (default: "")', '');
-    return help;
+    return Object.assign(new CliHelp(), this.configureHelp());
   }
 
   override passThroughOptions(passThrough = true): this {

@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { SwarmError } from '../../common/errors.ts';
+import { sessionOf } from '../../common/grpc/internals.ts';
 import type { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity } from '../types.ts';
 import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
@@ -23,8 +24,7 @@ const peers = new WeakMap<object, CertificateIdentity>();
 
 /** The node that holds the other end of the connection; undefined without a trusted certificate. */
 export function peerOf(call: ServerInterceptingCallInterface): CertificateIdentity | undefined {
-  // grpc-js 1.14 has no API for the connection of a call.
-  const connection = (call as { stream?: { session?: object } }).stream?.session;
+  const connection = sessionOf(call);
   const known = connection && peers.get(connection);
   if (known) return known;
   const certificate = call.getAuthContext().sslPeerCertificate;

@@ -4,6 +4,7 @@ import {
   credentials as grpcCredentials,
   type ServerCredentials,
 } from '@grpc/grpc-js';
+import { withHandshakeTimeout, withServerName } from '../../common/grpc/internals.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity } from '../types.ts';
 import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
@@ -70,9 +71,7 @@ export class CredentialSource implements experimental.CertificateProvider {
 export function createServerCredentials(source: CredentialSource): ServerCredentials {
   // Here `false` is "request a certificate but do not demand one".
   const made = experimental.createCertificateProviderServerCredentials(source, source, false);
-  const options = made._getConstructorOptions.bind(made);
-  made._getConstructorOptions = () => ({ ...options(), handshakeTimeout: HANDSHAKE_MS });
-  return made;
+  return withHandshakeTimeout(made, HANDSHAKE_MS);
 }
 
 /** What a client wants of a server's certificate; '' where any will do. */
@@ -103,17 +102,6 @@ export function anonymousCredentials(rootCaPem: string, clusterId = ''): Channel
       checkPeer(identityOfSubject(peer.subject as Subject), wanted),
   });
   return withServerName(verified, roleToOu(NodeRole.MANAGER));
-}
-
-/**
- * Makes every connection ask for `name` in its TLS hello. The host of the address, which grpc-js
- * would take, may be an IP, and Node warns about those; and it is not how nodes are known.
- */
-export function withServerName<C extends ChannelCredentials>(credentials: C, name: string): C {
-  const connector = credentials._createSecureConnector.bind(credentials);
-  credentials._createSecureConnector = (target, options, call) =>
-    connector(target, { ...options, 'grpc.ssl_target_name_override': name }, call);
-  return credentials;
 }
 
 /**

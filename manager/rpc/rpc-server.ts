@@ -1,4 +1,3 @@
-import type { Http2SecureServer } from 'node:http2';
 import type { Socket } from 'node:net';
 import {
   Server,
@@ -7,7 +6,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { Clock } from '../../common/async/clock.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { listenersOf } from '../../common/grpc/internals.ts';
 import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import { listenError } from '../../common/net/listen-error.ts';
 import type { SecurityConfigApi } from '../types.ts';
@@ -98,11 +97,4 @@ export class RpcServer implements RpcListener {
     this.#connections.add(socket);
     socket.once('close', () => this.#connections.delete(socket));
   }
-}
-
-/** The HTTP/2 servers of one of grpc-js 1.14, which does not show them in its API. */
-function listenersOf(server: Server): readonly Http2SecureServer[] {
-  const { http2Servers } = server as unknown as { http2Servers?: unknown };
-  if (http2Servers instanceof Map && http2Servers.size > 0) return [...http2Servers.keys()];
-  throw new SwarmError('SWM_INTERNAL', 'this version of grpc-js does not expose its connections');
 }

@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { UNUSED } from '../../packaging/bundle.ts';
 import { writeBundled } from '../support/bundled.ts';
 
 test('the bundled programs need nothing but themselves', async (t) => {
@@ -22,9 +23,28 @@ test('the bundled programs need nothing but themselves', async (t) => {
   const modules = readdirSync(folder).filter((name) => name.endsWith('.mjs'));
   const notAscii = modules.filter((name) => !isAscii(readFileSync(join(folder, name))));
   assert.deepEqual(notAscii, [], 'escape the characters in regular expressions');
+  // These come from `nativeBeside`, which matches nothing once a package moves its loader.
+  const code = modules.map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+  for (const addon of ['classic-level', 'koffi'])
+    assert.ok(code.includes(`("./${addon}.node")`), addon);
   const parts = readdirSync(folder).filter((name) => /^run-\w+\.mjs$/.test(name));
   assert.equal(parts.length, 2, 'the daemon, and the relay');
   // To tell its options, swarmd loads no more than it must.
   for (const part of parts) rmSync(join(folder, part));
   assert.match(help('swarmd.mjs'), /--state-dir/);
+});
+
+test('fastify does not load the packages that the bundle omits', () => {
+  const script = `
+    import { createRequire } from 'node:module';
+    import { silentLogger } from './common/logger.ts';
+    import { emptyApp } from './swarmd/api/app.ts';
+    await emptyApp(silentLogger).get('/', async () => ({})).ready();
+    console.log(Object.keys(createRequire(import.meta.url).cache).join());`;
+  const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
+  const loaded = execFileSync(process.execPath, args, { encoding: 'utf8' });
+  assert.deepEqual(
+    ['fastify', ...UNUSED].filter((name) => loaded.includes(`/node_modules/${name}/`)),
+    ['fastify'],
+  );
 });

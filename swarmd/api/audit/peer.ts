@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import koffi from 'koffi';
 import { callerOf } from '../access/caller.ts';
+import { socketFd } from '../http/node-internals.ts';
 
 const SOL_SOCKET = 1;
 const SO_PEERCRED = 17;
@@ -28,7 +29,7 @@ export function peerOf(request: IncomingMessage): string | undefined {
 }
 
 function unixPeerOf(socket: Socket): string | undefined {
-  const fd = (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
+  const fd = socketFd(socket);
   if (fd < 0) return undefined;
   const ucred = Buffer.alloc(UCRED.bytes);
   if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ucred, Uint32Array.of(UCRED.bytes)) !== 0) {

@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import { onWrite } from '../http/node-internals.ts';
 
 /** Longer than an error line, which has its message twice. */
 const TAIL_BYTES = 64 * 1024;
@@ -10,17 +11,14 @@ const TAIL_BYTES = 64 * 1024;
 export function watchLastLine(response: ServerResponse): () => string {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  const write = response.write;
-  response.write = function (this: ServerResponse, ...args: Parameters<typeof write>) {
-    const [chunk] = args as unknown as [string | Uint8Array];
+  onWrite(response, (chunk) => {
     const data = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     chunks.push(data);
     bytes += data.length;
     while (bytes - (chunks[0] as Uint8Array).length >= TAIL_BYTES) {
       bytes -= (chunks.shift() as Uint8Array).length;
     }
-    return write.apply(this, args);
-  } as typeof write;
+  });
   return () => {
     const text = Buffer.concat(chunks).toString().trimEnd();
     return text.slice(text.lastIndexOf('\n') + 1);

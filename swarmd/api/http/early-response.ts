@@ -2,6 +2,7 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { httpErrorOf } from './errors.ts';
+import { discardBody, overrideClose } from './node-internals.ts';
 
 /*
  * Many clients send their whole request before they read. If the daemon answers early and stops
@@ -17,11 +18,10 @@ export function drainAfterResponse(request: IncomingMessage, response: ServerRes
   // Before Node's own listener, which closes the socket after "Connection: close".
   response.prependOnceListener('finish', () => {
     if (request.complete) return;
-    socket.destroySoon = () => linger(socket);
+    overrideClose(socket, () => linger(socket));
     request.unpipe().removeAllListeners('readable');
-    // Node does this only for bodies that no handler has touched. Unlike `resume`, it also works
-    // after a handler has destroyed the stream.
-    (request as IncomingMessage & { _dump(): void })._dump();
+    // Node does this only for bodies that no handler has touched.
+    discardBody(request);
     socket.resume();
   });
 }

@@ -1,10 +1,11 @@
-import { type IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { refuseConnection } from './early-response.ts';
 import { badRequest } from './errors.ts';
+import { detachResponse, markAsUpgrade, responseOn } from './node-internals.ts';
 
 /** A request to turn its connection into a stream. Node leaves its body to whoever takes it. */
 interface Upgrade {
@@ -31,9 +32,7 @@ export function upgradeListener(route: RequestListener) {
     readBody(request, socket, head).then(
       (body) => {
         upgrades.set(request, { socket, body });
-        const response = new ServerResponse(request);
-        response.shouldKeepAlive = false;
-        response.assignSocket(socket as Parameters<typeof response.assignSocket>[0]);
+        const response = responseOn(request, socket);
         response.on('finish', () => closeSoon(socket));
         route(request, response);
       },
@@ -44,16 +43,15 @@ export function upgradeListener(route: RequestListener) {
 
 /**
  * Docker accepts `Upgrade: h2c` without `Connection: Upgrade`; Node takes it for an ordinary request.
- * Node reads `request.upgrade` again after the 'request' event, so setting it there yields the
- * 'upgrade' event. Returns whether that event will follow.
+ * Returns whether the 'upgrade' event will follow.
  */
 export function promoteToUpgrade(request: IncomingMessage, response: ServerResponse): boolean {
   const { upgrade, 'content-length': length = '0', 'transfer-encoding': coding } = request.headers;
   const hasBody = length !== '0' || coding !== undefined;
   // A pipelined request has no socket yet.
   if (request.method !== 'POST' || upgrade !== 'h2c' || hasBody || !response.socket) return false;
-  response.detachSocket(response.socket);
-  Object.assign(request, { upgrade: true });
+  detachResponse(response, response.socket);
+  markAsUpgrade(request);
   return true;
 }
 
@@ -83,7 +81,7 @@ export function hijack(
     response.flushHeaders();
     return Duplex.from({ readable: request.raw, writable: response });
   }
-  response.detachSocket(upgrade.socket as Parameters<typeof response.detachSocket>[0]);
+  detachResponse(response, upgrade.socket);
   upgrade.socket.write(
     `HTTP/1.1 101 UPGRADED\r\nContent-Type: ${contentType}\r\n` +
       `Connection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`,
