@@ -23,10 +23,15 @@ const MAY_USE = {
   swarmctl: ['common'],
 };
 
+// The layers of manager/, lowest first; the files in its root are above them all. Every directory that
+// is not listed is a feature.
+const LAYERS = require('./test/architecture/manager-layers.json');
+
 // Pure code: it opens no file, socket or process.
 const DECIDES = [
   'common/net/(cidr|dual-stack|ipv4)\\.ts$',
-  'manager/(allocator|cron|findings|orchestrator|raft|scheduler|store)/',
+  // All of manager/ but these, so that a new feature is covered.
+  'manager/(?!(backup|ca|consensus|dispatcher|logbroker|rpc|server|startup)/|alerts/post-webhook\\.ts$)',
   'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|token-bucket|tombstone-gc)\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
   'netdriver/resolver/(answer|name-table|messages)\\.ts$',
@@ -74,6 +79,18 @@ const throughIndex = (module) => ({
   from: { pathNot: `^(${module}|test)/` },
   // The relay is a process of its own, which is small since it loads nothing else.
   to: { path: `^${module}/`, pathNot: `^${module}/index\\.ts$|^netdriver/relay/run\\.ts$` },
+});
+
+const listed = LAYERS.flatMap(({ directories = [] }) => directories).join('|');
+const pathOfLayer = ({ directories }) =>
+  directories ? `^manager/(${directories.join('|')})/` : `^manager/(?!(${listed})/)[^/]+/`;
+
+const noUpwardImport = (layer, index) => ({
+  name: `no-upward-import-from-${layer.name}`,
+  comment: 'Inside manager/, imports point to the same layer or a lower one.',
+  severity: 'error',
+  from: { path: pathOfLayer(layer) },
+  to: { path: '^manager/', pathNot: LAYERS.slice(0, index + 1).map(pathOfLayer) },
 });
 
 // Every folder and file of DECIDES, then those of DECIDES_WITH without the module that each may use.
@@ -144,6 +161,7 @@ module.exports = {
         pathNot: '^manager/raft/(dist/index\\.d?\\.?[jt]s|index\\.ts)$',
       },
     },
+    ...LAYERS.map(noUpwardImport),
     ...noIo,
     {
       name: 'dashboard-runs-in-a-browser',
@@ -157,7 +175,7 @@ module.exports = {
       severity: 'error',
       from: { path: '^manager/(allocator|orchestrator|scheduler|store)/' },
       to: {
-        path: '^manager/(ca|consensus|control|dispatcher|logbroker)/',
+        path: '^manager/(ca|consensus|dispatcher|logbroker)/',
         pathNot: '^manager/consensus/types\\.ts$',
       },
     },

@@ -28,6 +28,7 @@ export {
   unlockKeyNeeded,
   wantedIssuer,
 } from './ca/index.ts';
+export type { AccessSubject, CertificateIdentity } from './ca/types.ts';
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export { nextRunOf, readCronSettings } from './cron/advance.ts';
@@ -35,7 +36,6 @@ export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
-export type { ManagerComponents, ManagerInit, ManagerMode } from './manager-init.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
 export { splitConstraint } from './model/constraint.ts';
 export { isDirty } from './model/dirty.ts';
@@ -65,6 +65,7 @@ export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { contentOf, filesOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
 export { registryOf } from './stacks/specs.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
+export type { ManagerInit, ManagerMode } from './startup/init.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { outOfSequence } from './store/errors.ts';
 export { isFrozen } from './store/footprint.ts';

@@ -17,11 +17,11 @@ import {
   unlockKeyOf,
   type Validity,
 } from './ca/index.ts';
+import type { AccessSubject } from './ca/types.ts';
 import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
 import { LeaderRole } from './leader/leader-role.ts';
 import { waitForLeader, waitForNextLeader } from './leader/leader-wait.ts';
 import { LeadershipFollower } from './leader/leadership-follower.ts';
-import type { ManagerComponents, ManagerInit } from './manager-init.ts';
 import type { RpcListener } from './rpc/rpc-server.ts';
 import { callUnary } from './rpc/unary.ts';
 import { forwardingControl } from './server/control/forwarding-control.ts';
@@ -32,12 +32,13 @@ import { leaderLogs } from './server/leader-logs.ts';
 import { createManagerServer } from './server/manager-server.ts';
 import type { ControlApi } from './server/operations.ts';
 import { guardOlderLeader, leaderControl } from './server/operations.ts';
+import type { ManagerInit } from './startup/init.ts';
 import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
 import { kinds } from './store/kinds.ts';
 import { guardedByLevel } from './store/level-guard.ts';
 import { MemoryStore } from './store/memory-store.ts';
 import type { Commit, Kind, ReadTx, RequestId } from './store/types.ts';
-import type { AccessSubject, ManagerApi, ManagerStats } from './types.ts';
+import type { ManagerApi, ManagerComponents, ManagerStats } from './types.ts';
 
 /** How long a manager that comes back waits for the others before it serves without them. */
 const RESTART_WAIT_MS = 5_000;

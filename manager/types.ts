@@ -1,41 +1,18 @@
-import type { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import type { SwarmError } from '../common/errors.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
-import type { NodeRole } from '../proto/gen/swarm/types.ts';
+import type { KeyFile } from './ca/index.ts';
+import type { AccessSubject } from './ca/types.ts';
 import type { ConsensusStats, MemberStatus } from './consensus/index.ts';
+import type { LeaderComponents } from './leader/components.ts';
+import type { ServerComponents } from './server/manager-services.ts';
 import type { ControlApi } from './server/operations.ts';
+import type { StartupComponents } from './startup/raft-state.ts';
 import type { Commit, Kind, ReadTx } from './store/types.ts';
 
-/** Who a certificate says its bearer is: CN, OU and O. */
-export interface CertificateIdentity {
-  readonly nodeId: string;
-  readonly role: NodeRole;
-  readonly clusterId: string;
-}
-
-/** The holder of a certificate that gives no access to the ports between nodes. */
-export type AccessSubject =
-  | { readonly kind: 'user'; readonly userId: string; readonly validityMs: number }
-  | { readonly kind: 'server'; readonly hosts: readonly string[] };
-
-/**
- * The certificate, key and trusted roots of this node, kept in its state directory, renewed by
- * itself. gRPC credentials made from it follow the current certificate.
- */
-export interface SecurityConfigApi {
-  readonly identity: CertificateIdentity;
-  readonly rootCaPem: string;
-  readonly certificatePem: string;
-  /** When the current certificate ends, milliseconds since the epoch. */
-  readonly notAfter: number;
-  /** Mutual TLS, with clients that have no certificate let in (for the CA service alone). */
-  serverCredentials(): ServerCredentials;
-  /** Accepts only a server of `role` in this cluster, and only the node `nodeId` when given. */
-  clientCredentials(role: NodeRole, nodeId?: string): ChannelCredentials;
-  /** Asks a manager for a new certificate now, e.g. after the role changed. */
-  renew(): Promise<void>;
-  /** Called after the certificate or the roots changed. */
-  onChange(listener: () => void): () => void;
+/** The optional I/O defaults to this machine's; the simulator passes its own disk and network. */
+export interface ManagerComponents extends StartupComponents, LeaderComponents, ServerComponents {
+  /** From `readManagerKeys`. A manager that is not locked, or is new, finds them itself. */
+  readonly keys?: KeyFile | undefined;
 }
 
 /** What a manager holds, for metrics. */

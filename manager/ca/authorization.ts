@@ -8,7 +8,6 @@ import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { toServiceError } from '../../common/grpc/errors.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { removedFromSwarm } from '../rpc/removed-node.ts';
-import type { CertificateIdentity } from '../types.ts';
 import type { AnonymousRateLimit } from './anonymous-rate-limit.ts';
 import {
   callerOf,
@@ -25,6 +24,7 @@ import { METHOD_RULES, type MethodRule } from './method-rules.ts';
 import { isNewerThanStore, type NodeAccessSource } from './node-access.ts';
 import type { OpenCalls } from './open-calls.ts';
 import { setRetryAfter } from './retry-later.ts';
+import type { CertificateIdentity } from './types.ts';
 
 export interface AuthorizationComponents {
   /** This node; read anew for each call, since its role may change. */

@@ -4,10 +4,10 @@ import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Consensus } from '../consensus/index.ts';
-import type { ManagerSecurity } from '../manager-init.ts';
 import { StoreLoop } from '../store/store-loop.ts';
 import type { Store } from '../store/types.ts';
 import type { KeyFile } from './key-file.ts';
+import type { ManagerSecurity } from './security-config.ts';
 import { unlockKeyOf } from './unlock-key.ts';
 
 export interface AutolockReconcilerComponents {

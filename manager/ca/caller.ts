@@ -3,8 +3,8 @@ import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { SwarmError } from '../../common/errors.ts';
 import { sessionOf } from '../../common/grpc/internals.ts';
 import type { NodeRole } from '../../proto/gen/swarm/types.ts';
-import type { CertificateIdentity } from '../types.ts';
 import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
+import type { CertificateIdentity } from './types.ts';
 
 /** The node behind a call, and where it called from. */
 export interface Caller extends CertificateIdentity {

@@ -6,9 +6,9 @@ import {
 } from '@grpc/grpc-js';
 import { withHandshakeTimeout, withServerName } from '../../common/grpc/internals.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import type { CertificateIdentity } from '../types.ts';
 import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
 import type { NodeFiles } from './state-files.ts';
+import type { CertificateIdentity } from './types.ts';
 
 type CaListener = experimental.CaCertificateUpdateListener;
 type IdentityListener = experimental.IdentityCertificateUpdateListener;

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { SwarmError } from '../../common/errors.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import type { CertificateIdentity } from '../types.ts';
+import type { CertificateIdentity } from './types.ts';
 
 export const WORKER_OU = 'swarm-worker';
 export const MANAGER_OU = 'swarm-manager';

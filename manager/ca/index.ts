@@ -28,6 +28,7 @@ export { RootRotator } from './root-rotator.ts';
 export {
   type BootstrapInit,
   type JoinInit,
+  type ManagerSecurity,
   SecurityConfig,
   type SecurityConfigComponents,
   type SecurityConfigInit,

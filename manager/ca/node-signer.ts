@@ -2,12 +2,12 @@ import type { Clock } from '../../common/async/clock.ts';
 import { durationMs } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
-import type { CertificateIdentity } from '../types.ts';
 import type { Validity } from './clock-skew.ts';
 import { externalCasFor, type SigningRoot, signingRootOf } from './cluster-root.ts';
 import { ExternalCa, type ExternalCaComponents } from './external-ca.ts';
 import type { CertificateProfile } from './profile.ts';
 import { DEFAULT_CERTIFICATE_VALIDITY_MS, parseRequest, RootCa } from './root-ca.ts';
+import type { CertificateIdentity } from './types.ts';
 
 export interface NodeSignerComponents {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
-import type { AccessSubject, CertificateIdentity } from '../types.ts';
 import { roleToOu } from './identity.ts';
+import type { AccessSubject, CertificateIdentity } from './types.ts';
 
 /** Every release takes a certificate for a node's only if its OU is a node role, and these are not. */
 const USER_OU = 'swarm-user';

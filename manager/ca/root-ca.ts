@@ -1,10 +1,10 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
-import type { CertificateIdentity } from '../types.ts';
 import type { Validity } from './clock-skew.ts';
 import { hasSigned } from './issuer.ts';
 import { type CertificateProfile, nodeProfile } from './profile.ts';
+import type { CertificateIdentity } from './types.ts';
 import {
   generateKeyPair,
   importSigningKey,

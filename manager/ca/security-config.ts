@@ -5,7 +5,6 @@ import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { shuffled } from '../../common/random.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import type { CertificateIdentity, SecurityConfigApi } from '../types.ts';
 import { isValidAt, type Validity, validityOf } from './clock-skew.ts';
 import {
   CredentialSource,
@@ -20,6 +19,7 @@ import { decryptKey, encryptKey, isEncryptedKey } from './private-key.ts';
 import { CHECK_SOON_MS, checkDelay, renewalTime, retryDelay, urgentRetryDelay } from './renewal.ts';
 import { createRootCa, DEFAULT_CERTIFICATE_VALIDITY_MS, RootCa } from './root-ca.ts';
 import { type NodeFiles, readNodeFiles, writeNodeFiles } from './state-files.ts';
+import type { CertificateIdentity, SecurityConfigApi } from './types.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
 import { createCertificateRequest } from './x509.ts';
 
@@ -355,4 +355,11 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   #validity(): Validity {
     return validityOf(this.#files.certificatePem);
   }
+}
+
+/** What a manager asks of the identity of its node: `SecurityConfig` in the daemon. */
+export interface ManagerSecurity
+  extends SecurityConfigApi,
+    Pick<SecurityConfig, 'isKeyEncrypted' | 'encryptKey' | 'copy' | 'remotes'> {
+  readonly rootCa: Pick<RootCa, 'digest' | 'certificatePem' | 'keyPem'>;
 }

@@ -14,8 +14,8 @@ import { IssuanceState, NodeRole } from '../../proto/gen/swarm/types.ts';
 import { recordStoredFeatures } from '../admission/feature-gate.ts';
 import { PREDEFINED_LABEL } from '../admission/network.ts';
 import { allocateNetwork } from '../allocator/network.ts';
+import type { ManagerSecurity } from '../ca/index.ts';
 import { generateJoinToken, newUnlockKey } from '../ca/index.ts';
-import type { BootstrapMode, ManagerSecurity } from '../manager-init.ts';
 import type { WriteTx } from '../store/types.ts';
 
 const HOUR_MS = 3_600_000;
@@ -23,6 +23,22 @@ const DEFAULT_POOL = '10.0.0.0/8';
 const DEFAULT_SUBNET_SIZE = 24;
 const DEFAULT_DATA_PATH_PORT = 4789;
 const PREDEFINED_NETWORKS = ['bridge', 'host'];
+
+/** A new cluster, of which this is the first manager. Needs the root key of `bootstrap`. */
+export interface BootstrapMode {
+  readonly type: 'bootstrap';
+  /** What is not set gets Docker's defaults. */
+  readonly spec: ClusterSpec;
+  readonly availability: NodeSpec_Availability;
+  /** CIDRs; empty for 10.0.0.0/8. */
+  readonly defaultAddressPool: readonly string[];
+  /** Prefix length of automatic subnets; 0 for 24. */
+  readonly subnetSize: number;
+  /** UDP port of VXLAN; 0 for 4789. */
+  readonly dataPathPort: number;
+  /** CIDR: where this host has routes to. The first subnet is chosen before the node describes itself. */
+  readonly routes?: readonly string[];
+}
 
 export interface ClusterSetup {
   readonly clock: Clock;

@@ -21,7 +21,6 @@ import { isHostUp } from '../dispatcher/host-probe.ts';
 import { LogBroker } from '../logbroker/log-broker.ts';
 import { AutoRebalancer } from '../maintenance/auto-rebalancer.ts';
 import { Drainer } from '../maintenance/drainer.ts';
-import type { ManagerComponents } from '../manager-init.ts';
 import { ManagerStatusWriter } from '../nodes/manager-status.ts';
 import { RoleManager } from '../nodes/role-manager.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
@@ -34,8 +33,9 @@ import type { Store } from '../store/types.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
 import { holdExpiry } from '../volumes/holds/expiry.ts';
 import { VolumeMover } from '../volumes/moves/mover.ts';
+import type { LeaderComponents } from './components.ts';
 
-export interface LeaderRoleComponents extends ManagerComponents {
+export interface LeaderRoleComponents extends LeaderComponents {
   readonly store: Store;
   readonly consensus: Consensus;
   /** How CAs outside of the swarm are asked to sign. */

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import {
   Server,
+  type ServerCredentials,
   type ServerInterceptor,
   type ServiceDefinition,
   type UntypedServiceImplementation,
@@ -9,7 +10,6 @@ import type { Clock } from '../../common/async/clock.ts';
 import { listenersOf } from '../../common/grpc/internals.ts';
 import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import { listenError } from '../../common/net/listen-error.ts';
-import type { SecurityConfigApi } from '../types.ts';
 import { AnonymousConnections } from './anonymous-connections.ts';
 
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
@@ -18,7 +18,7 @@ const FAILURE = { option: '--listen-addr', suspect: 'is Docker in swarm mode on 
 
 export interface RpcServerComponents {
   readonly clock: Clock;
-  readonly security: Pick<SecurityConfigApi, 'serverCredentials'>;
+  readonly security: { serverCredentials(): ServerCredentials };
   readonly interceptors: readonly ServerInterceptor[];
 }
 

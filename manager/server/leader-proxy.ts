@@ -14,7 +14,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { isFromHandler, toServiceError } from '../../common/grpc/errors.ts';
 import { Exchange, serveExchange } from '../../common/grpc/exchange.ts';
 import { findCaller, forwardedBy, forwardingMetadata } from '../ca/index.ts';
-import type { CertificateIdentity } from '../types.ts';
+import type { CertificateIdentity } from '../ca/types.ts';
 
 export interface LeaderProxyComponents {
   readonly isLeader: () => boolean;

@@ -23,22 +23,31 @@ import {
   createRaftService,
 } from '../consensus/index.ts';
 import { dispatcherService } from '../dispatcher/service.ts';
+import type { LeaderComponents } from '../leader/components.ts';
 import type { LeaderRole } from '../leader/leader-role.ts';
 import { waitForNextLeader } from '../leader/leader-wait.ts';
 import { logBrokerService, logsService } from '../logbroker/service.ts';
-import type { ManagerComponents } from '../manager-init.ts';
 import { resourceAllocatorService } from '../networks/attachments.ts';
-import type { RpcListener } from '../rpc/rpc-server.ts';
+import type { RpcListener, RpcServerComponents } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
-import { apiTunnelService } from './api-tunnel.ts';
+import { type AcceptApiTunnel, apiTunnelService } from './api-tunnel.ts';
 import type { CatchUp } from './catch-up.ts';
 import { controlService } from './control/service.ts';
-import { gossipTunnelService } from './gossip-tunnel.ts';
+import { type AcceptGossipTunnel, gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
 import type { ControlApi } from './operations.ts';
 import { retryingService } from './retrying-service.ts';
 
-export interface ManagerServicesComponents extends ManagerComponents, LeaderProxyComponents {
+/** What port 2377 needs from the daemon. */
+export interface ServerComponents
+  extends Pick<LeaderComponents, 'clock' | 'logger' | 'securityConfig'> {
+  /** Makes the server of port 2377; by default gRPC over TLS on a socket. */
+  readonly createServer?: ((components: RpcServerComponents) => RpcListener) | undefined;
+  readonly acceptGossipTunnel?: AcceptGossipTunnel | undefined;
+  readonly acceptApiTunnel?: AcceptApiTunnel | undefined;
+}
+
+export interface ManagerServicesComponents extends ServerComponents, LeaderProxyComponents {
   readonly server: RpcListener;
   readonly store: Store;
   /** Undefined until this manager is a Raft member. */

@@ -11,9 +11,9 @@ import {
   type RaftJoinResponse,
 } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import type { SecurityConfigApi } from '../ca/types.ts';
 import { LEADER_KEY } from '../consensus/index.ts';
 import { callUnary } from '../rpc/unary.ts';
-import type { SecurityConfigApi } from '../types.ts';
 
 const JOIN_TIMEOUT_MS = 15_000;
 const ROUNDS = 10;
@@ -25,6 +25,7 @@ export interface RaftJoinComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly securityConfig: Pick<SecurityConfigApi, 'clientCredentials'>;
+  /** Of every connection to another manager. */
   readonly clientOptions?: ClientOptions | undefined;
 }
 

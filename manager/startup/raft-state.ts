@@ -2,17 +2,26 @@ import { join } from 'node:path';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { type Files, machineFiles } from '../../common/storage/files.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { damagedKeyFile, KeyFile, SecurityConfig } from '../ca/index.ts';
+import { damagedKeyFile, KeyFile, type ManagerSecurity, SecurityConfig } from '../ca/index.ts';
 import { Consensus, type ConsensusComponents, type ConsensusInit } from '../consensus/index.ts';
-import type { ManagerComponents, ManagerInit } from '../manager-init.ts';
-import { requestRaftJoin, requestUnlockKey } from './raft-join.ts';
+import type { ManagerInit } from './init.ts';
+import { type RaftJoinComponents, requestRaftJoin, requestUnlockKey } from './raft-join.ts';
+
+export interface StartupComponents extends RaftJoinComponents {
+  readonly securityConfig: ManagerSecurity;
+  readonly files?: Files | undefined;
+  /** Opens or begins the replicated log; by default `Consensus.open`, which keeps it in LevelDB. */
+  readonly openLog?: typeof Consensus.open | undefined;
+  /** Told how long each proposal took until it was applied here, milliseconds. */
+  readonly onProposed?: ((ms: number) => void) | undefined;
+}
 
 /**
  * The secrets of the manager that this node is, if it is one and has been one before. Throws
  * SWM_LOCKED without the unlock key that they need, SWM_UNAUTHENTICATED with a wrong one.
  */
 export async function readManagerKeys(
-  components: Pick<ManagerComponents, 'random'>,
+  components: Pick<StartupComponents, 'random'>,
   stateDir: string,
   unlockKey?: Uint8Array,
 ): Promise<KeyFile | undefined> {
@@ -27,7 +36,7 @@ export async function readManagerKeys(
  * there is a log, and not the file that opens it.
  */
 export async function openManagerKeys(
-  components: ManagerComponents,
+  components: StartupComponents,
   init: ManagerInit,
   signal: AbortSignal,
 ): Promise<KeyFile> {
@@ -53,7 +62,7 @@ export async function removeManagerState(
   await files.remove(raftDir(stateDir));
 }
 
-export interface OpenConsensusComponents extends ManagerComponents {
+export interface OpenConsensusComponents extends StartupComponents {
   readonly keys: KeyFile;
   readonly stateMachine: ConsensusComponents['stateMachine'];
 }

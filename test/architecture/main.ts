@@ -1,11 +1,12 @@
 /**
- * `main.ts --check` (part of `npm run lint`): every dependency is allowed, the pictures in
- * docs/architecture.md show the dependencies that there are, and no source file passes built text to a
- * shell. `main.ts --write` redraws the pictures.
+ * `main.ts --check` (part of `npm run lint`): every dependency is allowed, the directories of manager/
+ * form no cycle, the pictures in docs/architecture.md show the dependencies that there are, and no source
+ * file passes built text to a shell. `main.ts --write` redraws the pictures.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { format } from 'dependency-cruiser';
 import { cruiseModules, MODULES } from './cruise.ts';
+import { cyclicImports, directoriesOf, graphOf } from './graph.ts';
 import { redraw } from './picture.ts';
 import { shellUses } from './shells.ts';
 
@@ -26,9 +27,12 @@ if (mode === '--write') {
   if (document !== redrawn) {
     console.log(`${DOCUMENT} shows other dependencies than there are: npm run docs:architecture`);
   }
+  const cyclic = cyclicImports(graphOf(result.modules, directoriesOf('manager')));
+  for (const edge of cyclic) console.log(`cycle between directories of manager/: ${edge}`);
   const shells = await usesOfShells();
   for (const use of shells) console.log(`${use} (see test/architecture/shells.ts)`);
-  process.exitCode = exitCode !== 0 || document !== redrawn || shells.length > 0 ? 1 : 0;
+  process.exitCode =
+    exitCode !== 0 || document !== redrawn || shells.length + cyclic.length > 0 ? 1 : 0;
 }
 
 async function usesOfShells(): Promise<string[]> {

@@ -1,16 +1,23 @@
-import type { ICruiseResult, IModule } from 'dependency-cruiser';
+import { readFileSync } from 'node:fs';
+import type { ICruiseResult } from 'dependency-cruiser';
+import { directoriesOf, type Graph, graphOf, type Module, type NodeOf, reaches } from './graph.ts';
 
-/** The name of a box, or undefined for a module that is not in the picture. */
-type BoxOf = (source: string) => string | undefined;
+/** Returns the lines of a mermaid flowchart. */
+type Picture = (modules: readonly Module[]) => string[];
 
-/** Which part of the tree a picture shows. Modules in the same box are one, and boxes are folders. */
-const PICTURES: Readonly<Record<string, BoxOf>> = {
-  modules: (source) =>
-    /^(common|dashboard|manager|netdriver|proto|swarmctl|swarmd|worker)\//.exec(source)?.[1],
-  manager: foldersOf('manager'),
-  netdriver: foldersOf('netdriver'),
-  swarmd: foldersOf('swarmd'),
-  worker: foldersOf('worker'),
+const LAYERS: readonly { name: string; directories?: readonly string[] }[] = JSON.parse(
+  readFileSync('test/architecture/manager-layers.json', 'utf8'),
+);
+
+const PICTURES: Readonly<Record<string, Picture>> = {
+  modules: allImports(
+    (source) =>
+      /^(common|dashboard|manager|netdriver|proto|swarmctl|swarmd|worker)\//.exec(source)?.[1],
+  ),
+  manager: managerLayers,
+  netdriver: allImports(directoriesOf('netdriver')),
+  swarmd: allImports(directoriesOf('swarmd')),
+  worker: allImports(directoriesOf('worker')),
 };
 
 /**
@@ -24,29 +31,57 @@ export function redraw(document: string, { modules }: ICruiseResult): string {
   const redrawn = document.replace(
     /(<!-- picture (\S+) -->\n)[\s\S]*?(<!-- end -->)/g,
     (_, begin: string, name: string, end: string) => {
-      const boxOf = PICTURES[name];
-      if (!boxOf) throw new Error(`nobody draws the picture '${name}'`);
+      const picture = PICTURES[name];
+      if (!picture) throw new Error(`nobody draws the picture '${name}'`);
       missing.delete(name);
-      return `${begin}${draw(modules, boxOf)}${end}`;
+      const lines = picture(modules).map((line) => `  ${line}`);
+      return begin + ['```mermaid', 'flowchart TD', ...lines, '```', end].join('\n');
     },
   );
   if (missing.size > 0) throw new Error(`no place for the pictures: ${[...missing].join(', ')}`);
   return redrawn;
 }
 
-function foldersOf(module: string): BoxOf {
-  const inFolder = new RegExp(`^${module}/([^/]+)/`);
-  return (source) => inFolder.exec(source)?.[1];
+function allImports(nodeOf: NodeOf): Picture {
+  return (modules) => arrows(graphOf(modules, nodeOf));
 }
 
-function draw(modules: readonly IModule[], boxOf: BoxOf): string {
-  const arrows = new Set<string>();
-  for (const { source, dependencies } of modules) {
-    const from = boxOf(source);
-    for (const { resolved } of dependencies) {
-      const to = boxOf(resolved);
-      if (from && to && from !== to) arrows.add(`  ${from} --> ${to}`);
-    }
+/** The stack of layers. Of the imports, only those between features that no longer path implies. */
+export function managerLayers(modules: readonly Module[]): string[] {
+  const listed = LAYERS.flatMap(({ directories = [] }) => directories);
+  const directoryOf = directoriesOf('manager');
+  const features = graphOf(modules, (source) => {
+    const directory = directoryOf(source);
+    return directory && listed.includes(directory) ? undefined : directory;
+  });
+  const inside = [
+    'direction LR',
+    [...features.keys()].sort().join(' & '),
+    ...arrows(transitiveReduction(features)),
+  ];
+  const topDown = [...LAYERS].reverse();
+  return [
+    ...topDown.flatMap(({ name, directories }) =>
+      directories
+        ? [`${name}["${directories.join(', ')}"]`]
+        : [`subgraph ${name}`, ...inside.map((line) => `  ${line}`), 'end'],
+    ),
+    topDown.map(({ name }) => name).join(' ==> '),
+  ];
+}
+
+function transitiveReduction(graph: Graph): Graph {
+  const reduced = new Map(graph);
+  for (const [from, edges] of graph) {
+    const isImplied = (to: string) =>
+      [...edges.keys()].some((via) => via !== to && reaches(graph, via, to));
+    reduced.set(from, new Map([...edges].filter(([to]) => !isImplied(to))));
   }
-  return ['```mermaid', 'flowchart TD', ...[...arrows].sort(), '```', ''].join('\n');
+  return reduced;
+}
+
+function arrows(graph: Graph): string[] {
+  return [...graph]
+    .flatMap(([from, edges]) => [...edges.keys()].map((to) => `${from} --> ${to}`))
+    .sort();
 }

@@ -7,6 +7,8 @@ import { dirname, join, resolve } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { ICruiseResult, IFlattenedRuleSet } from 'dependency-cruiser';
 import { MODULES } from './cruise.ts';
+import { cyclicImports, directoriesOf, graphOf } from './graph.ts';
+import { managerLayers } from './picture.ts';
 
 const CONFIG = resolve('.dependency-cruiser.cjs');
 const { forbidden = [] } = createRequire(import.meta.url)(CONFIG) as IFlattenedRuleSet;
@@ -27,6 +29,37 @@ const BROKEN: readonly [file: string, text: string, rule: string][] = [
   ['manager/store/a.ts', `import 'node:fs/promises';`, 'pure-code-does-no-io'],
   ['common/net/cidr.ts', `import 'node:fs';`, 'pure-code-does-no-io-but-net'],
   ['manager/store/b.ts', `import '../ca/a.ts';`, 'store-knows-only-types-of-consensus'],
+  [
+    'manager/store/c.ts',
+    `import type { W } from '../model/a.ts';`,
+    'no-upward-import-from-foundation',
+  ],
+  [
+    'manager/model/a.ts',
+    `import type { W } from '../admission/a.ts';`,
+    'no-upward-import-from-model',
+  ],
+  [
+    'manager/admission/a.ts',
+    `import type { W } from '../ca/a.ts';`,
+    'no-upward-import-from-admission',
+  ],
+  [
+    'manager/unlisted/deep/a.ts',
+    `import type { W } from '../../leader/a.ts';`,
+    'no-upward-import-from-features',
+  ],
+  [
+    'manager/unlisted/a.ts',
+    `import type { W } from '../index.ts';`,
+    'no-upward-import-from-features',
+  ],
+  [
+    'manager/leader/a.ts',
+    `import type { W } from '../index.ts';`,
+    'no-upward-import-from-assembly',
+  ],
+  ['manager/unlisted/b.ts', `import 'node:net';`, 'pure-code-does-no-io'],
   ['worker/runtime/a.ts', `import '../engine/a.ts';`, 'runtime-knows-no-engine'],
   ['worker/engine/b.ts', `import '../agent/a.ts';`, 'engine-knows-no-agent'],
   ['netdriver/kernel/b.ts', `import '../index.ts';`, 'kernel-knows-no-netdriver'],
@@ -50,7 +83,17 @@ const SOUND = [
   'worker/index.ts',
 ];
 
+/** Two features that import each other, although none of their files do. */
+const CYCLE = {
+  'manager/one/a.ts': `import '../two/deep/a.ts'; import '../model/a.ts'; import '../ca/a.ts';`,
+  'manager/one/b.ts': 'export type W = 1;',
+  'manager/two/a.ts': `import type { W } from '../one/b.ts';`,
+  'manager/two/deep/a.ts': '',
+};
+
+let result: ICruiseResult;
 let tree = '';
+/** `RULE: FILE` for every violation in the tree. */
 let broken: readonly string[] = [];
 
 before(async () => {
@@ -64,7 +107,11 @@ before(async () => {
   for (const file of SOUND) await write(file, 'export type W = 1;');
   await write('common/c.ts', `import './b.ts';`);
   for (const [file, text] of BROKEN) await write(file, text);
-  broken = await violations();
+  for (const [file, text] of Object.entries(CYCLE)) await write(file, text);
+  result = await cruise();
+  broken = result.summary.violations.map(
+    ({ rule, from, to }) => `${rule.name}: ${from === to ? to : from}`,
+  );
 });
 
 after(() => rm(tree, { recursive: true }));
@@ -83,19 +130,43 @@ test('every rule is known to find what it forbids', () => {
   );
 });
 
+test('a feature may import other features and lower layers', () => {
+  assert.deepEqual(
+    broken.filter((line) => /^no-upward.*manager\/one\//.test(line)),
+    [],
+  );
+});
+
+test('a cycle between directories is found, through types and subdirectories', () => {
+  assert.deepEqual(cyclicImports(graphOf(result.modules, directoriesOf('manager'))).sort(), [
+    'manager/one/a.ts → manager/two/deep/a.ts',
+    'manager/two/a.ts → manager/one/b.ts',
+  ]);
+});
+
+test('the picture of the manager omits implied imports and those of lower layers', () => {
+  const imports = { a: ['b', 'c', 'store'], b: ['c'], c: [], store: [] };
+  const modules = Object.entries(imports).map(([from, targets]) => ({
+    source: `manager/${from}/a.ts`,
+    dependencies: targets.map((to) => ({ resolved: `manager/${to}/a.ts` })),
+  }));
+  assert.deepEqual(
+    managerLayers(modules).filter((line) => line.includes('-->')),
+    ['  a --> b', '  b --> c'],
+  );
+});
+
 async function write(file: string, text: string): Promise<void> {
   await mkdir(dirname(join(tree, file)), { recursive: true });
   await writeFile(join(tree, file), `${text}\n`);
 }
 
-/** `RULE: FILE` for every violation in the tree. */
-async function violations(): Promise<readonly string[]> {
+async function cruise(): Promise<ICruiseResult> {
   const program = resolve('node_modules/dependency-cruiser/bin/dependency-cruise.mjs');
   const args = [program, '--config', CONFIG, '--output-type', 'json', ...MODULES];
   const json = await new Promise<string>((fulfil) => {
     // Exits with the number of errors, which is what is wanted here.
     execFile(process.execPath, args, { cwd: tree, maxBuffer: 1 << 26 }, (_, out) => fulfil(out));
   });
-  const { summary } = JSON.parse(json) as ICruiseResult;
-  return summary.violations.map(({ rule, from, to }) => `${rule.name}: ${from === to ? to : from}`);
+  return JSON.parse(json) as ICruiseResult;
 }

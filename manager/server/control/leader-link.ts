@@ -1,8 +1,8 @@
 import { Client, type ClientOptions } from '@grpc/grpc-js';
 import { SwarmError } from '../../../common/errors.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import type { SecurityConfigApi } from '../../ca/types.ts';
 import { type ConsensusApi, MANAGER_CONNECTION, noLeader } from '../../consensus/index.ts';
-import type { SecurityConfigApi } from '../../types.ts';
 
 export interface LeaderLinkComponents {
   readonly consensus: Pick<ConsensusApi, 'leader' | 'members'>;

@@ -6,7 +6,7 @@ import { authorize, identifyCaller } from '../../../manager/ca/authorization.ts'
 import { findCaller, forwardedBy, forwardingMetadata } from '../../../manager/ca/caller.ts';
 import { METHOD_RULES } from '../../../manager/ca/method-rules.ts';
 import type { NodeAccess } from '../../../manager/ca/node-access.ts';
-import type { CertificateIdentity } from '../../../manager/types.ts';
+import type { CertificateIdentity } from '../../../manager/ca/types.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 
 const MANAGER = { nodeId: 'm1', role: NodeRole.MANAGER, clusterId: 'c1' };

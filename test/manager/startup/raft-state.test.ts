@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Files } from '../../../common/storage/files.ts';
-import type { ManagerComponents, ManagerInit } from '../../../manager/manager-init.ts';
+import type { ManagerInit } from '../../../manager/startup/init.ts';
 import { openManagerKeys } from '../../../manager/startup/raft-state.ts';
+import type { ManagerComponents } from '../../../manager/types.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 
 const PATH = 'state/raft/keys.json';

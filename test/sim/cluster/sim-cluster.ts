@@ -1,9 +1,9 @@
 import type { Message } from 'raft-ts';
 import { randomInt } from '../../../common/random.ts';
 import { unlockKeyOf } from '../../../manager/ca/index.ts';
+import type { BootstrapMode } from '../../../manager/cluster/setup.ts';
 import type { ConsensusInit } from '../../../manager/consensus/index.ts';
 import { fromWire } from '../../../manager/consensus/transport/wire.ts';
-import type { BootstrapMode } from '../../../manager/manager-init.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { RaftMessageBatch, RaftService } from '../../../proto/gen/swarm/raft.ts';
 import { ClusterSpec, NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';

@@ -12,10 +12,10 @@ import {
   type StateMachine,
 } from '../../../manager/consensus/index.ts';
 import { Manager, type ManagerMode } from '../../../manager/index.ts';
-import type { ManagerEdge } from '../../../manager/manager-init.ts';
 import { keyPath, logDir } from '../../../manager/startup/raft-state.ts';
 import type { GuardedStore } from '../../../manager/store/level-guard.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
+import type { ManagerComponents } from '../../../manager/types.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import type { WebhookReceiver } from '../checks/webhook-receiver.ts';
 import type { SimGrpc } from '../world/grpc.ts';
@@ -204,7 +204,9 @@ export class SimManager {
   }
 
   /** The network as `process` sees it. */
-  #edge(process: SimProcess): Pick<ManagerEdge, 'clientOptions' | 'createServer' | 'isHostUp'> {
+  #edge(
+    process: SimProcess,
+  ): Pick<ManagerComponents, 'clientOptions' | 'createServer' | 'isHostUp'> {
     const { grpc } = this.#components;
     const host = this.name;
     const identify = (metadata: Metadata) => this.#identify(metadata);

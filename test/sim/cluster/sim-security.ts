@@ -1,7 +1,7 @@
 import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import type { Files } from '../../../common/storage/files.ts';
-import type { ManagerSecurity } from '../../../manager/manager-init.ts';
-import type { CertificateIdentity } from '../../../manager/types.ts';
+import type { ManagerSecurity } from '../../../manager/ca/index.ts';
+import type { CertificateIdentity } from '../../../manager/ca/types.ts';
 
 export interface SimSecurityInit {
   readonly path: string;

@@ -1,0 +1,26 @@
+import type { Clock } from '../../common/async/clock.ts';
+import type { Pacing } from '../../common/async/time-slices.ts';
+import type { Logger } from '../../common/logger.ts';
+import type { Random } from '../../common/random.ts';
+import type { PostWebhook } from '../alerts/post-webhook.ts';
+import type { ManagerSecurity } from '../ca/index.ts';
+import type { GossipOpinion } from '../dispatcher/liveness.ts';
+import type { VolumeCopier } from '../volumes/moves/copier.ts';
+
+/** What the leader needs from the daemon. */
+export interface LeaderComponents extends Pacing {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly securityConfig: ManagerSecurity;
+  /** What this node's gossip says of the others' life: the dispatcher then waits less for the dead. */
+  readonly gossip?: GossipOpinion;
+  /** Whether the machine at host:port is up, even if nothing listens there; asked by TCP. */
+  readonly isHostUp?: ((address: string) => Promise<boolean>) | undefined;
+  /** Sends a notification; by default over HTTP. */
+  readonly postWebhook?: PostWebhook | undefined;
+  /** Multiplies the hold-down times of alerts, which are longer than a simulated run. */
+  readonly alertTimeScale?: number | undefined;
+  /** Absent on a node that cannot call other nodes: volume moves fail while it leads. */
+  readonly volumeCopier?: VolumeCopier | undefined;
+}
