@@ -19,3 +19,8 @@ export function hostOf(address: string): string {
 export function withPort(ip: string, port: number): string {
   return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
 }
+
+/** `::1` for `[::1]`; any other host is unchanged. */
+export function withoutBrackets(host: string): string {
+  return host.replace(/^\[(.*)\]$/, '$1');
+}

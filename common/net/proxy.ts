@@ -1,5 +1,6 @@
 import ipaddr from 'ipaddr.js';
 import { SwarmError } from '../errors.ts';
+import { withoutBrackets } from './ip-port.ts';
 import { isLoopback } from './loopback.ts';
 
 /** `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`; '' if not set. */
@@ -28,7 +29,7 @@ export function proxySettings(
 export function proxyFor(url: URL, settings: ProxySettings): URL | undefined {
   const isTls = url.protocol === 'https:';
   const proxy = isTls ? settings.httpsProxy : settings.httpProxy;
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(url.hostname);
   if (proxy === '' || isLoopback(host)) return undefined;
   const port = url.port || (isTls ? '443' : '80');
   const rules = settings.noProxy.toLowerCase().split(/[\s,]+/);

@@ -1,6 +1,7 @@
 import { connect } from 'node:tls';
 import type { Clock } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { withoutBrackets } from '../../common/net/ip-port.ts';
 
 const TIMEOUT_MS = 5_000;
 
@@ -14,7 +15,7 @@ export function peerCertificate(
   servername: string,
 ): Promise<Buffer> {
   const { hostname, port } = new URL(`tls://${addr}`);
-  const host = hostname.replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(hostname);
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port: Number(port), servername, rejectUnauthorized: false });
     const fail = (reason: string) => {

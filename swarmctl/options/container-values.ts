@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
+import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
 import { parseJsonObject } from './json.ts';
@@ -41,7 +42,7 @@ export function parseVolume(text: string): VolumeOption {
 /** HOST:IP or HOST=IP, as the API wants it. */
 export function parseHost(text: string): string {
   const [, host, address] = /^([^:=]+)[:=](.+)$/.exec(text) ?? [];
-  if (host && address) return `${host}:${address.replace(/^\[(.*)\]$/, '$1')}`;
+  if (host && address) return `${host}:${withoutBrackets(address)}`;
   throw new InvalidArgumentError(`"${text}": use HOST:IP.`);
 }
 

@@ -1,33 +1,20 @@
 import { isIP } from 'node:net';
-import { InvalidArgumentError } from 'commander';
+import { type EndpointPort } from '../../common/docker/api-types.ts';
 import { isDeviceName } from '../../common/docker/network-options.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { parseFields } from './parse.ts';
-
-export interface PortConfig {
-  Name?: string;
-  Protocol: string;
-  TargetPort: number;
-  PublishedPort?: number;
-  PublishMode: string;
-  /** Addresses and interfaces of nodes; without any, every one. */
-  HostAddresses?: string[];
-  /** Nodes send clients to their own tasks while they have healthy ones. */
-  PreferLocal?: boolean;
-  /** Tasks are told of each client by this version of the PROXY protocol. */
-  ProxyProtocol?: number;
-}
+import { expandPortSpec, type Fail, failOption, type PortSpec, splitPortSpec } from './port-spec.ts';
 
 /**
  * `--publish` of services: [[ip:]published:]target[/proto], ranges, or target=…, with published=…,
  * protocol=…, name=…, mode=…, ip=…, iface=…, prefer=local, proxy-protocol=v2.
  */
-export function parsePublish(text: string): PortConfig[] {
-  return text.includes('=') ? parseLong(text) : parseShort(text);
+export function parsePublish(text: string): EndpointPort[] {
+  return text.includes('=') ? parseLong(text) : servicePorts(splitPortSpec(text), failOption(text));
 }
 
 /** What `--publish-rm` names. An absent field matches any value. */
-export type PortRemoval = Omit<PortConfig, 'PublishMode'> & { readonly PublishMode?: string };
+export type PortRemoval = Omit<EndpointPort, 'PublishMode'> & { readonly PublishMode?: string };
 
 export function parsePortRemoval(text: string): PortRemoval[] {
   const hasMode = parseFields(text).some(([key]) => key === 'mode');
@@ -36,91 +23,61 @@ export function parsePortRemoval(text: string): PortRemoval[] {
   );
 }
 
-function parseLong(text: string): PortConfig[] {
-  let inside: string | undefined;
-  let outside: string | undefined;
-  const port: PortConfig = { Protocol: 'tcp', TargetPort: 0, PublishMode: 'ingress' };
+function parseLong(text: string): EndpointPort[] {
+  const fail: Fail = failOption(text);
+  let target: string | undefined;
+  let published: string | undefined;
+  let protocol = 'tcp';
+  const addresses: string[] = [];
+  const options: { -readonly [K in keyof EndpointPort]?: EndpointPort[K] } = {};
   for (const [key, value] of parseFields(text)) {
-    if (key === 'target') inside = value;
-    else if (key === 'published') outside = value;
-    else if (key === 'protocol') port.Protocol = protocol(value, text);
-    else if (key === 'name') port.Name = value;
-    else if (key === 'ip') addBindTarget(port, ip(value, text));
-    else if (key === 'prefer' && value === 'local') port.PreferLocal = true;
-    else if (key === 'proxy-protocol') port.ProxyProtocol = proxyProtocol(value, text);
-    else if (key === 'iface') addBindTarget(port, device(value, text));
-    else if (key === 'mode' && /^(ingress|host)$/.test(value)) port.PublishMode = value;
-    else throw invalid(text, `invalid field "${key}=${value}"`);
+    if (key === 'target') target = decimal(value);
+    else if (key === 'published') published = decimal(value);
+    else if (key === 'protocol') protocol = value;
+    else if (key === 'name') options.Name = value;
+    else if (key === 'ip') addresses.push(ipAddress(value, fail));
+    else if (key === 'prefer' && value === 'local') options.PreferLocal = true;
+    else if (key === 'proxy-protocol') options.ProxyProtocol = proxyProtocol(value, fail);
+    else if (key === 'iface') addresses.push(device(value, fail));
+    else if (key === 'mode' && /^(ingress|host)$/.test(value)) options.PublishMode = value;
+    else fail(`invalid field "${key}=${value}"`);
   }
-  if (inside === undefined) throw invalid(text, 'missing mandatory field "target"');
-  return numbersOf(outside, inside, text).map((numbers) => ({ ...port, ...numbers }));
+  if (target === undefined) fail('missing mandatory field "target"');
+  if (addresses.length > 0) options.HostAddresses = addresses;
+  const ports = servicePorts({ published, target, protocol }, fail);
+  return ports.map((port) => ({ ...port, ...options }));
 }
 
-function parseShort(text: string): PortConfig[] {
-  const match =
-    /^(?:(?:([\d.]+|\[[\da-fA-F:]+\]):)?(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(text);
-  if (!match) throw invalid(text, 'use [[IP:]PUBLISHED:]TARGET[/PROTOCOL]');
-  const [, written, outside, inside = '', transport = 'tcp'] = match;
-  const address = written?.replace(/^\[(.*)\]$/, '$1');
-  return numbersOf(outside, inside, text).map((numbers) => ({
-    Protocol: protocol(transport, text),
-    ...numbers,
-    PublishMode: 'ingress',
-    ...(address && !isUnspecifiedAddress(address) ? { HostAddresses: [ip(address, text)] } : {}),
-  }));
+function servicePorts(spec: PortSpec, fail: Fail): EndpointPort[] {
+  return expandPortSpec(spec, fail).map(({ ip, published, target, protocol }) => {
+    if (published?.includes('-')) fail('the two ranges differ in length');
+    return {
+      Protocol: protocol,
+      TargetPort: target,
+      ...(published ? { PublishedPort: Number(published) } : {}),
+      PublishMode: 'ingress',
+      ...(ip && !isUnspecifiedAddress(ip) ? { HostAddresses: [ip] } : {}),
+    };
+  });
 }
 
-/** Of a port, or of each one of a range. */
-function numbersOf(outside: string | undefined, inside: string, text: string) {
-  const targets = range(inside, text);
-  const published = outside === undefined ? undefined : range(outside, text);
-  if (published && published.length !== targets.length) {
-    throw invalid(text, 'the two ranges differ in length');
-  }
-  return targets.map((target, i) => ({
-    TargetPort: target,
-    ...(published ? { PublishedPort: published[i] as number } : {}),
-  }));
+/** The long form accepts any spelling of a number, such as ` 80` or `0x50`. */
+function decimal(range: string): string {
+  return range
+    .split(/-(.*)/, 2)
+    .map((port) => Number(port) || port)
+    .join('-');
 }
 
-function range(text: string, whole: string): number[] {
-  const [from = '', to = from] = text.split(/-(.*)/);
-  const first = portNumber(from, whole);
-  const last = portNumber(to, whole);
-  if (last < first) throw invalid(whole, `the range ${text} ends before it starts`);
-  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+function device(text: string, fail: Fail): string {
+  return isDeviceName(text) ? text : fail(`"${text}" is not a valid interface name`);
 }
 
-function portNumber(text: string, whole: string): number {
-  const port = Number(text);
-  if (Number.isInteger(port) && port >= 1 && port <= 65535) return port;
-  throw invalid(whole, `invalid containerPort: ${text}`);
+function ipAddress(text: string, fail: Fail): string {
+  return isIP(text) ? text : fail(`"${text}" is not an IP address`);
 }
 
-function addBindTarget(port: PortConfig, bindTarget: string): void {
-  port.HostAddresses = [...(port.HostAddresses ?? []), bindTarget];
-}
-
-function device(text: string, whole: string): string {
-  if (isDeviceName(text)) return text;
-  throw invalid(whole, `"${text}" is not a valid interface name`);
-}
-
-function ip(text: string, whole: string): string {
-  if (isIP(text)) return text;
-  throw invalid(whole, `"${text}" is not an IP address`);
-}
-
-function proxyProtocol(text: string, whole: string): number {
+function proxyProtocol(text: string, fail: Fail): number {
   if (text === 'v1' || text === 'v2') return Number(text.slice(1));
-  throw invalid(whole, `proxy-protocol must be v1 or v2, not "${text}"`);
-}
-
-function protocol(text: string, whole: string): string {
-  if (['tcp', 'udp', 'sctp'].includes(text.toLowerCase())) return text.toLowerCase();
-  throw invalid(whole, `"${text}" is not tcp, udp or sctp`);
-}
-
-function invalid(text: string, why: string): InvalidArgumentError {
-  return new InvalidArgumentError(`"${text}": ${why}.`);
+  return fail(`proxy-protocol must be v1 or v2, not "${text}"`);
 }

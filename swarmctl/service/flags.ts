@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type EndpointPort } from '../../common/docker/api-types.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
   collect,
@@ -9,7 +10,7 @@ import {
   parseDuration,
   parseInteger,
 } from '../options/parse.ts';
-import { type PortConfig, parsePublish } from '../options/publish.ts';
+import { parsePublish } from '../options/publish.ts';
 import { addCronFlags, type CronFlags } from './cron-flags.ts';
 
 const oneOf = (flags: string, text: string, choices: readonly string[]) =>
@@ -173,7 +174,7 @@ export function addUpdateFlags(command: Command): Command {
   return command;
 }
 
-export const collectPublish = (value: string, before: PortConfig[] = []): PortConfig[] => [
+export const collectPublish = (value: string, before: EndpointPort[] = []): EndpointPort[] => [
   ...before,
   ...parsePublish(value),
 ];

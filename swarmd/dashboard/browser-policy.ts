@@ -1,5 +1,6 @@
 // What a browser may do with the dashboard's responses, and which of its requests are refused.
 import type { IncomingMessage } from 'node:http';
+import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { isLoopback } from '../../common/net/loopback.ts';
 
 export type Scheme = 'http' | 'https';
@@ -42,7 +43,7 @@ export function crossSiteReason(
 ): string | undefined {
   const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
   // DNS rebinding: such a page still sends its own host name. With TLS, the certificate stops it.
-  if (scheme === 'http' && !isLoopback(host.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1'))) {
+  if (scheme === 'http' && !isLoopback(withoutBrackets(host.replace(/:\d+$/, '')))) {
     return 'the dashboard is served only as 127.0.0.1 or localhost';
   }
   const isLink = method === 'GET' && url === '/' && headers['sec-fetch-dest'] === 'document';

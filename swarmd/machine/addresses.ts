@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { SwarmError } from '../../common/errors.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
+import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 
 const DEFAULT_PORT = 2377;
@@ -130,7 +131,7 @@ function resolveAdvertise(text: string, listen: HostPort, own: OwnAddresses): Ho
 
 function resolveDataPath(text: string, advertised: string, own: OwnAddresses): string {
   if (text === '') return advertised;
-  const host = canonicalHost(text.replace(/^\[(.*)\]$/, '$1'));
+  const host = canonicalHost(withoutBrackets(text));
   if (isUnspecifiedAddress(host)) throw invalid(DATA_PATH);
   if (isIP(host)) return requireRoutable(host);
   if (host.includes(':')) throw invalid(DATA_PATH);

@@ -1,3 +1,4 @@
+import { splitPortKey } from '../../common/docker/ports.ts';
 import type { Container, HostConfig } from '../../worker/index.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 
@@ -124,7 +125,7 @@ export function cpusOf({ CpuPeriod, CpuQuota, NanoCpus }: HostConfig): number {
 /** The host ports that were requested by number. */
 export function hostPorts({ PortBindings }: HostConfig): string[] {
   return Object.entries(PortBindings ?? {}).flatMap(([port, bindings]) => {
-    const protocol = port.split('/')[1] ?? 'tcp';
+    const [, protocol] = splitPortKey(port);
     const numbers = (bindings ?? []).map(({ HostPort }) => HostPort ?? '');
     // A range leaves the choice to the node.
     return numbers.filter((n) => /^\d+$/.test(n) && n !== '0').map((n) => `${n}/${protocol}`);

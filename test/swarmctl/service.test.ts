@@ -285,7 +285,7 @@ const cases: readonly Case[] = [
   {
     args: ['service', 'create', '-p', '70000:80', 'x'],
     code: 125,
-    stderr: /invalid containerPort: 70000/,
+    stderr: /invalid hostPort: 70000/,
   },
 ];
 

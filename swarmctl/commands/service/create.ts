@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
 import { hasSchedule } from '../../../common/cron/labels.ts';
 import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
+import { type EndpointPort } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
-import type { PortConfig } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -53,7 +53,7 @@ interface CreateFlags extends CommonFlags {
   name?: string;
   network: NetworkFlag[];
   placementPref: { Spread: { SpreadDescriptor: string } }[];
-  publish: PortConfig[];
+  publish: EndpointPort[];
   secret: FileFlag[];
   sysctl: string[];
   ulimit: { Name: string; Soft: number; Hard: number }[];

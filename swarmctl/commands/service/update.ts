@@ -5,12 +5,13 @@ import type {
   ServiceSpec,
   TaskTemplate,
 } from '../../../common/docker/api-types.ts';
+import { type EndpointPort } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
-import { type PortConfig, type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
+import { type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -62,7 +63,7 @@ interface UpdateFlags extends CommonFlags {
   networkAdd: NetworkFlag[];
   placementPrefAdd: Preference[];
   placementPrefRm: Preference[];
-  publishAdd: PortConfig[];
+  publishAdd: EndpointPort[];
   publishRm: PortRemoval[];
   secretAdd: FileFlag[];
   ulimitAdd: Ulimit[];

@@ -1,5 +1,4 @@
-/** Rewrites the short forms of the specification as long ones. */
-import { isIP } from 'node:net';
+import { splitPortSpec, expandPortSpec } from '../../options/port-spec.ts';
 import type { ModelPath, Mount, Port } from '../project.ts';
 import { absolutePath, cleanPath, isAbsolutePath } from './scalars.ts';
 import type { Scope } from './schema.ts';
@@ -114,30 +113,10 @@ export const expandPorts: Expand = (tree, scope, path) => {
 /** `[[IP:]PUBLISHED:]TARGET[/PROTOCOL]`, where both ports may be ranges. */
 function parsePorts(text: string, fail: Fail): Port[] {
   const invalid = (why: string) => fail(`invalid port "${text}": ${why}`);
-  const parts = text.split(':');
-  const [targets = '', suffix] = (parts.pop() as string).split('/');
-  const published = parts.pop() ?? '';
-  const address = parts.join(':').replace(/^\[(.*)\]$/, '$1');
-  const protocol = suffix?.toLowerCase() || 'tcp';
-  if (address !== '' && !isIP(address)) invalid(`"${address}" is not an IP address`);
-  if (!/^(?:tcp|udp|sctp)$/.test(protocol)) invalid('the protocol must be tcp, udp or sctp');
-  const range = (ports: string) => {
-    const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(ports) ?? [];
-    const [first, last] = [Number(from), Number(to)];
-    if (first <= last && last <= 65_535) return { first, last, length: last - first + 1 };
-    return invalid('write [[IP:]PUBLISHED:]TARGET[/PROTOCOL], with ports up to 65535');
-  };
-  const inside = range(targets);
-  const outside = published === '' ? undefined : range(published);
-  const isPaired = outside?.length === inside.length;
-  if (outside && !isPaired && inside.length > 1) invalid('the ranges differ in length');
-  const ports = Array.from({ length: inside.length }, (_, i) => ({
-    mode: 'ingress',
-    host_ip: address || undefined,
-    target: inside.first + i,
-    published: outside && (isPaired ? `${outside.first + i}` : `${outside.first}-${outside.last}`),
-    protocol,
-  }));
+  // Compose ignores anything after a second slash.
+  const spec = splitPortSpec(text.split('/', 2).join('/'));
+  const expanded = expandPortSpec(spec, invalid, { lowest: 0 });
+  const ports = expanded.map(({ ip, ...port }) => ({ mode: 'ingress', host_ip: ip, ...port }));
   // Compose orders a range as text.
   return ports.sort((a, b) => (`${a.target}` < `${b.target}` ? -1 : 1));
 }

@@ -1,3 +1,4 @@
+import { splitPortKey } from '../../../common/docker/ports.ts';
 import { humanDuration } from '../../../common/docker/units.ts';
 import type { PortBinding } from '../../../netdriver/index.ts';
 import type { Container, ContainerState } from '../../../worker/index.ts';
@@ -80,7 +81,7 @@ export function portsOf({ ports, config, state }: Container) {
   const published = ports.map(bindingToApi);
   const bound = new Set(ports.map(({ containerPort, protocol }) => `${containerPort}/${protocol}`));
   const exposed = Object.keys(config.ExposedPorts ?? {}).flatMap((port) => {
-    const [number = '', protocol = 'tcp'] = port.split('/');
+    const [number, protocol] = splitPortKey(port);
     if (bound.has(`${number}/${protocol}`) || !/^\d+$/.test(number)) return [];
     return [{ PrivatePort: Number(number), Type: protocol }];
   });

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
+import { withoutBrackets } from '../../../common/net/ip-port.ts';
 import type { ListenAddress, RequestListener } from '../listener.ts';
 import type { ErrorBody } from './errors.ts';
 
@@ -41,6 +42,6 @@ function rejectionReason(headers: IncomingHttpHeaders, secure: boolean): string 
 
 /** Addresses cannot be made to lead elsewhere, so that any is right. */
 function isLocalName(host: string): boolean {
-  const name = host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
+  const name = withoutBrackets(host.replace(/:\d*$/, ''));
   return isIP(name) !== 0 || /(^|\.)localhost$/i.test(name);
 }

@@ -1,4 +1,5 @@
 import { checkAlias } from '../../../common/docker/container-names.ts';
+import { splitPortKey } from '../../../common/docker/ports.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -64,7 +65,7 @@ export function linkVariables(record: ContainerRecord, recordOf: RecordOf): stri
     const name = link.alias.toUpperCase().replaceAll('-', '_');
     const ports = Object.keys(ExposedPorts ?? {})
       .map((spec) => {
-        const [port = '', protocol = 'tcp'] = spec.split('/');
+        const [port, protocol] = splitPortKey(spec);
         return { port, protocol, url: `${protocol}://${address}:${port}` };
       })
       .sort((a, b) => Number(a.port) - Number(b.port));

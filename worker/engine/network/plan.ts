@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { HOST_BINDING_OPTION } from '../../../common/docker/bridge-options.ts';
 import { checkAlias } from '../../../common/docker/container-names.ts';
 import { checkEndpointOptions } from '../../../common/docker/endpoint-options.ts';
+import { isPortProtocol, parsePortRange, splitPortKey } from '../../../common/docker/ports.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -245,20 +246,17 @@ export function checkIpv6Ports(
 }
 
 function parsePort(spec: string): { port: number; protocol: PortBinding['protocol'] } {
-  const [number = '', protocol = 'tcp'] = spec.split('/');
+  const [number, protocol] = splitPortKey(spec);
   const port = Number(number);
-  const known = protocol === 'tcp' || protocol === 'udp' || protocol === 'sctp';
-  if (!known || !Number.isInteger(port) || port < 1 || port > 65_535) {
+  if (!isPortProtocol(protocol) || !Number.isInteger(port) || port < 1 || port > 65_535) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${spec}"`);
   }
   return { port, protocol };
 }
 
 function parseHostPort(text: string): Pick<PortBinding, 'hostPort' | 'hostPortEnd'> {
-  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text || '0') ?? [];
-  const [hostPort, hostPortEnd] = [Number(first), Number(last)];
-  if (hostPort <= hostPortEnd && hostPortEnd <= 65_535) {
-    return hostPort === hostPortEnd ? { hostPort } : { hostPort, hostPortEnd };
-  }
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${text}"`);
+  const range = parsePortRange(text || '0');
+  if (!range) throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${text}"`);
+  const { first: hostPort, last: hostPortEnd } = range;
+  return hostPort === hostPortEnd ? { hostPort } : { hostPort, hostPortEnd };
 }

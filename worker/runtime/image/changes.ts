@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { abbreviate } from '../../../common/abbreviate.ts';
+import { isPortProtocol, parsePortRange, splitPortKey } from '../../../common/docker/ports.ts';
 import { type Instruction, jsonList, parseDockerfile } from '../../../common/dockerfile/parser.ts';
 import { Variables } from '../../../common/dockerfile/variables.ts';
 import { SwarmError } from '../../../common/errors.ts';
@@ -13,7 +14,6 @@ import { healthcheckOf } from './healthcheck.ts';
 type Draft = Partial<ContainerConfig>;
 type Change = (argument: string, config: Draft, variables: Variables) => Draft;
 
-const PORT_MAX = 65_535;
 const SHOWN_CHARACTERS = 100;
 
 /**
@@ -97,9 +97,9 @@ function splitVariable(entry: string): [string, string] {
 /** `80`, `53/UDP` or `7000-7002`. Like Docker, it drops the host part of `8080:80`. */
 function exposedPort(spec: string): string {
   const container = spec.slice(spec.lastIndexOf(':') + 1).toLowerCase();
-  const [, ports, first, last = first, protocol = 'tcp'] =
-    /^((\d+)(?:-(\d+))?)(?:\/(tcp|udp|sctp))?$/.exec(container) ?? [];
-  if (Number(first) <= Number(last) && Number(last) <= PORT_MAX) return `${ports}/${protocol}`;
+  const [ports, protocol, ...rest] = splitPortKey(container);
+  const isValid = parsePortRange(ports) && isPortProtocol(protocol) && rest.length === 0;
+  if (isValid) return `${ports}/${protocol}`;
   const found = abbreviate(spec, SHOWN_CHARACTERS);
   throw invalid(`invalid EXPOSE "${found}": expected PORT[-PORT][/tcp|udp|sctp]`);
 }
