@@ -1,3 +1,5 @@
+import { waitFor } from './abort.ts';
+
 /** An injectable clock, so that pure code never reads the system time. All values are milliseconds. */
 export interface Clock {
   /** Wall clock, milliseconds since the epoch. */
@@ -55,16 +57,8 @@ const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /** Resolves after `ms` of `clock`; rejects with the signal's reason when aborted first. */
 export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted) return reject(signal.reason);
-    const onAbort = () => {
-      timer.cancel();
-      reject(signal?.reason);
-    };
-    const timer = clock.setTimer(ms, () => {
-      signal?.removeEventListener('abort', onAbort);
-      resolve();
-    });
-    signal?.addEventListener('abort', onAbort, { once: true });
+  return waitFor(signal, (resolve) => {
+    const timer = clock.setTimer(ms, resolve);
+    return () => timer.cancel();
   });
 }

@@ -1,3 +1,4 @@
+import { Listeners } from '../../common/async/listeners.ts';
 import {
   DASHBOARD_PATHS,
   LOGIN_FRAGMENT,
@@ -10,7 +11,7 @@ import {
 // Not a cookie: browsers send a host's cookies to all its ports, and attach them to other sites' requests.
 const STORAGE_KEY = 'swarm-session';
 
-const endListeners = new Set<() => void>();
+const endListeners = new Listeners();
 
 /** An error response, with the API's message. */
 export class ApiError extends Error {
@@ -60,8 +61,7 @@ export async function logOut(): Promise<void> {
 
 /** Calls `listener` after a logout, and when the daemon no longer accepts the session. */
 export function onSessionEnd(listener: () => void): () => void {
-  endListeners.add(listener);
-  return () => endListeners.delete(listener);
+  return endListeners.add(listener);
 }
 
 /** A request to the cluster API, such as `/services/web`. Throws ApiError for an error status. */
@@ -92,5 +92,5 @@ async function checked(response: Response): Promise<Response> {
 
 function endSession(): void {
   localStorage.removeItem(STORAGE_KEY);
-  for (const listener of endListeners) listener();
+  endListeners.emit();
 }

@@ -1,5 +1,7 @@
 import type { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
 import type { Timer } from '../../common/async/clock.ts';
+import { Listeners } from '../../common/async/listeners.ts';
+import { Mutex } from '../../common/async/semaphore.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
@@ -54,7 +56,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   readonly #components: SecurityConfigComponents;
   readonly #stateDir: string;
   readonly #source: CredentialSource;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners();
   readonly #clientCredentials = new Map<string, ChannelCredentials>();
   #files: NodeFiles;
   #identity: CertificateIdentity;
@@ -70,7 +72,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   #localSigner: () => LocalSigner | undefined = () => undefined;
   #renewal: Promise<void> | undefined;
   #passphrase: string | undefined;
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writing = new Mutex();
   readonly #abort = new AbortController();
 
   private constructor(
@@ -212,8 +214,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   }
 
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   async start(): Promise<void> {
@@ -299,12 +300,12 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     await this.#write((files, passphrase) => ({ files: next(files), passphrase }));
     this.#clientCredentials.clear();
     this.#source.update(this.#files);
-    for (const listener of [...this.#listeners]) listener();
+    this.#listeners.emit();
   }
 
   /** One after the other: `next` is asked when its turn comes, and told what the last one left. */
   #write(next: (files: NodeFiles, passphrase: string | undefined) => Content): Promise<void> {
-    const writing = this.#writing.then(async () => {
+    return this.#writing.run(async () => {
       const { files, passphrase: wanted } = next(this.#files, this.#passphrase);
       const identity = identityOfCertificate(files.certificatePem);
       const passphrase = identity.role === NodeRole.MANAGER ? wanted : undefined;
@@ -316,8 +317,6 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
       if (files.rootCaPem !== this.#files.rootCaPem) this.#rootCa = new RootCa(files.rootCaPem);
       this.#files = files;
     });
-    this.#writing = writing.catch(() => {});
-    return writing;
   }
 
   /** `due` is by the wall clock, which timers do not follow when it is set, or the machine sleeps. */

@@ -1,4 +1,5 @@
-import { type Clock, sleep } from '../../common/async/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { retry } from '../../common/async/retry.ts';
 
 const RETRY_MS = 1_000;
 
@@ -17,12 +18,6 @@ export async function retryWrite(
   { write, onFailure }: RetriedWrite,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await write();
-    } catch (error) {
-      if (attempt === 1) onFailure(error);
-    }
-    await sleep(clock, RETRY_MS, signal);
-  }
+  const onRetry = (error: unknown, attempt: number) => attempt === 1 && onFailure(error);
+  await retry(clock, { delayMs: RETRY_MS, onRetry, signal }, write);
 }

@@ -1,4 +1,6 @@
+import { waitFor } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -18,7 +20,7 @@ export interface LeadershipFollowerComponents<R extends Startable> {
  */
 export class LeadershipFollower<R extends Startable> {
   readonly #components: LeadershipFollowerComponents<R>;
-  readonly #listeners = new Set<(failure: unknown) => void>();
+  readonly #listeners = new Listeners<[failure: unknown]>();
   #leading = false;
   #stopped = false;
   /** Counts leaderships: a role serves one, since others may have led in between. */
@@ -45,18 +47,9 @@ export class LeadershipFollower<R extends Startable> {
   /** Resolves with the next role that runs; rejects when one fails to start. */
   started(signal: AbortSignal): Promise<void> {
     if (this.role) return Promise.resolve();
-    return new Promise((resolve, reject) => {
-      const finish = (failure: unknown) => {
-        this.#listeners.delete(finish);
-        signal.removeEventListener('abort', onAbort);
-        if (failure === undefined) resolve();
-        else reject(failure);
-      };
-      const onAbort = () => finish(signal.reason);
-      this.#listeners.add(finish);
-      if (signal.aborted) onAbort();
-      else signal.addEventListener('abort', onAbort, { once: true });
-    });
+    return waitFor(signal, (resolve, reject) =>
+      this.#listeners.add((failure) => (failure === undefined ? resolve() : reject(failure))),
+    );
   }
 
   async stop(): Promise<void> {
@@ -82,23 +75,19 @@ export class LeadershipFollower<R extends Startable> {
     } catch (error) {
       if (!this.#leading || this.#term !== term) return;
       logger.error({ err: errorMessage(error) }, 'failed to start the leader components');
-      this.#tell(error);
+      this.#listeners.emit(error);
       this.#retry = clock.setTimer(RETRY_MS, () => this.#settle());
       return;
     }
     this.#role = { role, term };
     if (!this.role) return;
     logger.info('this manager is now the leader');
-    this.#tell(undefined);
+    this.#listeners.emit(undefined);
   }
 
   async #end(role: R): Promise<void> {
     this.#role = undefined;
     await role.stop();
     this.#components.logger.info('this manager is no longer the leader');
-  }
-
-  #tell(failure: unknown): void {
-    for (const listener of [...this.#listeners]) listener(failure);
   }
 }

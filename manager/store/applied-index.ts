@@ -1,3 +1,5 @@
+import { waitFor } from '../../common/async/abort.ts';
+
 interface Waiter {
   readonly index: number;
   readonly resolve: () => void;
@@ -6,7 +8,7 @@ interface Waiter {
 /** The index of the last applied entry, and those who wait for one. */
 export class AppliedIndex {
   #index = 0;
-  #waiters: Waiter[] = [];
+  readonly #waiters = new Set<Waiter>();
 
   get index(): number {
     return this.#index;
@@ -14,29 +16,16 @@ export class AppliedIndex {
 
   advance(index: number): void {
     this.#index = index;
-    if (this.#waiters.length === 0) return;
-    const due = this.#waiters.filter((waiter) => waiter.index <= index);
-    this.#waiters = this.#waiters.filter((waiter) => waiter.index > index);
-    for (const { resolve } of due) resolve();
+    for (const waiter of this.#waiters) if (waiter.index <= index) waiter.resolve();
   }
 
   wait(index: number, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (index <= this.#index) return Promise.resolve();
-    return new Promise((resolve, reject) => {
-      const onAbort = () => {
-        this.#waiters = this.#waiters.filter((waiter) => waiter !== mine);
-        reject(signal?.reason);
-      };
-      const mine: Waiter = {
-        index,
-        resolve: () => {
-          signal?.removeEventListener('abort', onAbort);
-          resolve();
-        },
-      };
-      this.#waiters.push(mine);
-      signal?.addEventListener('abort', onAbort, { once: true });
+    return waitFor(signal, (resolve) => {
+      const waiter = { index, resolve };
+      this.#waiters.add(waiter);
+      return () => this.#waiters.delete(waiter);
     });
   }
 }

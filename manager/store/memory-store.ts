@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { nextTurn, type YieldTurn } from '../../common/async/yield-turn.ts';
 import { errorMessage } from '../../common/errors.ts';
@@ -60,7 +61,9 @@ export class MemoryStore implements Store, StateMachine {
   readonly #shared = new SharedParts();
   readonly #overlay = new Overlay();
   readonly #pending = new Map<number, Pending>();
-  readonly #listeners = new Set<(commit: Commit) => void>();
+  readonly #listeners = new Listeners<[commit: Commit]>((error) =>
+    this.#logger.error({ err: errorMessage(error) }, 'a store listener threw'),
+  );
   readonly #applied = new AppliedIndex();
   #writing = false;
   #pendingBytes = 0;
@@ -138,8 +141,7 @@ export class MemoryStore implements Store, StateMachine {
   }
 
   subscribe(listener: (commit: Commit) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   apply(index: number, data: Uint8Array): void {
@@ -271,13 +273,7 @@ export class MemoryStore implements Store, StateMachine {
 
   #committedUpTo(commit: Commit): void {
     this.#applied.advance(commit.index);
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener(commit);
-      } catch (error) {
-        this.#logger.error({ err: errorMessage(error) }, 'a store listener threw');
-      }
-    }
+    this.#listeners.emit(commit);
   }
 }
 

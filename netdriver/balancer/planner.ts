@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Steps } from '../../common/async/time-slices.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { Contributions } from '../base/contributions.ts';
 import { DirtyKeys } from '../base/dirty-keys.ts';
-import { eachOf, inChunks, paced, type Steps } from '../base/steps.ts';
+import { eachOf, inChunks, paced } from '../base/steps.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { NetworkRecords } from '../records/network-records.ts';
 import { PORTS_PER_BUCKET } from './nftables.ts';

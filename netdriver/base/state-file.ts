@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { Mutex } from '../../common/async/semaphore.ts';
 import { errorMessage, isSwarmError, type SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
@@ -11,7 +12,7 @@ import { errorCode } from '../../common/system-errors.ts';
 export class StateFile<T extends object> {
   readonly #path: string;
   readonly #format: StoredFormat<T>;
-  #saving: Promise<void> = Promise.resolve();
+  readonly #saving = new Mutex();
 
   constructor(path: string, format: StoredFormat<T>) {
     this.#path = path;
@@ -52,9 +53,7 @@ export class StateFile<T extends object> {
   /** Saves happen in the order of the calls. */
   save(value: T): Promise<void> {
     const text = encodeChecked(this.#format.stamp(value));
-    const saving = this.#saving.then(() => writeFileAtomic(this.#path, text));
-    this.#saving = saving.catch(() => {});
-    return saving;
+    return this.#saving.run(() => writeFileAtomic(this.#path, text));
   }
 
   #damaged(what: string): SwarmError {

@@ -1,7 +1,5 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-
-/** Work that yields after every few milliseconds. Small work never yields. */
-export type Steps<T> = Generator<void, T, void>;
 
 /** Items per step: a few milliseconds of planning or rendering. */
 export const CHUNK_SIZE = 100;

@@ -1,3 +1,4 @@
+import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { undoing } from '../../common/async/undo.ts';
 import {
   ICC_OPTION,
@@ -10,7 +11,6 @@ import { SwarmError } from '../../common/errors.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { addressesOf, hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
-import { KeyedLock } from '../base/keyed-lock.ts';
 import { hostVeth } from '../base/names.ts';
 import { createIpv6Device } from '../kernel/ipv6-device.ts';
 import {

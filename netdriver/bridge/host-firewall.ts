@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
+import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import { Contributions } from '../base/contributions.ts';
 import { DirtyKeys } from '../base/dirty-keys.ts';
 import { ipOf } from '../base/ipv4.ts';
-import { KeyedLock } from '../base/keyed-lock.ts';
 import { TABLE } from '../base/names.ts';
 import { eachOf, paced } from '../base/steps.ts';
 import type { Family } from '../kernel/nftables/rule-text.ts';

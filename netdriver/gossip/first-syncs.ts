@@ -1,3 +1,5 @@
+import { deferred } from '../../common/async/deferred.ts';
+
 /** How long peers that are known have to answer before missing rows are taken for missing. */
 const FIRST_SYNC_TIMEOUT_MS = 5_000;
 
@@ -17,10 +19,7 @@ export class FirstSyncs {
   #alone = false;
 
   joined(networkId: string, now: number): void {
-    let finish = () => {};
-    const done = new Promise<void>((resolve) => {
-      finish = resolve;
-    });
+    const { promise: done, resolve: finish } = deferred();
     this.#waiting.set(networkId, { joinedAt: now, done, finish });
     if (this.#alone) this.synced([networkId]);
   }

@@ -1,3 +1,4 @@
+import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
@@ -17,8 +18,15 @@ import type {
  */
 export class Gossip implements GossipApi {
   readonly #components: GossipComponents;
-  readonly #rowListeners = new Set<(networkId: string, changes: readonly GossipChange[]) => void>();
-  readonly #memberListeners = new Set<(nodeId: string, alive: boolean) => void>();
+  /** A listener that cannot cope with what a node wrote must not keep it from the others. */
+  readonly #onListenerError = (error: unknown): void =>
+    this.#components.logger.error({ err: errorMessage(error) }, 'gossip change listener failed');
+  readonly #rowListeners = new Listeners<[networkId: string, changes: readonly GossipChange[]]>(
+    this.#onListenerError,
+  );
+  readonly #memberListeners = new Listeners<[nodeId: string, alive: boolean]>(
+    this.#onListenerError,
+  );
   #hasDataPath: DataPathCheck = async () => true;
   #session: GossipSession | undefined;
   /** Undefined until a manager has told them. */
@@ -35,10 +43,10 @@ export class Gossip implements GossipApi {
       hasDataPath: (nodeId) => this.#hasDataPath(nodeId),
       events: {
         rows: (networkId, changes) => {
-          for (const listener of this.#rowListeners) this.#tell(() => listener(networkId, changes));
+          this.#rowListeners.emit(networkId, changes);
         },
         liveness: (nodeId, alive) => {
-          for (const listener of this.#memberListeners) this.#tell(() => listener(nodeId, alive));
+          this.#memberListeners.emit(nodeId, alive);
         },
       },
     });
@@ -84,8 +92,7 @@ export class Gossip implements GossipApi {
   }
 
   subscribe(listener: (networkId: string, changes: readonly GossipChange[]) => void): () => void {
-    this.#rowListeners.add(listener);
-    return () => this.#rowListeners.delete(listener);
+    return this.#rowListeners.add(listener);
   }
 
   networkPeers(networkId: string): readonly { nodeId: string; ip: string }[] {
@@ -107,17 +114,7 @@ export class Gossip implements GossipApi {
   }
 
   onMembers(listener: (nodeId: string, alive: boolean) => void): () => void {
-    this.#memberListeners.add(listener);
-    return () => this.#memberListeners.delete(listener);
-  }
-
-  /** A listener that cannot cope with what a node wrote must not keep it from the others. */
-  #tell(listener: () => void): void {
-    try {
-      listener();
-    } catch (error) {
-      this.#components.logger.error({ err: errorMessage(error) }, 'gossip change listener failed');
-    }
+    return this.#memberListeners.add(listener);
   }
 
   #active(): GossipSession {

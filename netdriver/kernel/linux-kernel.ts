@@ -1,4 +1,5 @@
-import { paced, type Steps, unpaced } from '../base/steps.ts';
+import type { Steps } from '../../common/async/time-slices.ts';
+import { paced, unpaced } from '../base/steps.ts';
 import type { FlowFilter } from './conntrack/arguments.ts';
 import { ConnectionTracker } from './conntrack/connection-tracker.ts';
 import { dropCounts } from './drop-counts.ts';

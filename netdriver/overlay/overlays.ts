@@ -1,4 +1,5 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
+import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { undoing } from '../../common/async/undo.ts';
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
@@ -9,7 +10,6 @@ import type { PortRelay } from '../balancer/types.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { meshNetwork } from '../base/dual-stack.ts';
 import { ipOf, isIp } from '../base/ipv4.ts';
-import { KeyedLock } from '../base/keyed-lock.ts';
 import { overlayNetns, WIREGUARD_NETNS } from '../base/names.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';

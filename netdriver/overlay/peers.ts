@@ -1,6 +1,7 @@
+import type { Steps } from '../../common/async/time-slices.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
-import { eachOf, inChunks, type Steps } from '../base/steps.ts';
+import { eachOf, inChunks } from '../base/steps.ts';
 import type { LinkOp, PeerEntries } from '../kernel/types.ts';
 import type { PeerEntry } from '../records/endpoint.ts';
 import type { NetworkConfig } from '../types.ts';

@@ -1,10 +1,10 @@
+import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { allOf, type UndoStack, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { endpointIpv6, ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
-import { KeyedLock } from '../base/keyed-lock.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { Gateway } from '../bridge/gateway.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';

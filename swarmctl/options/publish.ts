@@ -1,9 +1,15 @@
 import { isIP } from 'node:net';
-import { type EndpointPort } from '../../common/docker/api-types.ts';
+import type { EndpointPort } from '../../common/docker/api-types.ts';
 import { isDeviceName } from '../../common/docker/network-options.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { parseFields } from './parse.ts';
-import { expandPortSpec, type Fail, failOption, type PortSpec, splitPortSpec } from './port-spec.ts';
+import {
+  expandPortSpec,
+  type Fail,
+  failOption,
+  type PortSpec,
+  splitPortSpec,
+} from './port-spec.ts';
 
 /**
  * `--publish` of services: [[ip:]published:]target[/proto], ranges, or target=…, with published=…,

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { type EndpointPort } from '../../common/docker/api-types.ts';
+import type { EndpointPort } from '../../common/docker/api-types.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
   collect,

@@ -1,3 +1,4 @@
+import { Listeners } from '../../common/async/listeners.ts';
 import type { SwarmError } from '../../common/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -19,7 +20,7 @@ export interface LockedNode {
  */
 export class NodeState {
   membership: Membership | undefined;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners();
   #phase: LocalNodeState = 'inactive';
   #error = '';
   #locked: LockedNode | undefined;
@@ -63,8 +64,7 @@ export class NodeState {
   }
 
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   set(phase: LocalNodeState, error = ''): void {
@@ -91,7 +91,7 @@ export class NodeState {
   }
 
   notify(): void {
-    for (const listener of this.#listeners) listener();
+    this.#listeners.emit();
   }
 
   /** A manager knows the other managers from its Raft log, even without a session. */

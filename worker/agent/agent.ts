@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { unlessAborted } from '../../common/async/abort.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
@@ -87,7 +88,7 @@ export class Agent implements AgentApi {
   readonly #volumeReporter: VolumeReporter;
   readonly #volumes: TaskVolumes;
   readonly #stopping = new AbortController();
-  readonly #listeners = new Set<(state: SessionState) => void>();
+  readonly #listeners = new Listeners<[state: SessionState]>();
   readonly attacher: Attacher;
   #description: NodeDescription;
   #redescribe = new AbortController();
@@ -196,8 +197,7 @@ export class Agent implements AgentApi {
   }
 
   onSession(listener: (state: SessionState) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   neededImages(keys: readonly string[], isLocalOnly: boolean): Promise<string[]> {
@@ -330,7 +330,7 @@ export class Agent implements AgentApi {
     netdriver.setDataPathPort(state.vxlanUdpPort).catch((error: unknown) => {
       logger.error({ err: errorMessage(error) }, 'cannot use the swarm data path port');
     });
-    for (const listener of this.#listeners) listener(state);
+    this.#listeners.emit(state);
   }
 
   #renewGrants(task: Task): void {

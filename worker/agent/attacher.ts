@@ -1,3 +1,4 @@
+import { waitFor } from '../../common/async/abort.ts';
 import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
 import { deadline, within } from '../../common/async/deadline.ts';
 import { type ErrorCode, errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
@@ -192,21 +193,12 @@ export class Attacher implements SwarmAttacher {
 
   #assigned(taskId: string, signal: AbortSignal): Promise<Task> {
     const { tasks, onTask } = this.#components;
-    return new Promise((resolve, reject) => {
+    return waitFor(signal, (resolve) => {
       const look = (task: Task) => {
-        if (task.id !== taskId || task.networks.length === 0) return;
-        finish(() => resolve(task));
+        if (task.id === taskId && task.networks.length > 0) resolve(task);
       };
-      const onAbort = () => finish(() => reject(signal.reason));
-      const finish = (settle: () => void) => {
-        unsubscribe();
-        signal.removeEventListener('abort', onAbort);
-        settle();
-      };
-      const unsubscribe = onTask(look);
-      signal.addEventListener('abort', onAbort, { once: true });
       for (const task of tasks()) look(task);
-      if (signal.aborted) onAbort();
+      return onTask(look);
     });
   }
 }

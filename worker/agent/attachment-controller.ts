@@ -1,3 +1,4 @@
+import { onAbort } from '../../common/async/abort.ts';
 import type { Controller, StartOutcome } from './controller.ts';
 
 /**
@@ -12,10 +13,7 @@ export class AttachmentController implements Controller {
   }
 
   wait(signal: AbortSignal): Promise<void> {
-    return new Promise((_, reject) => {
-      if (signal.aborted) return reject(signal.reason);
-      signal.addEventListener('abort', () => reject(signal.reason), { once: true });
-    });
+    return new Promise((_, reject) => onAbort(signal, () => reject(signal.reason)));
   }
 
   async shutdown(): Promise<void> {}

@@ -7,6 +7,7 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
+import { deferred } from '../../common/async/deferred.ts';
 import { fromServiceError } from '../../common/grpc/errors.ts';
 import { Exchange } from '../../common/grpc/exchange.ts';
 import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
@@ -129,8 +130,7 @@ function publish(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const cancel = () => call.cancel();
-    let end = () => {};
-    const ended = new Promise<void>((settle) => (end = settle));
+    const { promise: ended, resolve: end } = deferred();
     const call = client.publishLogs((error) => {
       end();
       signal.removeEventListener('abort', cancel);

@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../common/async/abort.ts';
+import { waitFor } from '../../common/async/abort.ts';
 import type { Clock } from '../../common/async/clock.ts';
 import { deadline, endsWithin } from '../../common/async/deadline.ts';
 import { TimeSlices } from '../../common/async/time-slices.ts';
@@ -100,13 +100,11 @@ export class VolumeReporter {
   /** Resolves once the changes so far are committed, or the managers turn out to be too old. */
   async committed(signal: AbortSignal): Promise<void> {
     if (!this.#isPending && !this.#isSending) return;
-    let waiter = () => {};
-    const done = new Promise<void>((resolve) => {
-      waiter = resolve;
-    });
-    this.#waiters.add(waiter);
     this.#wake.fire();
-    await unlessAborted(done, signal).finally(() => this.#waiters.delete(waiter));
+    await waitFor(signal, (resolve) => {
+      this.#waiters.add(resolve);
+      return () => this.#waiters.delete(resolve);
+    });
   }
 
   /** See `AgentApi.flushVolumes`. */

@@ -1,5 +1,6 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { isSameReport } from '../../common/task-status.ts';
@@ -36,7 +37,7 @@ export class Worker {
   readonly #components: WorkerComponents;
   readonly #managers = new Map<string, TaskManager>();
   readonly #removals = new Map<string, Promise<void>>();
-  readonly #listeners = new Set<(task: Task) => void>();
+  readonly #listeners = new Listeners<[task: Task]>();
   #sweeping: Promise<void> = Promise.resolve();
   #isShuttingDown = false;
   readonly assigned = new Assigned();
@@ -109,8 +110,7 @@ export class Worker {
 
   /** Calls `listener` with every task that is assigned or changed from now on. */
   onTask(listener: (task: Task) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /** Rejects when the message does not follow the one before. */
@@ -151,7 +151,7 @@ export class Worker {
     });
     if (manager) manager.update(task);
     else if (!this.#isShuttingDown) this.#lead(task, task.status ?? TaskStatus.fromPartial({}));
-    for (const listener of this.#listeners) listener(task);
+    this.#listeners.emit(task);
   }
 
   #lead(task: Task, status: TaskStatus): void {

@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { ContainerRecord } from './container/record.ts';
 import type { EngineEvent } from './types.ts';
@@ -7,7 +8,9 @@ import type { EngineEvent } from './types.ts';
 export class EventBus {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #listeners = new Set<(event: EngineEvent) => void>();
+  readonly #listeners = new Listeners<[event: EngineEvent]>((err, { action }) =>
+    this.#logger.error({ err, action }, 'engine event listener failed'),
+  );
 
   constructor(components: { clock: Clock; logger: Logger }) {
     this.#clock = components.clock;
@@ -15,8 +18,7 @@ export class EventBus {
   }
 
   listen(listener: (event: EngineEvent) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   emit(
@@ -26,13 +28,7 @@ export class EventBus {
     attributes: Readonly<Record<string, string>> = {},
   ): void {
     const event = { type, action, id, attributes, timeMs: this.#clock.now() };
-    for (const listener of this.#listeners) {
-      try {
-        listener(event);
-      } catch (error) {
-        this.#logger.error({ err: error, action }, 'engine event listener failed');
-      }
-    }
+    this.#listeners.emit(event);
   }
 
   container(

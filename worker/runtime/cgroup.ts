@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, sleep } from '../../common/async/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
+import { retry } from '../../common/async/retry.ts';
 import { errorCode } from '../../common/system-errors.ts';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
@@ -43,15 +44,9 @@ async function hierarchies(): Promise<string[]> {
 }
 
 async function endGroup(clock: Clock, group: string): Promise<void> {
-  const deadline = clock.monotonic() + KILL_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await removeGroup(group);
-    } catch (error) {
-      if (errorCode(error) !== 'EBUSY' || clock.monotonic() > deadline) throw error;
-    }
-    await sleep(clock, POLL_MS);
-  }
+  const isRetryable = (error: unknown) => errorCode(error) === 'EBUSY';
+  const policy = { delayMs: POLL_MS, timeoutMs: KILL_TIMEOUT_MS, isRetryable };
+  await retry(clock, policy, () => removeGroup(group));
 }
 
 async function removeGroup(group: string): Promise<void> {

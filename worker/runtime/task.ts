@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, sleep } from '../../common/async/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { retry } from '../../common/async/retry.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Process, Status } from '../../proto/gen/containerd/process.ts';
@@ -320,15 +321,12 @@ export class Tasks {
     init: { isPassing?: (error: unknown) => boolean; signal?: AbortSignal | undefined } = {},
   ): Promise<T | undefined> {
     const { isPassing = isInterrupted, signal } = init;
-    for (;;) {
-      try {
-        return await call();
-      } catch (error) {
-        if (isNotFound(error)) return undefined;
-        if (signal?.aborted || !isPassing(error)) throw error;
-        await sleep(this.#clock, RETRY_MS, signal);
-      }
-    }
+    const isRetryable = (error: unknown) =>
+      !isNotFound(error) && !signal?.aborted && isPassing(error);
+    return retry(this.#clock, { delayMs: RETRY_MS, isRetryable, signal }, call).catch((error) => {
+      if (isNotFound(error)) return undefined;
+      throw error;
+    });
   }
 }
 

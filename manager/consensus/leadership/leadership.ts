@@ -1,3 +1,4 @@
+import { Listeners } from '../../../common/async/listeners.ts';
 import type { Logger } from '../../../common/logger.ts';
 
 export interface LeadershipInit {
@@ -12,7 +13,9 @@ export interface LeadershipInit {
 export class Leadership {
   readonly #logger: Logger;
   readonly #onLost: () => void;
-  readonly #listeners = new Set<(isLeader: boolean) => void>();
+  readonly #listeners = new Listeners<[isLeader: boolean]>((err, isLeader) =>
+    this.#logger.error({ err, isLeader }, 'leadership listener failed'),
+  );
   #announced = false;
   #term = 0;
   /** Leadership starts when the entry at this index is applied. */
@@ -28,8 +31,7 @@ export class Leadership {
   }
 
   listen(listener: (isLeader: boolean) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /** The core leads in `term`; `lastIndex` is its first entry or a later one. */
@@ -44,7 +46,7 @@ export class Leadership {
     if (this.#from === undefined || index < this.#from) return;
     this.#from = undefined;
     this.#announced = true;
-    this.#tell(true);
+    this.#listeners.emit(true);
   }
 
   lost(): void {
@@ -52,17 +54,7 @@ export class Leadership {
     this.#from = undefined;
     if (!this.#announced) return;
     this.#announced = false;
-    this.#tell(false);
+    this.#listeners.emit(false);
     this.#onLost();
-  }
-
-  #tell(isLeader: boolean): void {
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener(isLeader);
-      } catch (err) {
-        this.#logger.error({ err, isLeader }, 'leadership listener failed');
-      }
-    }
   }
 }

@@ -1,3 +1,4 @@
+import { waitFor } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import type { SwarmError } from '../../../common/errors.ts';
 import type { Random } from '../../../common/random.ts';
@@ -57,21 +58,11 @@ export class Reads {
     if (signal?.aborted) return Promise.reject(signal.reason);
     const failure = this.#init.noLeaderError();
     if (failure) return Promise.reject(failure);
-    return new Promise((resolve, reject) => {
-      const abort = () => reject(signal?.reason);
-      const settled = () => signal?.removeEventListener('abort', abort);
-      signal?.addEventListener('abort', abort, { once: true });
-      this.#waiting.push({
-        resolve: (index) => {
-          settled();
-          resolve(index);
-        },
-        reject: (error) => {
-          settled();
-          reject(error);
-        },
-      });
+    return waitFor(signal, (resolve, reject) => {
+      this.#waiting.push({ resolve, reject });
       this.#init.wake();
+      // An aborted read stays in its round, where settling it has no effect.
+      return () => {};
     });
   }
 

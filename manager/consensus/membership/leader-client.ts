@@ -1,5 +1,6 @@
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { retry } from '../../../common/async/retry.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { fromServiceError } from '../../../common/grpc/errors.ts';
 import type { RaftMembershipServiceClient } from '../../../proto/gen/swarm/raft.ts';
@@ -37,14 +38,9 @@ export function leave(components: RemoteComponents, leader: ManagerAddress): Pro
  * elected one of 0.1.0 redirects to itself until it has applied its first entry.
  */
 export async function retryRedirects(clock: Clock, call: () => Promise<void>): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!isSwarmError(error, 'SWM_NOT_LEADER') || attempt === REDIRECT_ATTEMPTS_MAX) throw error;
-    }
-    await sleep(clock, REDIRECT_RETRY_MS);
-  }
+  const isRetryable = (error: unknown) => isSwarmError(error, 'SWM_NOT_LEADER');
+  const policy = { delayMs: REDIRECT_RETRY_MS, attempts: REDIRECT_ATTEMPTS_MAX, isRetryable };
+  await retry(clock, policy, call);
 }
 
 /** Rejects with SWM_FAILED_PRECONDITION unless a manager answers at the address. */

@@ -1,5 +1,6 @@
 import { ConfChangeType, type ConfChangeV2, ErrProposalDropped, type Status } from 'raft-ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { Mutex } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
@@ -59,7 +60,7 @@ const SILENT_CHECKS_MAX = 10;
 export class MemberChanges {
   readonly #components: MemberChangesComponents;
   readonly #init: MemberChangesInit;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new Mutex();
   #promoting = false;
 
   constructor(components: MemberChangesComponents, init: MemberChangesInit) {
@@ -72,13 +73,13 @@ export class MemberChanges {
     this.#init.checkLeader();
     const isSelf = request.nodeId === this.#init.self.nodeId;
     if (!isSelf) await this.#init.checkHealth(request);
-    return this.#inTurn(() => this.#add(request));
+    return this.#queue.run(() => this.#add(request));
   }
 
   /** Throws SWM_FAILED_PRECONDITION when the removal would lose the quorum. */
   remove(raftId: number): Promise<void> {
     this.#init.checkLeader();
-    return this.#inTurn(() => this.#remove(raftId, true));
+    return this.#queue.run(() => this.#remove(raftId, true));
   }
 
   /**
@@ -117,7 +118,8 @@ export class MemberChanges {
     const ready = this.#caughtUp();
     if (!ready) return;
     this.#promoting = true;
-    this.#inTurn(() => this.#change(ConfChangeType.AddNode, { ...ready, learner: false }))
+    this.#queue
+      .run(() => this.#change(ConfChangeType.AddNode, { ...ready, learner: false }))
       .then(() => this.#components.logger.info({ member: ready }, 'manager became a voter'))
       .catch((err) => this.#components.logger.warn({ err, member: ready }, 'promotion failed'))
       .finally(() => {
@@ -219,11 +221,5 @@ export class MemberChanges {
         cause: error,
       });
     }
-  }
-
-  #inTurn<T>(job: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(job);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../common/async/clock.ts';
+import { Listeners } from '../../../common/async/listeners.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { RaftMember } from '../../../proto/gen/swarm/raft.ts';
 import type { MemberStatus } from '../types.ts';
@@ -29,7 +30,9 @@ interface Told {
 export class MembersView {
   readonly #components: MembersViewComponents;
   readonly #init: MembersViewInit;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners((err) =>
+    this.#components.logger.error({ err }, 'membership listener failed'),
+  );
   readonly #heardAt = new Map<number, number>();
   #leadsSince = Number.POSITIVE_INFINITY;
   #told: readonly Told[] = [];
@@ -79,20 +82,13 @@ export class MembersView {
   }
 
   listen(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /** Notifies the listeners if anything changed since the last notification. */
   refresh(): void {
     if (!this.#isNew()) return;
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener();
-      } catch (err) {
-        this.#components.logger.error({ err }, 'membership listener failed');
-      }
-    }
+    this.#listeners.emit();
   }
 
   #lately(): number {

@@ -1,5 +1,6 @@
 import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { retry } from '../../../common/async/retry.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
 import type { VolumeMove } from '../../../proto/gen/swarm/objects.ts';
@@ -46,15 +47,11 @@ export async function callNodes(
   };
   let timer = clock.setTimer(STALL_MS, watch);
   try {
-    for (let attempt = 1; ; attempt++) {
-      end.signal.throwIfAborted();
-      try {
-        return await unlessAborted(call(end.signal, progressed), end.signal);
-      } catch (error) {
-        if (!isRetryable(error) || attempt >= attempts) throw error;
-      }
-      await sleep(clock, RETRY_MS, end.signal);
-    }
+    const policy = { delayMs: RETRY_MS, attempts, isRetryable, signal: end.signal };
+    end.signal.throwIfAborted();
+    return await retry(clock, policy, () =>
+      unlessAborted(call(end.signal, progressed), end.signal),
+    );
   } finally {
     timer.cancel();
     unlink();

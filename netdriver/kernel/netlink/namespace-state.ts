@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/steps.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
 import { interfaceName } from '../syscalls.ts';
 import type { Link, NamespaceState, PeerEntries, Route } from '../types.ts';
 import {

@@ -1,5 +1,6 @@
 import { close, closeSync } from 'node:fs';
-import { type Steps, unpaced } from '../../base/steps.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import { unpaced } from '../../base/steps.ts';
 import { errnoName, syscall, syscallAsync } from '../syscalls.ts';
 import { KernelError } from '../types.ts';
 import {

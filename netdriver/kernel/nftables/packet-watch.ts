@@ -1,5 +1,5 @@
 import { closeSync } from 'node:fs';
-import { KeyedLock } from '../../base/keyed-lock.ts';
+import { KeyedLock } from '../../../common/async/keyed-lock.ts';
 import { TABLE } from '../../base/names.ts';
 import type { Namespaces } from '../namespaces.ts';
 import { listenToGroups, MSG_DONTWAIT, RECEIVE_BYTES } from '../netlink/changes.ts';

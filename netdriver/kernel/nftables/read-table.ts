@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Steps } from '../../base/steps.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
 import {
   decodeChain,
   decodeElements,

@@ -1,6 +1,7 @@
+import type { Steps } from '../../../common/async/time-slices.ts';
 import { Coalescer } from '../../base/coalescer.ts';
 import { DirtyKeys } from '../../base/dirty-keys.ts';
-import { inChunks, paced, type Steps } from '../../base/steps.ts';
+import { inChunks, paced } from '../../base/steps.ts';
 import type { Kernel, Netns } from '../types.ts';
 import type { RuleText } from './rule-text.ts';
 import {

@@ -1,7 +1,6 @@
 import { type Command, Option } from 'commander';
 import { hasSchedule } from '../../../common/cron/labels.ts';
-import type { ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
-import { type EndpointPort } from '../../../common/docker/api-types.ts';
+import type { EndpointPort, ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';

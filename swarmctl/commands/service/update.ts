@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import type {
   ContainerSpec,
+  EndpointPort,
   ServiceObject,
   ServiceSpec,
   TaskTemplate,
 } from '../../../common/docker/api-types.ts';
-import { type EndpointPort } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';

@@ -1,4 +1,4 @@
-import { splitPortSpec, expandPortSpec } from '../../options/port-spec.ts';
+import { expandPortSpec, splitPortSpec } from '../../options/port-spec.ts';
 import type { ModelPath, Mount, Port } from '../project.ts';
 import { absolutePath, cleanPath, isAbsolutePath } from './scalars.ts';
 import type { Scope } from './schema.ts';

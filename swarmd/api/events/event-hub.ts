@@ -1,3 +1,5 @@
+import { Listeners } from '../../../common/async/listeners.ts';
+
 export type EventType =
   | 'container'
   | 'image'
@@ -33,7 +35,7 @@ export interface EventHubInit {
 /** Passes events on to whoever listens, and remembers the last ones. */
 export class EventHub {
   readonly #capacity: number;
-  readonly #listeners = new Set<(event: ApiEvent) => void>();
+  readonly #listeners = new Listeners<[event: ApiEvent]>();
   readonly #past: ApiEvent[] = [];
 
   constructor(init: EventHubInit = {}) {
@@ -43,7 +45,7 @@ export class EventHub {
   publish(event: ApiEvent): void {
     this.#past.push(event);
     if (this.#past.length > this.#capacity) this.#past.shift();
-    for (const listener of this.#listeners) listener(event);
+    this.#listeners.emit(event);
   }
 
   /** Remembered events with `since <= time <= until`, oldest first. */
@@ -52,7 +54,6 @@ export class EventHub {
   }
 
   subscribe(listener: (event: ApiEvent) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { describe, it } from 'node:test';
-import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
+import { onAbort, unlessAborted, waitFor } from '../../../common/async/abort.ts';
 
 const listeners = (signal: AbortSignal) => getEventListeners(signal, 'abort').length;
 
@@ -51,5 +51,33 @@ describe('unlessAborted', () => {
     await assert.rejects(unlessAborted(work, abort.signal), /stopped/);
     fail(new Error('too late'));
     await new Promise((resolve) => setImmediate(resolve));
+  });
+});
+
+describe('waitFor', () => {
+  for (const ending of ['at once', 'resolved', 'rejected', 'aborted'] as const) {
+    it(`unsubscribes exactly once: ${ending}`, async () => {
+      const abort = new AbortController();
+      let unsubscribed = 0;
+      const outcome = waitFor<string>(abort.signal, (resolve, reject) => {
+        if (ending === 'at once') resolve(ending);
+        queueMicrotask(() => {
+          if (ending === 'rejected') reject(ending);
+          if (ending === 'aborted') abort.abort(ending);
+          resolve('resolved');
+        });
+        return () => unsubscribed++;
+      });
+      assert.equal(await outcome.catch((reason) => reason), ending);
+      assert.deepEqual([unsubscribed, listeners(abort.signal)], [1, 0]);
+    });
+  }
+
+  it('does not subscribe with an aborted signal', async () => {
+    const signal = AbortSignal.abort(new Error('stopped'));
+    await assert.rejects(
+      waitFor(signal, () => assert.fail('subscribed')),
+      /stopped/,
+    );
   });
 });

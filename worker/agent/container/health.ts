@@ -1,3 +1,4 @@
+import { waitFor } from '../../../common/async/abort.ts';
 import { unhealthyText } from '../../../common/docker/task-errors.ts';
 import type { Container, ContainerState, EngineApi } from '../../engine/types.ts';
 
@@ -26,21 +27,13 @@ export function watchHealth<H extends Health>(
   health: H,
   signal: AbortSignal,
 ): Promise<H> {
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(signal.reason);
-    const finish = (settle: () => void) => {
-      unsubscribe();
-      signal.removeEventListener('abort', onAbort);
-      settle();
-    };
-    const onAbort = () => finish(() => reject(signal.reason));
+  return waitFor(signal, (resolve) => {
     const look = () => {
-      if (healthOf(engine, id) === health) finish(() => resolve(health));
+      if (healthOf(engine, id) === health) resolve(health);
     };
-    const unsubscribe = engine.onEvent((event) => {
+    look();
+    return engine.onEvent((event) => {
       if (event.type === 'container' && event.id === id) look();
     });
-    signal.addEventListener('abort', onAbort, { once: true });
-    look();
   });
 }

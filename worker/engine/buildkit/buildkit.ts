@@ -3,6 +3,7 @@ import { connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import { deferred } from '../../../common/async/deferred.ts';
 import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import type { BuildCache, BuildKitApi, ImagesApi } from '../types.ts';
@@ -134,10 +135,8 @@ export class BuildKit implements BuildKitApi {
       // A shared subchannel would still be backing off from the previous buildkitd.
       'grpc.use_local_subchannel_pool': 1,
     });
-    let close = () => {};
-    const closed = new Promise<void>((resolve) => {
-      close = resolve;
-    }).then(() => client.close());
+    const { promise: closing, resolve: close } = deferred();
+    const closed = closing.then(() => client.close());
     await this.#daemon.use(closed).catch((error: unknown) => {
       close();
       throw error;

@@ -1,4 +1,6 @@
+import { waitFor } from '../../../common/async/abort.ts';
 import type { Timer } from '../../../common/async/clock.ts';
+import { deferred } from '../../../common/async/deferred.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
@@ -81,10 +83,7 @@ export class ContainerEntry {
   }
 
   beginLaunch(): void {
-    let end = () => {};
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = deferred();
     this.#launch ??= { ended, end };
   }
 
@@ -156,18 +155,9 @@ export class ContainerEntry {
 type Waiters = Set<(result: ExitResult) => void>;
 
 function waitIn(waiters: Waiters, signal?: AbortSignal): Promise<ExitResult> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted) return reject(signal.reason);
-    const onAbort = () => {
-      waiters.delete(done);
-      reject(signal?.reason);
-    };
-    const done = (result: ExitResult) => {
-      signal?.removeEventListener('abort', onAbort);
-      resolve(result);
-    };
-    waiters.add(done);
-    signal?.addEventListener('abort', onAbort, { once: true });
+  return waitFor(signal, (resolve) => {
+    waiters.add(resolve);
+    return () => waiters.delete(resolve);
   });
 }
 

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
+import { deferred } from '../../../common/async/deferred.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { EndpointInfo } from '../../../netdriver/index.ts';
@@ -77,10 +78,7 @@ export class ExitHandler {
    * client sees it before the start.
    */
   watch(entry: ContainerEntry, parts: RunParts): Run & { announce(): void } {
-    let announce = () => {};
-    const announced = new Promise<void>((resolve) => {
-      announce = resolve;
-    });
+    const { promise: announced, resolve: announce } = deferred();
     const over = this.#watch(entry, parts, announced);
     return { io: parts.io, log: parts.log, spec: parts.spec, over, announce };
   }

@@ -1,5 +1,7 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
+import { KeyedLock } from '../../../common/async/keyed-lock.ts';
+import { Listeners } from '../../../common/async/listeners.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
@@ -68,8 +70,8 @@ export class StampTable {
   readonly #missing = new Set<string>();
   /** Entries that differ from what is stored. */
   readonly #unsaved = new Set<string>();
-  readonly #queues = new Map<string, Promise<unknown>>();
-  readonly #listeners = new Set<Listener>();
+  readonly #locks = new KeyedLock();
+  readonly #listeners = new Listeners<Parameters<Listener>>();
 
   constructor(components: StampTableComponents) {
     this.#components = components;
@@ -107,13 +109,12 @@ export class StampTable {
 
   /** Calls `listener` when `reported(name)` changes, and when a volume is removed. */
   onChange(listener: Listener): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /** Loads or creates a stamp. Without `isProvisional`, an existing one stops being provisional. */
   ensure(name: string, { isProvisional = false } = {}): Promise<void> {
-    return this.#inOrder(name, async () => {
+    return this.#locks.run(name, async () => {
       if (!this.#entries.has(name)) await this.#open(name, isProvisional);
       if (!isProvisional) await this.#use({ name });
     });
@@ -121,12 +122,12 @@ export class StampTable {
 
   /** At the daemon's start. A volume of an earlier release gets its first stamp. */
   load(name: string): Promise<void> {
-    return this.#inOrder(name, () => this.#open(name, false));
+    return this.#locks.run(name, () => this.#open(name, false));
   }
 
   /** Whether the data exists. Notes data that has vanished, returned or become remote. */
   verify(name: string): Promise<boolean> {
-    return this.#inOrder(name, async () => {
+    return this.#locks.run(name, async () => {
       const presence = await this.#storage.probe(name);
       const entry = this.#entries.get(name);
       const isRemote = presence === 'remote';
@@ -143,7 +144,7 @@ export class StampTable {
 
   /** Records a use that has happened. Never fails, since the container runs either way. */
   use(use: StampUse): Promise<void> {
-    return this.#inOrder(use.name, () => this.#use(use));
+    return this.#locks.run(use.name, () => this.#use(use));
   }
 
   /**
@@ -154,7 +155,7 @@ export class StampTable {
     const each = (step: (use: StampUse, entry: StampEntry) => Promise<void>) =>
       Promise.all(
         uses.map((use) =>
-          this.#inOrder(use.name, async () => {
+          this.#locks.run(use.name, async () => {
             const entry = this.#entries.get(use.name);
             if (entry) await step(use, entry);
           }),
@@ -235,7 +236,7 @@ export class StampTable {
 
   /** For a removed volume, or a bind source that is about to be created again. */
   remove(name: string): Promise<void> {
-    return this.#inOrder(name, () => this.#remove(name));
+    return this.#locks.run(name, () => this.#remove(name));
   }
 
   async #open(name: string, isProvisional: boolean): Promise<void> {
@@ -286,13 +287,13 @@ export class StampTable {
     const wasKnown = this.#entries.has(name) && !this.isProvisional(name);
     for (const names of [this.#entries, this.#binds, this.#missing, this.#unsaved])
       names.delete(name);
-    if (wasKnown) for (const listener of this.#listeners) listener(name, !isBindName(name));
+    if (wasKnown) this.#listeners.emit(name, !isBindName(name));
     await this.#storage.remove(name).catch((error) => this.#warn(name, error));
   }
 
   /** Returns whether the stamp changed. */
   #update(name: string, next: (stamp: VolumeStamp) => VolumeStamp): Promise<boolean> {
-    return this.#inOrder(name, async () => {
+    return this.#locks.run(name, async () => {
       const entry = this.#entries.get(name);
       if (!entry || this.#missing.has(name)) return false;
       const stamp = next(entry.stamp);
@@ -307,7 +308,7 @@ export class StampTable {
     swap: Swap,
     next: (own: VolumeStamp | undefined) => VolumeStamp,
   ): Promise<void> {
-    return this.#inOrder(name, async () => {
+    return this.#locks.run(name, async () => {
       const entry = { stamp: next(this.get(name)) };
       try {
         await swap(entry);
@@ -343,8 +344,7 @@ export class StampTable {
     if (isBindName(name)) this.#binds.add(name);
     if (isMissing) this.#missing.add(name);
     else this.#missing.delete(name);
-    if (this.reported(name) !== before)
-      for (const listener of this.#listeners) listener(name, false);
+    if (this.reported(name) !== before) this.#listeners.emit(name, false);
   }
 
   #newStamp(): VolumeStamp {
@@ -353,14 +353,6 @@ export class StampTable {
 
   #warn(volume: string, error: unknown, message = 'failed to store a volume stamp'): void {
     this.#components.logger.warn({ volume, err: errorMessage(error) }, message);
-  }
-
-  #inOrder<T>(name: string, action: () => Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.#queues.get(name)).then(action);
-    const release = () => this.#queues.get(name) === ended && this.#queues.delete(name);
-    const ended: Promise<unknown> = result.then(release, release);
-    this.#queues.set(name, ended);
-    return result;
   }
 }
 

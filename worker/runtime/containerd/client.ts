@@ -1,5 +1,6 @@
 import { Client, type ClientDuplexStream, credentials, Metadata } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { retry } from '../../../common/async/retry.ts';
 import { fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
 import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
 import { ContainersService } from '../../../proto/gen/containerd/containers.ts';
@@ -111,19 +112,16 @@ export class ContainerdClient {
     request: Request,
     init: CallInit = {},
   ): Promise<Response> {
-    const deadline = this.#clock.monotonic() + RETURN_TIMEOUT_MS;
-    for (;;) {
+    const { signal } = init;
+    const isRetryable = (error: unknown) =>
+      this.#hasAnswered && neverConnected(fromServiceError(error));
+    const policy = { delayMs: RETRY_MS, timeoutMs: RETURN_TIMEOUT_MS, isRetryable, signal };
+    return retry(this.#clock, policy, async () => {
       if (this.#paused) await this.#paused;
-      try {
-        const response = await this.#call(method, request, init);
-        this.#hasAnswered = true;
-        return response;
-      } catch (error) {
-        const mayReturn = this.#hasAnswered && this.#clock.monotonic() < deadline;
-        if (!mayReturn || !neverConnected(fromServiceError(error))) throw error;
-      }
-      await sleep(this.#clock, RETRY_MS, init.signal);
-    }
+      const response = await this.#call(method, request, init);
+      this.#hasAnswered = true;
+      return response;
+    });
   }
 
   #call<Request, Response>(

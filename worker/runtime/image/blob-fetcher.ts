@@ -1,4 +1,5 @@
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { retry } from '../../../common/async/retry.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isLocked } from '../containerd/errors.ts';
@@ -109,19 +110,10 @@ export class BlobFetcher {
       ...(signal ? { signal } : {}),
       ...(onWritten ? { onWritten } : {}),
     };
-    for (;;) {
-      try {
-        return void (await content.write(
-          (offset) => counted(source(offset), offset, line),
-          options,
-        ));
-      } catch (error) {
-        if (!isLocked(error)) throw error;
-        // Another daemon with the same containerd brings it: then it is here too.
-        line?.status('Waiting');
-        await sleep(clock, RETRY_STEP_MS, signal);
-      }
-    }
+    const write = () => content.write((offset) => counted(source(offset), offset, line), options);
+    const onRetry = () => line?.status('Waiting');
+    // A locked blob is being fetched by another daemon that shares this containerd.
+    await retry(clock, { delayMs: RETRY_STEP_MS, isRetryable: isLocked, onRetry, signal }, write);
   }
 }
 

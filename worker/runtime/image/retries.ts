@@ -1,4 +1,5 @@
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import { retry } from '../../../common/async/retry.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isDiskFull } from './disk-full.ts';
@@ -26,15 +27,11 @@ export async function withRetries<T>(
   transfer: () => Promise<T>,
 ): Promise<T> {
   const { digest, line, signal } = init;
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await transfer();
-    } catch (error) {
-      if (isFinal(error) || signal?.aborted || attempt === ATTEMPTS) throw error;
-      const delay = attempt * RETRY_STEP_MS;
-      logger.info({ err: error, digest, delay }, 'blob transfer was interrupted');
-      line?.status(`Retrying in ${delay / 1000} seconds`);
-      await sleep(clock, delay, signal);
-    }
-  }
+  const delayMs = (attempt: number) => attempt * RETRY_STEP_MS;
+  const isRetryable = (error: unknown) => !isFinal(error) && !signal?.aborted;
+  const onRetry = (err: unknown, attempt: number) => {
+    logger.info({ err, digest, delay: delayMs(attempt) }, 'blob transfer was interrupted');
+    line?.status(`Retrying in ${delayMs(attempt) / 1000} seconds`);
+  };
+  return retry(clock, { delayMs, attempts: ATTEMPTS, isRetryable, onRetry, signal }, transfer);
 }
