@@ -28,7 +28,6 @@ export {
   unlockKeyNeeded,
   wantedIssuer,
 } from './ca/index.ts';
-export type { AccessSubject, CertificateIdentity } from './ca/types.ts';
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export { nextRunOf, readCronSettings } from './cron/advance.ts';

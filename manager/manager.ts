@@ -277,11 +277,6 @@ export class Manager implements ManagerApi {
     }
   }
 
-  /** The state of the Raft core, for people. */
-  describe(): string {
-    return this.#running().describe();
-  }
-
   async #leave(consensus: Consensus): Promise<void> {
     if (consensus.isLeader) return consensus.removeMember(consensus.raftId);
     const { signal } = this.#closing;

@@ -9,7 +9,7 @@ import { shuffled } from '../../common/random.ts';
 import { CAService, type GetRootCACertificateResponse } from '../../proto/gen/swarm/ca.ts';
 import type { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { callUnary } from '../rpc/unary.ts';
+import { callAndClose } from '../rpc/unary.ts';
 import { type Clocks, requireValid, skewWarning, validityOf } from './clock-skew.ts';
 import { anonymousCredentials } from './credentials.ts';
 import { roleToOu } from './identity.ts';
@@ -210,10 +210,6 @@ async function fetchRootCa(
   const unverified = grpcCredentials.createSsl(null, null, null, { rejectUnauthorized: false });
   const credentials = withServerName(unverified, roleToOu(NodeRole.MANAGER));
   const client = new Client(remote, credentials, GRPC_OPTIONS);
-  try {
-    const options = { clock, timeoutMs: RPC_TIMEOUT_MS, signal };
-    return (await callUnary(client, CAService.getRootCaCertificate, {}, options)).response;
-  } finally {
-    client.close();
-  }
+  const options = { clock, timeoutMs: RPC_TIMEOUT_MS, signal };
+  return callAndClose(client, CAService.getRootCaCertificate, {}, options);
 }

@@ -39,13 +39,12 @@ export async function obtainCertificate(
 ): Promise<NodeFiles> {
   const { csrPem, privateKeyPem } = options.request ?? (await createCertificateRequest());
   const { clock, signal, token = '', availability = NodeSpec_Availability.ACTIVE } = options;
-  const issued = await callUnary(
+  const { nodeId, certificate, rootCaBundle } = await callUnary(
     client,
     NodeCAService.issueNodeCertificate,
     { csr: Buffer.from(csrPem), token, availability, featureLevel: FEATURE_LEVEL },
     { clock, timeoutMs: ISSUE_TIMEOUT_MS, signal },
   );
-  const { nodeId, certificate, rootCaBundle } = issued.response;
   const files = {
     rootCaPem: rootCaBundle.toString() || rootCaPem,
     certificatePem: certificate.toString(),
@@ -67,7 +66,7 @@ export async function exchangeExpiredCertificate(
   { clock, signal }: Pick<ObtainOptions, 'clock' | 'signal'>,
 ): Promise<NodeFiles> {
   const { csrPem, privateKeyPem } = await createCertificateRequest();
-  const { response } = await callUnary(
+  const response = await callUnary(
     client,
     NodeCAService.renewExpiredCertificate,
     expiredRenewalRequest(files, csrPem),
@@ -90,7 +89,7 @@ async function fetchSeparately(
 ): Promise<string | undefined> {
   const options = { clock, timeoutMs: ISSUE_TIMEOUT_MS, signal };
   return callUnary(client, NodeCAService.nodeCertificateStatus, { nodeId }, options).then(
-    ({ response }) => response.certificate?.certificate.toString(),
+    (response) => response.certificate?.certificate.toString(),
     () => undefined,
   );
 }

@@ -8,7 +8,7 @@ import { type Random, shuffled } from '../../common/random.ts';
 import { NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { isRemovedFromSwarm } from '../rpc/removed-node.ts';
-import { callUnary } from '../rpc/unary.ts';
+import { callAndClose } from '../rpc/unary.ts';
 import { CredentialSource, createClientCredentials } from './credentials.ts';
 import { identityOfCertificate } from './identity.ts';
 import type { NodeFiles } from './state-files.ts';
@@ -46,12 +46,8 @@ export async function withdraw(
   try {
     await tryEach(shuffled(random, remotes), async (remote) => {
       const client = new Client(remote, credentials, GRPC_OPTIONS);
-      try {
-        const options = { clock, timeoutMs: LIMIT_MS, signal: limit.signal };
-        await callUnary(client, NodeCAService.withdraw, {}, options).catch(unlessRemoved);
-      } finally {
-        client.close();
-      }
+      const options = { clock, timeoutMs: LIMIT_MS, signal: limit.signal };
+      await callAndClose(client, NodeCAService.withdraw, {}, options).catch(unlessRemoved);
     });
     logger.info({ nodeId }, 'join failed; the managers removed this node');
   } catch (error) {

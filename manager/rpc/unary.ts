@@ -17,11 +17,6 @@ export interface UnaryOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface UnaryResult<Response> {
-  readonly response: Response;
-  readonly trailer: Metadata;
-}
-
 /**
  * One call. Rejects with the handler's SwarmError, with SWM_TIMEOUT when there is no answer in time,
  * or with the signal's reason when aborted.
@@ -31,12 +26,11 @@ export function callUnary<Request, Response>(
   method: UnaryMethod<Request, Response>,
   request: Request,
   options: UnaryOptions,
-): Promise<UnaryResult<Response>> {
+): Promise<Response> {
   const { clock, timeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
     if (signal?.aborted) return reject(signal.reason);
     let isLate = false;
-    let settle = (_trailer: Metadata) => {};
     const call = client.makeUnaryRequest(
       method.path,
       method.requestSerialize,
@@ -44,20 +38,14 @@ export function callUnary<Request, Response>(
       request,
       options.metadata ?? new Metadata(),
       (error, response) => {
-        settle = (trailer) => {
-          if (signal?.aborted) reject(signal.reason);
-          else if (error && isLate) reject(late(client, timeoutMs));
-          else if (error) reject(fromServiceError(error));
-          else resolve({ response: response as Response, trailer });
-        };
+        timer.cancel();
+        signal?.removeEventListener('abort', onAbort);
+        if (signal?.aborted) reject(signal.reason);
+        else if (error && isLate) reject(late(client, timeoutMs));
+        else if (error) reject(fromServiceError(error));
+        else resolve(response as Response);
       },
     );
-    // grpc-js emits this last, after the callback.
-    call.once('status', (status) => {
-      timer.cancel();
-      signal?.removeEventListener('abort', onAbort);
-      settle(status.metadata);
-    });
     // A deadline of grpc-js would be one by the machine's clock.
     const timer = clock.setTimer(timeoutMs, () => {
       isLate = true;
@@ -67,6 +55,10 @@ export function callUnary<Request, Response>(
     signal?.addEventListener('abort', onAbort, { once: true });
   });
 }
+
+/** `callUnary` on a client that was created for this one call, and is closed after it. */
+export const callAndClose: typeof callUnary = (client, ...call) =>
+  callUnary(client, ...call).finally(() => client.close());
 
 /** The `host:port` that `client` calls. */
 export function targetOf(client: Client): string {

@@ -13,7 +13,7 @@ import {
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { SecurityConfigApi } from '../ca/types.ts';
 import { LEADER_KEY } from '../consensus/index.ts';
-import { callUnary } from '../rpc/unary.ts';
+import { callAndClose } from '../rpc/unary.ts';
 
 const JOIN_TIMEOUT_MS = 15_000;
 const ROUNDS = 10;
@@ -52,12 +52,8 @@ export async function requestUnlockKey(
   const ask = async (remote: string) => {
     const { clock } = components;
     const client = clientOf(components, remote);
-    try {
-      const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock };
-      return (await callUnary(client, CAService.getUnlockKey, {}, options)).response.unlockKey;
-    } finally {
-      client.close();
-    }
+    const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock };
+    return (await callAndClose(client, CAService.getUnlockKey, {}, options)).unlockKey;
   };
   const key = await persistently(components, remotes, ask, signal);
   return key.length > 0 ? key : undefined;
@@ -118,13 +114,9 @@ async function joinAt(
 ): Promise<RaftJoinResponse> {
   const { clock } = components;
   const client = clientOf(components, target);
-  try {
-    const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock };
-    const request = { addr, raftId: 0, featureLevel: FEATURE_LEVEL };
-    return (await callUnary(client, MembershipService.join, request, options)).response;
-  } finally {
-    client.close();
-  }
+  const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock };
+  const request = { addr, raftId: 0, featureLevel: FEATURE_LEVEL };
+  return callAndClose(client, MembershipService.join, request, options);
 }
 
 function clientOf(components: RaftJoinComponents, target: string): Client {

@@ -18,7 +18,7 @@ test('an answer in time, and an error of the handler, leave nothing behind', asy
   const { clock, call, server } = await bench(t);
   server.answer = async () => ({ certificate: Buffer.from('root'), unixTimeMs: 7 });
   const { signal } = new AbortController();
-  const { response } = await call(signal);
+  const response = await call(signal);
   assert.equal(response.unixTimeMs, 7);
   server.answer = () => Promise.reject(new SwarmError('SWM_NOT_FOUND', 'there is none'));
   await assert.rejects(call(signal), { code: 'SWM_NOT_FOUND', message: 'there is none' });
