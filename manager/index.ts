@@ -30,6 +30,7 @@ export {
 } from './ca/index.ts';
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
+export type { ControllerStats } from './controller/runner.ts';
 export { nextRunOf, readCronSettings } from './cron/advance.ts';
 export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';

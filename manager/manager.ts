@@ -19,6 +19,7 @@ import {
 } from './ca/index.ts';
 import type { AccessSubject } from './ca/types.ts';
 import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
+import { ControllerRunner } from './controller/runner.ts';
 import { LeaderRole } from './leader/leader-role.ts';
 import { waitForLeader, waitForNextLeader } from './leader/leader-wait.ts';
 import { LeadershipFollower } from './leader/leadership-follower.ts';
@@ -69,6 +70,7 @@ export class Manager implements ManagerApi {
   #keys: KeyFile | undefined;
   #consensus: Consensus | undefined;
   #autolock: AutolockReconciler | undefined;
+  #autolockRunner: ControllerRunner | undefined;
   #failure: SwarmError | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -150,8 +152,7 @@ export class Manager implements ManagerApi {
         consensus.setSwarmSize(this.#store.view((tx) => tx.count('node')));
       });
       await consensus.start();
-      this.#autolock = this.#newAutolockReconciler(consensus, this.#keys);
-      await this.#autolock.start();
+      await this.#startAutolock(consensus, this.#keys);
       await this.#serving(consensus);
     } catch (error) {
       await this.stop();
@@ -189,7 +190,8 @@ export class Manager implements ManagerApi {
     const stats = this.#consensus?.stats();
     if (!stats) return undefined;
     const count = (tx: ReadTx) => Object.fromEntries(kinds.map((kind) => [kind, tx.count(kind)]));
-    return { ...stats, objects: this.#store.view(count) as Record<Kind, number> };
+    const controllers = this.#leadership.role?.controllerStats() ?? [];
+    return { ...stats, controllers, objects: this.#store.view(count) as Record<Kind, number> };
   }
 
   async read<T>(view: (tx: ReadTx) => T, signal?: AbortSignal): Promise<T> {
@@ -287,7 +289,7 @@ export class Manager implements ManagerApi {
 
   async #stop(): Promise<void> {
     this.#closing.abort(new SwarmError('SWM_UNAVAILABLE', 'This manager is stopping.'));
-    await this.#autolock?.stop();
+    await this.#autolockRunner?.stop();
     await this.#consensus?.stop();
     await this.#stopLeading();
     this.#leaderCalls.close();
@@ -335,7 +337,7 @@ export class Manager implements ManagerApi {
     }
   }
 
-  #newAutolockReconciler(consensus: Consensus, keys: KeyFile): AutolockReconciler {
+  #startAutolock(consensus: Consensus, keys: KeyFile): Promise<void> {
     const { logger, securityConfig } = this.#components;
     const components = {
       ...this.#components,
@@ -344,7 +346,9 @@ export class Manager implements ManagerApi {
       keys,
       consensus,
     };
-    return new AutolockReconciler(components, { clusterId: securityConfig.identity.clusterId });
+    this.#autolock = new AutolockReconciler(components, securityConfig.identity);
+    this.#autolockRunner = new ControllerRunner(components, this.#autolock);
+    return this.#autolockRunner.start();
   }
 
   #createRole(): LeaderRole {
@@ -356,6 +360,7 @@ export class Manager implements ManagerApi {
       consensus: this.#running(),
       external: this.#external(),
       control: this.#controlHere(),
+      clusterId: this.#components.securityConfig.identity.clusterId,
     };
     return new LeaderRole(components, { bootstrap });
   }

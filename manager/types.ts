@@ -3,6 +3,7 @@ import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.t
 import type { KeyFile } from './ca/index.ts';
 import type { AccessSubject } from './ca/types.ts';
 import type { ConsensusStats, MemberStatus } from './consensus/index.ts';
+import type { ControllerStats } from './controller/runner.ts';
 import type { LeaderComponents } from './leader/components.ts';
 import type { ServerComponents } from './server/manager-services.ts';
 import type { ControlApi } from './server/operations.ts';
@@ -18,6 +19,8 @@ export interface ManagerComponents extends StartupComponents, LeaderComponents, 
 /** What a manager holds, for metrics. */
 export interface ManagerStats extends ConsensusStats {
   readonly objects: Readonly<Record<Kind, number>>;
+  /** Empty unless it leads. */
+  readonly controllers: readonly ControllerStats[];
 }
 
 /** A manager as the daemon uses it. */

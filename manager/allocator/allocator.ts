@@ -1,12 +1,16 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
-import { type Logger, silentLogger } from '../../common/logger.ts';
+import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
+import {
+  CLUSTER,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+} from '../controller/controller.ts';
 import { isAllocated } from '../model/networks.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Commit, Store, WriteTx } from '../store/types.ts';
+import type { Store, StoreChange, WriteTx } from '../store/types.ts';
 import { Backlog, isNew } from './backlog.ts';
 import { AddressesExhausted } from './errors.ts';
 import { allocateNetwork } from './network.ts';
@@ -17,61 +21,47 @@ import { allocateTask } from './task.ts';
 
 const ALLOCATED = 'pending task scheduling';
 const WAITING = 'waiting for network resources';
-/** Before everything is looked at again, after a pass failed as a whole. */
-const RETRY_MS = 1000;
-
-export interface AllocatorComponents {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger?: Logger;
-}
 
 /**
- * The leader's loop that gives tasks and nodes their addresses: tasks go from NEW to PENDING here.
+ * Gives tasks and nodes their addresses: tasks go from NEW to PENDING here.
  * It has no state but what it still has to look at; every allocation is computed from the store
  * inside the transaction that writes it, so a crash or a change of leader can neither lose an
- * address nor hand it out twice.
+ * address nor hand it out twice. Objects compete for addresses, so they share one key and are
+ * allocated in batches; one that fails is set aside.
  */
-export class Allocator implements Startable {
+export class Allocator implements Controller {
+  readonly name = 'allocator';
+  readonly backoff = { initialMs: 1_000, maxMs: 1_000 };
   readonly #store: Store;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #backlog = new Backlog();
-  readonly #loop: StoreLoop;
   #mustScan = true;
 
-  constructor(components: AllocatorComponents) {
+  constructor(components: ControllerComponents) {
     this.#store = components.store;
     this.#clock = components.clock;
-    this.#logger = components.logger ?? silentLogger;
-    this.#loop = new StoreLoop(
-      { clock: this.#clock, store: this.#store },
-      {
-        act: () => this.#pass(),
-        concerns: (commit) => this.#note(commit),
-        retryMs: RETRY_MS,
-        onFailure: (error) => this.#onFailure(error),
-      },
-    );
+    this.#logger = components.logger;
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
-  }
-
-  stop(): Promise<void> {
-    return this.#loop.stop();
-  }
-
-  #note(commit: Commit): boolean {
-    this.#mustScan ||= commit.restored;
-    return this.#backlog.note(commit) || this.#mustScan;
-  }
-
-  /** The pass has taken work from the backlog that is not done: it is looked for in the store again. */
-  #onFailure(error: unknown): void {
-    this.#logger.warn({ err: errorMessage(error) }, 'allocation failed, retrying');
+  initialKeys(): Key[] {
     this.#mustScan = true;
+    return [CLUSTER];
+  }
+
+  keysOf(change: StoreChange): Key[] {
+    this.#backlog.note(change);
+    return this.#backlog.isEmpty ? [] : [CLUSTER];
+  }
+
+  async reconcile(): Promise<void> {
+    try {
+      await this.#pass();
+    } catch (error) {
+      // The pass took work from the backlog that is not done.
+      this.#mustScan = true;
+      throw error;
+    }
   }
 
   /** Networks before services before tasks, as the later need the earlier. */

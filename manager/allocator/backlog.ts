@@ -2,7 +2,7 @@ import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isAllocated, isIngress } from '../model/networks.ts';
 import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
-import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
 import { positionedNetworks } from './position.ts';
 
 /** What the allocator has to look at, as sets of ids. */
@@ -44,12 +44,6 @@ export class Backlog {
     this.#allNodes = true;
   }
 
-  /** True when there is now something to do. */
-  note({ changes }: Commit): boolean {
-    for (const change of changes) this.#noteChange(change);
-    return !this.isEmpty;
-  }
-
   get isEmpty(): boolean {
     const sets = [this.#networks, this.#services, this.#tasks, this.#nodes, this.#removedNetworks];
     const retries = this.#retry && this.#waiting.size > 0;
@@ -88,7 +82,7 @@ export class Backlog {
     return work;
   }
 
-  #noteChange(change: StoreChange): void {
+  note(change: StoreChange): void {
     const { id } = change.object;
     switch (change.kind) {
       case 'network':

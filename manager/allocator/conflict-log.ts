@@ -1,45 +1,31 @@
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Store, StoreChange } from '../store/types.ts';
+import {
+  CLUSTER,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+} from '../controller/controller.ts';
+import type { StoreChange } from '../store/types.ts';
 import { routeConflicts } from './conflicts.ts';
 
-const RETRY_MS = 1_000;
-
-interface Components {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
 /** Says in the leader's log when a subnet and a route of a node come into conflict, and when that is over. */
-export class ConflictLog implements Startable {
-  readonly #components: Components;
-  readonly #loop: StoreLoop;
+export class ConflictLog implements Controller {
+  readonly name = 'conflict-log';
+  readonly #components: ControllerComponents;
   #known: readonly string[] = [];
 
-  constructor(components: Components) {
+  constructor(components: ControllerComponents) {
     this.#components = components;
-    this.#loop = new StoreLoop(components, {
-      act: async () => this.#compare(),
-      concerns: ({ changes }) => changes.some(changesConflicts),
-      retryMs: RETRY_MS,
-      onFailure: (error) =>
-        components.logger.warn({ err: errorMessage(error) }, 'cannot compare subnets and routes'),
-    });
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
+  initialKeys(): Key[] {
+    return [CLUSTER];
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  keysOf(change: StoreChange): Key[] {
+    return changesConflicts(change) ? [CLUSTER] : [];
   }
 
-  #compare(): void {
+  async reconcile(): Promise<void> {
     const { logger, store } = this.#components;
     const conflicts = store.view((tx) => routeConflicts(tx));
     for (const conflict of conflicts) {

@@ -1,21 +1,19 @@
 import { unlessAborted } from '../../common/async/abort.ts';
 import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Consensus } from '../consensus/index.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Store } from '../store/types.ts';
+import { type Attempt, CLUSTER, type Controller, type Key } from '../controller/controller.ts';
+import type { Store, StoreChange } from '../store/types.ts';
 import type { KeyFile } from './key-file.ts';
-import type { ManagerSecurity } from './security-config.ts';
+import type { SecurityConfig } from './security-config.ts';
 import { unlockKeyOf } from './unlock-key.ts';
 
 export interface AutolockReconcilerComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly store: Pick<Store, 'view' | 'subscribe'>;
+  readonly store: Pick<Store, 'view'>;
   readonly keys: KeyFile;
-  readonly securityConfig: Pick<ManagerSecurity, 'isKeyEncrypted' | 'encryptKey' | 'renew'>;
+  readonly securityConfig: Pick<SecurityConfig, 'isKeyEncrypted' | 'encryptKey' | 'renew'>;
   readonly consensus: Pick<Consensus, 'rotateKeys' | 'readIndex' | 'members'>;
 }
 
@@ -23,7 +21,6 @@ export interface AutolockReconcilerInit {
   readonly clusterId: string;
 }
 
-const RETRY_MS = 2_000;
 /** Whoever turns the lock on, or takes another key, asks for the key with the next request. */
 const KEY_GRACE_MS = 5_000;
 
@@ -43,10 +40,12 @@ const KEY_GRACE_MS = 5_000;
  * made and before it was told, it would be locked with a key that nobody has. So it stays as it was
  * until the key was told, but for 5 s at most: a user who never asks has managers that are locked.
  */
-export class AutolockReconciler implements Startable {
+export class AutolockReconciler implements Controller {
+  readonly name = 'autolock';
+  readonly backoff = { initialMs: 2_000, maxMs: 2_000 };
   readonly #components: AutolockReconcilerComponents;
   readonly #clusterId: string;
-  readonly #loop: StoreLoop;
+  #enqueue: Attempt['enqueue'] | undefined;
   #renewalDue = false;
   #toldKey: Uint8Array | undefined;
   /** The last key that was seen to be made, and until when it is given time to be told, monotonic. */
@@ -57,41 +56,35 @@ export class AutolockReconciler implements Startable {
   constructor(components: AutolockReconcilerComponents, init: AutolockReconcilerInit) {
     this.#components = components;
     this.#clusterId = init.clusterId;
-    this.#loop = new StoreLoop(components, {
-      act: (signal) => this.#follow(signal),
-      concerns: ({ changes }) => changes.some(({ kind }) => kind === 'cluster'),
-      retryMs: RETRY_MS,
-      onFailure: (error) => {
-        const { logger } = components;
-        if (isSwarmError(error, 'SWM_NO_LEADER')) return;
-        logger.warn(
-          { err: errorMessage(error) },
-          'failed to encrypt the manager state on disk, retrying',
-        );
-      },
-    });
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
+  initialKeys(): Key[] {
+    return [CLUSTER];
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  keysOf({ kind }: StoreChange): Key[] {
+    return kind === 'cluster' ? [CLUSTER] : [];
+  }
+
+  watch(enqueue: Attempt['enqueue']): () => void {
+    this.#enqueue = enqueue;
+    return () => {
+      this.#enqueue = undefined;
+    };
   }
 
   /** To be called when a user is told `key`. */
   told(key: Uint8Array): void {
     this.#toldKey = key;
-    this.#loop.fire();
+    this.#enqueue?.([CLUSTER]);
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async reconcile(_: Key, { signal, wakeIn }: Attempt): Promise<void> {
     const { store, consensus } = this.#components;
     await consensus.readIndex(signal);
     const cluster = store.view((tx) => tx.get('cluster', this.#clusterId));
     if (!cluster) return;
-    const unlockKey = this.#keyForNow(unlockKeyOf(cluster));
+    const unlockKey = this.#keyForNow(unlockKeyOf(cluster), wakeIn);
     await this.#wrap(unlockKey);
     signal.throwIfAborted();
     await this.#encryptTlsKey(unlockKey !== undefined);
@@ -100,7 +93,7 @@ export class AutolockReconciler implements Startable {
   }
 
   /** `wanted`, or the key of before while nobody may have been told the wanted one. */
-  #keyForNow(wanted: Uint8Array | undefined): Uint8Array | undefined {
+  #keyForNow(wanted: Uint8Array | undefined, wakeIn: Attempt['wakeIn']): Uint8Array | undefined {
     const { keys, consensus, clock } = this.#components;
     const isNew = this.#hasFollowed && !isSame(wanted, keys.unlockKey);
     this.#hasFollowed = true;
@@ -111,7 +104,7 @@ export class AutolockReconciler implements Startable {
       this.#newKey = { key: wanted, until: now + KEY_GRACE_MS };
     const rest = (this.#newKey?.until ?? now) - now;
     if (rest <= 0) return wanted;
-    this.#loop.fireIn(rest);
+    wakeIn(rest);
     return keys.unlockKey;
   }
 

@@ -1,12 +1,18 @@
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { INCOMPATIBLE_RELEASE, releaseName } from '../../common/feature-level.ts';
 import { unaryHandler } from '../../common/grpc/stream.ts';
+import type { Logger } from '../../common/logger.ts';
 import { VERSION } from '../../common/version.ts';
 import type { NodeCAServer } from '../../proto/gen/swarm/ca.ts';
-import type { JoinReaperComponents } from './join-reaper.ts';
+import type { Store } from '../store/types.ts';
 
-export interface IncompatibleNodeComponents extends Omit<JoinReaperComponents, 'clock'> {
+export interface IncompatibleNodeComponents {
+  readonly store: Pick<Store, 'view'>;
+  readonly logger: Logger;
   readonly catchUp: { run(): Promise<void> };
+  /** Of Raft. */
+  readonly members: () => readonly { readonly nodeId: string }[];
+  readonly removeNode: (nodeId: string) => Promise<unknown>;
 }
 
 /**

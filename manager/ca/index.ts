@@ -8,7 +8,6 @@ export type { ExternalCaComponents } from './external-ca.ts';
 export { httpsPost } from './https-post.ts';
 export { refuseIncompatibleNode } from './incompatible-node.ts';
 export type { Issuer } from './issuer.ts';
-export { JoinReaper } from './join-reaper.ts';
 export { generateJoinToken, parseJoinToken } from './join-token.ts';
 export { damagedKeyFile, KeyFile } from './key-file.ts';
 export { METHOD_RULES } from './method-rules.ts';

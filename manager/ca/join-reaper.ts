@@ -1,11 +1,15 @@
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { isSwarmError } from '../../common/errors.ts';
+import type { RemoveNodeRequest } from '../../proto/gen/swarm/control.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Store } from '../store/types.ts';
+import {
+  type Attempt,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../controller/controller.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
 
 /**
  * How long a node may take from its certificate to its first session. It is a matter of seconds; but
@@ -14,16 +18,10 @@ import type { Store } from '../store/types.ts';
  * as tasks are waited for that run on a node which is away, somebody has given it up.
  */
 export const ABANDONED_AFTER_MS = 24 * 60 * 60 * 1000;
-const RETRY_MS = 60_000;
 
-export interface JoinReaperComponents {
-  readonly store: Pick<Store, 'view' | 'subscribe'>;
-  /** Of Raft. */
-  readonly members: () => readonly { readonly nodeId: string }[];
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** As by `node rm` without force: throws SWM_FAILED_PRECONDITION for a node that is ready. */
-  readonly removeNode: (nodeId: string) => Promise<unknown>;
+export interface JoinReaperComponents extends ControllerComponents {
+  readonly consensus: { members(): readonly { readonly nodeId: string }[] };
+  readonly control: { removeNode(request: RemoveNodeRequest): Promise<unknown> };
 }
 
 /**
@@ -46,63 +44,50 @@ export function isAbandonedJoin(node: Node, members: ReadonlySet<string>): boole
  * monotonic clock. So nobody is judged by a time at which nobody led, by a backup that is old, or by
  * a clock that was set; a new leader waits anew.
  */
-export class JoinReaper implements Startable {
+export class JoinReaper implements Controller {
+  readonly name = 'join-reaper';
+  readonly backoff = { initialMs: 60_000, maxMs: 60_000 };
   readonly #components: JoinReaperComponents;
-  readonly #loop: StoreLoop;
-  readonly #seen = new Map<string, number>();
+  readonly #removeAt = new Map<string, number>();
 
   constructor(components: JoinReaperComponents) {
     this.#components = components;
-    this.#loop = new StoreLoop(components, {
-      act: () => this.#act(),
-      concerns: ({ changes }) =>
-        changes.some(({ kind, type }) => kind === 'node' && type === 'create'),
-      retryMs: RETRY_MS,
-      onFailure: (error) => {
-        const details = { err: errorMessage(error) };
-        components.logger.warn(details, 'failed to remove nodes that never registered');
-      },
-    });
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
-  }
-
-  stop(): Promise<void> {
-    return this.#loop.stop();
-  }
-
-  async #act(): Promise<void> {
-    const now = this.#components.clock.monotonic();
-    this.#look(now);
-    const isDue = (since: number) => since + ABANDONED_AFTER_MS <= now;
-    for (const [nodeId, since] of [...this.#seen]) if (isDue(since)) await this.#remove(nodeId);
-    const oldest = Math.min(...this.#seen.values());
-    if (this.#seen.size > 0) this.#loop.fireIn(oldest + ABANDONED_AFTER_MS - now);
-  }
-
-  /** Who has arrived meanwhile, or is gone, is forgotten. */
-  #look(now: number): void {
-    const { store } = this.#components;
-    const members = new Set(this.#components.members().map(({ nodeId }) => nodeId));
-    const missing = store.view((tx) =>
-      [...tx.all('node')].filter((node) => isAbandonedJoin(node, members)),
+  initialKeys(tx: ReadTx): Key[] {
+    return keysFor(
+      'node',
+      [...tx.all('node')].filter(({ description }) => !description),
     );
-    const ids = new Set(missing.map(({ id }) => id));
-    for (const nodeId of [...this.#seen.keys()]) if (!ids.has(nodeId)) this.#seen.delete(nodeId);
-    for (const nodeId of ids) if (!this.#seen.has(nodeId)) this.#seen.set(nodeId, now);
+  }
+
+  keysOf({ kind, object }: StoreChange): Key[] {
+    const isJoining = kind === 'node' && (!object.description || this.#removeAt.has(object.id));
+    return isJoining ? [{ kind, id: object.id }] : [];
+  }
+
+  async reconcile({ id: nodeId }: Key, { wakeIn }: Attempt): Promise<void> {
+    const { store, clock, consensus } = this.#components;
+    const node = store.view((tx) => tx.get('node', nodeId));
+    const members = new Set(consensus.members().map((member) => member.nodeId));
+    if (node && isAbandonedJoin(node, members)) {
+      const now = clock.monotonic();
+      const removeAt = this.#removeAt.get(nodeId) ?? now + ABANDONED_AFTER_MS;
+      this.#removeAt.set(nodeId, removeAt);
+      if (removeAt > now) return wakeIn(removeAt - now);
+      await this.#remove(nodeId);
+    }
+    this.#removeAt.delete(nodeId);
   }
 
   async #remove(nodeId: string): Promise<void> {
-    const { removeNode, logger } = this.#components;
+    const { control, logger } = this.#components;
     try {
-      await removeNode(nodeId);
+      await control.removeNode({ nodeId, force: false });
       logger.info({ nodeId }, 'removed a node that never registered: its join probably failed');
     } catch (error) {
       // It arrived in this moment, or somebody else removed it.
       if (!isSwarmError(error, 'SWM_FAILED_PRECONDITION', 'SWM_NOT_FOUND')) throw error;
     }
-    this.#seen.delete(nodeId);
   }
 }

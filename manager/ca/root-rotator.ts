@@ -1,10 +1,12 @@
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { ReadTx, Store, StoreChange } from '../store/types.ts';
+import {
+  type Attempt,
+  CLUSTER,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+} from '../controller/controller.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
 import { signingRootOf } from './cluster-root.ts';
 import {
   finishedRotation,
@@ -20,14 +22,8 @@ const PERIOD_MS = 3_000;
 /** How long the answer of a node that was told may take to be seen. */
 const RECENTLY_MARKED_MS = 10_000;
 
-export interface RootRotatorComponents {
-  readonly store: Store;
-  readonly clock: Clock;
+export interface RootRotatorComponents extends ControllerComponents {
   readonly random: Random;
-  readonly logger: Logger;
-}
-
-export interface RootRotatorInit {
   readonly clusterId: string;
 }
 
@@ -35,53 +31,39 @@ export interface RootRotatorInit {
  * Brings every node to the root that signs now, while this manager leads, and then ends the
  * rotation. It looks again whenever nodes or the cluster change, and every 3 s while it waits.
  */
-export class RootRotator implements Startable {
+export class RootRotator implements Controller {
+  readonly name = 'root-rotation';
   readonly #components: RootRotatorComponents;
   readonly #clusterId: string;
-  readonly #loop: StoreLoop;
   /** When a node was told, in milliseconds of the monotonic clock. */
   readonly #told = new Map<string, number>();
   #toldFor = '';
   #nextBatchAt = 0;
   #isWaiting = false;
 
-  constructor(components: RootRotatorComponents, init: RootRotatorInit) {
+  constructor(components: RootRotatorComponents) {
     this.#components = components;
-    this.#clusterId = init.clusterId;
-    this.#loop = new StoreLoop(components, {
-      act: () => this.#act(),
-      concerns: ({ changes }) => changes.some((change) => this.#concerns(change)),
-      retryMs: PERIOD_MS,
-      onFailure: (error) => {
-        const { logger } = components;
-        logger.warn({ err: errorMessage(error) }, 'root CA rotation step failed, retrying');
-      },
-    });
+    this.#clusterId = components.clusterId;
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
-  }
-
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  initialKeys(): Key[] {
+    return [CLUSTER];
   }
 
   /** Each pass reads all nodes, so without a node to wait for only a stale one starts it. */
-  #concerns(change: StoreChange): boolean {
-    if (change.kind !== 'node') return change.kind === 'cluster';
-    if (this.#isWaiting) return true;
-    const rootCa = this.#components.store.view((tx) => tx.get('cluster', this.#clusterId))?.rootCa;
-    return rootCa !== undefined && staleUnder(rootCa)(change.object);
+  keysOf({ kind, object }: StoreChange, tx: ReadTx): Key[] {
+    if (kind !== 'node') return kind === 'cluster' ? [CLUSTER] : [];
+    const rootCa = tx.get('cluster', this.#clusterId)?.rootCa;
+    return this.#isWaiting || (rootCa && staleUnder(rootCa)(object)) ? [CLUSTER] : [];
   }
 
-  async #act(): Promise<void> {
+  async reconcile(_: Key, { wakeIn }: Attempt): Promise<void> {
     const step = this.#components.store.view((tx) => this.#look(tx));
     this.#isWaiting = (step?.waiting.length ?? 0) > 0;
     if (!step) return;
     if (step.finished) await this.#finish();
     else if (step.tell.length > 0) await this.#tell(step);
-    if (step.waiting.length > 0) this.#loop.fireIn(PERIOD_MS);
+    if (step.waiting.length > 0) wakeIn(PERIOD_MS);
   }
 
   #look(tx: ReadTx): RotationStep | undefined {

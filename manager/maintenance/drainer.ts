@@ -1,11 +1,13 @@
-import { sleep } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
+import {
+  type Attempt,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../controller/controller.ts';
 import { isJob } from '../model/modes.ts';
 import { isDraining } from '../model/nodes.ts';
 import { isRunnable, isRunning, isUnplaced, stateSince } from '../model/tasks.ts';
@@ -13,89 +15,67 @@ import { budgetLeft, isUpdating, monitorMs } from '../model/update-config.ts';
 import { isActive } from '../model/volumes/moves.ts';
 import { loadNodes } from '../orchestrator/placement.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
+import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
 import { beginMove } from '../volumes/moves/operations.ts';
 import { type RemainingVolume, remainingOn } from './remaining.ts';
 import { moveOf, volumeTarget } from './volume-steps.ts';
 
-export interface DrainerComponents extends Pacing {
-  readonly store: Store;
+export interface DrainerComponents extends ControllerComponents {
   readonly random: Random;
-  readonly logger: Logger;
 }
 
-const RETRY_MS = 1_000;
-/** Nearly every commit may matter to a drain, so they are looked at in batches. */
-const DEBOUNCE_MS = 200;
-
 /**
- * The leader's loop over draining nodes. The orchestrator moves their tasks; this moves their volumes,
+ * Finishes drains. The orchestrator moves a node's tasks; this moves its volumes,
  * one at a time, and sets availability to DRAIN when only global tasks are left.
  */
-export class Drainer implements Startable {
+export class Drainer implements Controller {
+  readonly name = 'drain';
+  /** Nearly every commit may matter to a drain. */
+  readonly throttleMs = 200;
+  /** Nodes take turns to move a volume, so planning for several at once would be wasted. */
+  readonly isSerial = true;
   readonly #components: DrainerComponents;
-  readonly #loop: StoreLoop;
-  /** Undefined until it is read from the store. */
-  #draining: Set<string> | undefined;
+  readonly #draining = new Set<string>();
 
   constructor(components: DrainerComponents) {
     this.#components = components;
-    this.#loop = new StoreLoop(components, {
-      act: (signal) => this.#act(signal),
-      concerns: (commit) => this.#note(commit),
-      retryMs: RETRY_MS,
-      onFailure: (error) =>
-        components.logger.warn({ err: errorMessage(error) }, 'failed to drain a node, retrying'),
-    });
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
+  initialKeys(tx: ReadTx): Key[] {
+    this.#draining.clear();
+    for (const node of tx.all('node')) if (isDraining(node)) this.#draining.add(node.id);
+    return keysFor('node', this.#draining);
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  keysOf({ kind, type, object }: StoreChange): Key[] {
+    if (kind === 'node' && type !== 'remove' && isDraining(object)) this.#draining.add(object.id);
+    else if (kind === 'node') this.#draining.delete(object.id);
+    return keysFor('node', this.#draining);
   }
 
-  #note({ changes, restored }: Commit): boolean {
-    if (restored) this.#draining = undefined;
-    for (const change of changes) {
-      if (change.kind !== 'node') continue;
-      const { id } = change.object;
-      if (change.type !== 'remove' && isDraining(change.object)) this.#draining?.add(id);
-      else this.#draining?.delete(id);
-    }
-    return this.#draining?.size !== 0;
-  }
-
-  async #act(signal: AbortSignal): Promise<void> {
-    const { store, clock, logger } = this.#components;
-    this.#draining ??= store.view(
-      (tx) => new Set([...tx.all('node')].filter(isDraining).map(({ id }) => id)),
-    );
-    const nodeIds = [...this.#draining];
-    if (nodeIds.length === 0) return;
-    for (const nodeId of nodeIds) {
-      if (await store.update((tx) => finish(tx, nodeId))) logger.info({ nodeId }, 'node drained');
-    }
-    await this.#moveVolume(nodeIds);
-    await sleep(clock, DEBOUNCE_MS, signal);
-  }
-
-  async #moveVolume(nodeIds: readonly string[]): Promise<void> {
-    const { store, clock } = this.#components;
-    const waiting = store.view((tx) => waitingVolumes(tx, nodeIds, clock.now()));
-    const waits = waiting.map(({ waitMs }) => waitMs).filter((ms) => ms > 0 && ms < Infinity);
-    if (waits.length > 0) this.#loop.fireIn(Math.min(...waits));
+  async reconcile({ id: nodeId }: Key, { wakeIn, slices }: Attempt): Promise<void> {
+    const { store, logger } = this.#components;
+    if (await store.update((tx) => finish(tx, nodeId))) logger.info({ nodeId }, 'node drained');
+    const waiting = store.view((tx) => this.#waitingVolumes(tx, nodeId));
+    for (const { waitMs } of waiting) if (waitMs > 0) wakeIn(waitMs);
     if (!waiting.some(({ waitMs }) => waitMs === 0)) return;
-    const slices = new TimeSlices(this.#components, 'drain: load nodes');
     const nodes = await slices.run(loadNodes((read) => store.view(read)));
     await store.update((tx) => {
-      for (const { node, volume, waitMs } of waitingVolumes(tx, nodeIds, clock.now())) {
+      for (const { node, volume, waitMs } of this.#waitingVolumes(tx, nodeId)) {
         if (waitMs === 0 && this.#begin(tx, node, volume, nodes)) return;
       }
     });
+  }
+
+  /** None while a volume is leaving any draining node. A move that failed is not repeated. */
+  #waitingVolumes(tx: ReadTx, nodeId: string): WaitingVolume[] {
+    const node = tx.get('node', nodeId);
+    if (!node?.drain?.moveVolumes || [...this.#draining].some((id) => isMovingVolume(tx, id)))
+      return [];
+    const now = this.#components.clock.now();
+    return remainingOn(tx, node, true)
+      .volumes.filter((volume) => !moveOf(tx, node, volume))
+      .map((volume) => ({ node, volume, waitMs: budgetWaitMs(tx, volume, now) }));
   }
 
   #begin(tx: WriteTx, node: Node, volume: RemainingVolume, nodes: readonly NodeInfo[]): boolean {
@@ -125,18 +105,9 @@ interface WaitingVolume {
   readonly waitMs: number;
 }
 
-/** None while a volume is leaving any of the nodes. A move that failed is not repeated. */
-function waitingVolumes(tx: ReadTx, nodeIds: readonly string[], now: number): WaitingVolume[] {
-  const waiting: WaitingVolume[] = [];
-  for (const node of nodeIds.map((id) => tx.get('node', id))) {
-    if (!node?.drain?.moveVolumes) continue;
-    for (const volume of remainingOn(tx, node, true).volumes) {
-      const move = moveOf(tx, node, volume);
-      if (move && isActive(move)) return [];
-      if (!move) waiting.push({ node, volume, waitMs: budgetWaitMs(tx, volume, now) });
-    }
-  }
-  return waiting;
+function isMovingVolume(tx: ReadTx, nodeId: string): boolean {
+  if (!tx.get('node', nodeId)?.drain?.moveVolumes) return false;
+  return tx.find('move', { nodeId }).some((move) => move.fromNodeId === nodeId && isActive(move));
 }
 
 /** How long until the service's budget allows one more stopped task. Infinity if time will not tell. */

@@ -56,6 +56,12 @@ export function stateSince(task: Task): number {
   return (appliedAt ?? timestamp)?.getTime() ?? 0;
 }
 
+export function serviceIdsOf(tasks: Iterable<Task>): Set<string> {
+  const ids = new Set<string>();
+  for (const { serviceId } of tasks) ids.add(serviceId);
+  return ids;
+}
+
 /** Oldest first; the id makes the order whole. */
 export function byAge(a: Task, b: Task): number {
   return taskTime(a) - taskTime(b) || (a.id < b.id ? -1 : 1);

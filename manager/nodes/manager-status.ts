@@ -1,55 +1,48 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
 import { type ManagerStatus, Reachability } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi, MemberStatus } from '../consensus/types.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Store, WriteTx } from '../store/types.ts';
+import {
+  type Attempt,
+  CLUSTER,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+} from '../controller/controller.ts';
+import type { StoreChange, WriteTx } from '../store/types.ts';
 
-export interface ManagerStatusWriterComponents {
-  readonly store: Store;
+export interface ManagerStatusWriterComponents extends ControllerComponents {
   readonly consensus: Pick<ConsensusApi, 'members' | 'onMembers'>;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
-const RETRY_MS = 1_000;
-
 /** Keeps `manager_status` of the nodes as the leader sees the Raft members. */
-export class ManagerStatusWriter implements Startable {
+export class ManagerStatusWriter implements Controller {
+  readonly name = 'manager-status';
   readonly #components: ManagerStatusWriterComponents;
-  readonly #loop: StoreLoop;
-  #unsubscribe: () => void = () => {};
 
   constructor(components: ManagerStatusWriterComponents) {
-    const { store, consensus, logger } = components;
     this.#components = components;
-    const isMember = (id: string) => consensus.members().some(({ nodeId }) => nodeId === id);
-    this.#loop = new StoreLoop(components, {
-      act: () => store.update((tx) => writeStatuses(tx, consensus.members())),
-      // A member may be there before its node is, on the way back from a backup.
-      concerns: ({ changes }) =>
-        changes.some(
-          ({ kind, type, object }) => kind === 'node' && type === 'create' && isMember(object.id),
-        ),
-      retryMs: RETRY_MS,
-      // Most often leadership is gone, and with it this loop, in a moment.
-      onFailure: (error) => {
-        logger.debug({ err: errorMessage(error) }, 'failed to update the manager statuses');
-      },
-    });
   }
 
-  async start(): Promise<void> {
-    this.#unsubscribe = this.#components.consensus.onMembers(() => this.#loop.fire());
-    await this.#loop.start();
+  initialKeys(): Key[] {
+    return [CLUSTER];
   }
 
-  async stop(): Promise<void> {
-    this.#unsubscribe();
-    await this.#loop.stop();
+  /** After a restore, a member may exist before its node does. */
+  keysOf({ kind, type, object }: StoreChange): Key[] {
+    if (kind !== 'node' || type !== 'create') return [];
+    const isMember = this.#components.consensus
+      .members()
+      .some(({ nodeId }) => nodeId === object.id);
+    return isMember ? [CLUSTER] : [];
+  }
+
+  watch(enqueue: Attempt['enqueue']): () => void {
+    return this.#components.consensus.onMembers(() => enqueue([CLUSTER]));
+  }
+
+  reconcile(): Promise<void> {
+    const { store, consensus } = this.#components;
+    return store.update((tx) => writeStatuses(tx, consensus.members()));
   }
 }
 

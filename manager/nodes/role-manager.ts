@@ -1,24 +1,21 @@
-import { isDeepStrictEqual } from 'node:util';
 import { unlessAborted } from '../../common/async/abort.ts';
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { Mutex } from '../../common/async/semaphore.ts';
 import { runningReleaseOf } from '../../common/feature-level.ts';
-import type { Logger } from '../../common/logger.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
+import {
+  type Attempt,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../controller/controller.ts';
 import { mayLead, requiredLevel } from '../model/cluster-level.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Store, StoreChange } from '../store/types.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
 
-const RETRY_MS = 5_000;
-
-export interface RoleManagerComponents {
-  readonly store: Store;
+export interface RoleManagerComponents extends ControllerComponents {
   readonly consensus: Pick<ConsensusApi, 'members' | 'removeMember' | 'onMembers'>;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /** One step towards the roles that users asked for. */
@@ -64,67 +61,61 @@ function mayBeMember(node: Node | undefined, minLevel: number): boolean {
   return (runningReleaseOf(node)?.level ?? minLevel) >= minLevel;
 }
 
-/** Each pass reads all nodes, and the changes of workers cannot call for one. */
 function involvesManager(change: StoreChange): boolean {
   if (change.kind !== 'node') return false;
   return mayLead(change.object) || (change.type === 'update' && mayLead(change.old));
 }
 
-/** Carries out `nextRoleChanges` while this manager leads; what fails is tried again after 5 s. */
-export class RoleManager implements Startable {
+/** Carries out `nextRoleChanges` for each node. */
+export class RoleManager implements Controller {
+  readonly name = 'roles';
+  readonly backoff = { initialMs: 5_000, maxMs: 5_000 };
   readonly #components: RoleManagerComponents;
-  readonly #loop: StoreLoop;
-  #unsubscribe: () => void = () => {};
+  /** Raft changes one member at a time. */
+  readonly #evictions = new Mutex();
 
   constructor(components: RoleManagerComponents) {
     this.#components = components;
-    this.#loop = new StoreLoop(components, {
-      act: (signal) => this.#look(signal),
-      concerns: ({ changes }) => changes.some(involvesManager),
-      retryMs: RETRY_MS,
-      onFailure: (error) => {
-        components.logger.warn({ err: errorMessage(error) }, 'roles: reconciliation failed');
-      },
-    });
   }
 
-  async start(): Promise<void> {
-    this.#unsubscribe = this.#components.consensus.onMembers(() => this.#loop.fire());
-    await this.#loop.start();
+  initialKeys(tx: ReadTx): Key[] {
+    return [...keysFor('node', [...tx.all('node')].filter(mayLead)), ...this.#managers(tx)];
   }
 
-  async stop(): Promise<void> {
-    this.#unsubscribe();
-    await this.#loop.stop();
+  keysOf(change: StoreChange, tx: ReadTx): Key[] {
+    return involvesManager(change)
+      ? [{ kind: 'node', id: change.object.id }, ...this.#managers(tx)]
+      : [];
   }
 
-  async #look(signal: AbortSignal): Promise<void> {
-    for (const change of this.#next()) {
-      if (signal.aborted) return;
-      // The change before this one took time, in which a user may have decided otherwise.
-      const isStillNext = this.#next().some((next) => isDeepStrictEqual(next, change));
-      if (isStillNext) await this.#carryOut(change, signal);
-    }
-  }
-
-  #next(): readonly RoleChange[] {
+  watch(enqueue: Attempt['enqueue']): () => void {
     const { store, consensus } = this.#components;
-    return store.view((tx) =>
-      nextRoleChanges(tx.all('node'), consensus.members(), requiredLevel(tx)),
-    );
+    return consensus.onMembers(() => enqueue(store.view((tx) => this.#managers(tx))));
   }
 
-  async #carryOut(change: RoleChange, signal: AbortSignal): Promise<void> {
-    const { logger } = this.#components;
-    try {
-      await this.#step(change, signal);
-      if (!signal.aborted) logger.info(change, `roles: ${change.type}`);
-    } catch (error) {
-      if (signal.aborted) return;
-      logger.warn({ ...change, err: errorMessage(error) }, `roles: ${change.type} failed`);
-      // The others need not wait for this one.
-      this.#loop.fireIn(RETRY_MS);
-    }
+  async reconcile({ id }: Key, { signal }: Attempt): Promise<void> {
+    const carryOut = async () => {
+      // Decided again after any wait, during which a user may have changed the role.
+      for (const change of this.#next(id)) {
+        signal.throwIfAborted();
+        await this.#step(change, signal);
+        this.#components.logger.info(change, `roles: ${change.type}`);
+      }
+    };
+    const isEviction = this.#next(id).some(({ type }) => type === 'evict');
+    await (isEviction ? this.#evictions.run(carryOut) : carryOut());
+  }
+
+  #managers(tx: ReadTx): Key[] {
+    const members = this.#components.consensus.members().map(({ nodeId }) => nodeId);
+    return keysFor('node', [...members, ...tx.find('node', { role: NodeRole.MANAGER })]);
+  }
+
+  #next(id: string): readonly RoleChange[] {
+    const { store, consensus } = this.#components;
+    const node = store.view((tx) => tx.get('node', id));
+    const members = consensus.members().filter(({ nodeId }) => nodeId === id);
+    return nextRoleChanges(node ? [node] : [], members, store.view(requiredLevel));
   }
 
   /** Ends early when leadership ends: the next leader carries on. */

@@ -1,77 +1,40 @@
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import {
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../controller/controller.ts';
 import { isRelevantNodeChange } from '../model/relevance.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Commit, ReadTx, Store } from '../store/types.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
 import { misplacedTasks } from './misplaced.ts';
-
-export interface ConstraintEnforcerComponents extends Pacing {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-const RETRY_MS = 1_000;
 
 /**
  * Takes tasks off nodes that do not suit them any more, because the labels, the role or the size of
  * the node changed after they were placed. Their orchestrator replaces them elsewhere.
  */
-export class ConstraintEnforcer implements Startable {
-  readonly #components: ConstraintEnforcerComponents;
-  readonly #loop: StoreLoop;
-  /** IDs of the nodes to check. */
-  readonly #dirty = new Set<string>();
+export class ConstraintEnforcer implements Controller {
+  readonly name = 'constraint-enforcer';
+  readonly #components: ControllerComponents;
 
-  constructor(components: ConstraintEnforcerComponents) {
+  constructor(components: ControllerComponents) {
     this.#components = components;
-    this.#loop = new StoreLoop(components, {
-      act: () => this.#enforce(),
-      concerns: (commit) => this.#markDirty(commit),
-      retryMs: RETRY_MS,
-      onFailure: (error) =>
-        components.logger.warn({ err: errorMessage(error) }, 'failed to enforce constraints'),
-    });
   }
 
-  start(): Promise<void> {
-    this.#components.store.view((tx) => {
-      for (const { id } of tx.all('node')) this.#dirty.add(id);
-    });
-    return this.#loop.start();
+  initialKeys(tx: ReadTx): Key[] {
+    return keysFor('node', tx.all('node'));
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  keysOf(change: StoreChange): Key[] {
+    const isRelevant =
+      change.kind === 'node' && change.type === 'update' && isRelevantNodeChange(change);
+    return isRelevant ? keysFor('node', [change.object]) : [];
   }
 
-  #markDirty({ changes }: Commit): boolean {
-    for (const change of changes) {
-      if (change.kind === 'node' && change.type === 'update' && isRelevantNodeChange(change)) {
-        this.#dirty.add(change.object.id);
-      }
-    }
-    return this.#dirty.size > 0;
-  }
-
-  async #enforce(): Promise<void> {
-    const nodeIds = [...this.#dirty];
-    this.#dirty.clear();
-    try {
-      await this.#reject(await this.#find(nodeIds));
-    } catch (error) {
-      for (const id of nodeIds) this.#dirty.add(id);
-      throw error;
-    }
-  }
-
-  async #reject(misplaced: readonly Task[]): Promise<void> {
+  async reconcile(node: Key): Promise<void> {
     const { store, clock } = this.#components;
+    const misplaced = store.view((tx) => misplacedOn(tx, node.id));
     await store.batch(misplaced, (tx, { id }) => {
       const task = tx.get('task', id);
       if (!task?.status || task.status.state >= TaskState.COMPLETE) return;
@@ -86,16 +49,6 @@ export class ConstraintEnforcer implements Startable {
       };
       tx.update('task', { ...task, status });
     });
-  }
-
-  async #find(nodeIds: readonly string[]): Promise<Task[]> {
-    const slices = new TimeSlices(this.#components, 'constraint enforcer');
-    const found: Task[] = [];
-    for (const id of nodeIds) {
-      for (const task of this.#components.store.view((tx) => misplacedOn(tx, id))) found.push(task);
-      if (slices.isUsedUp) await slices.next();
-    }
-    return found;
   }
 }
 

@@ -1,121 +1,59 @@
-import type { Clock, Timer } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { errorMessage } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import {
+  type Attempt,
+  CLUSTER,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../controller/controller.ts';
 import { isGlobal } from '../model/modes.ts';
-import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
-import type { Commit, ReadTx, Store } from '../store/types.ts';
+import { hasEnded, isRunnable, serviceIdsOf, stateOf } from '../model/tasks.ts';
+import type { ReadTx, Store, StoreChange } from '../store/types.ts';
 import { reapSlot } from './reap.ts';
 
-export interface TaskReaperComponents extends Pacing {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-const BATCH_MS = 250;
-const RETRY_MS = 1_000;
-
 /** Deletes tasks that nobody needs any more: see `reapSlot`. Tasks of one service go together. */
-export class TaskReaper implements Startable {
-  readonly #components: TaskReaperComponents;
-  readonly #dirty = new Set<string>();
-  #timer: Timer | undefined;
-  #unsubscribe: () => void = () => undefined;
-  #running: Promise<void> = Promise.resolve();
+export class TaskReaper implements Controller {
+  readonly name = 'task-reaper';
+  readonly debounceMs = 250;
+  readonly #store: Store;
   #isStoreFull = false;
-  #stopped = false;
 
-  constructor(components: TaskReaperComponents) {
-    this.#components = components;
+  constructor({ store }: ControllerComponents) {
+    this.#store = store;
   }
 
-  async start(): Promise<void> {
-    const { store } = this.#components;
-    this.#unsubscribe = store.subscribe((commit) => this.#onCommit(commit));
-    this.#noteAll();
+  initialKeys(tx: ReadTx): Key[] {
+    return keysFor('service', serviceIdsOf(tx.all('task')));
   }
 
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#unsubscribe();
-    this.#timer?.cancel();
-    await this.#running;
-  }
-
-  #onCommit({ changes, restored }: Commit): void {
+  keysOf({ kind, type, object }: StoreChange, tx: ReadTx): Key[] {
     const wasFull = this.#isStoreFull;
-    this.#isStoreFull = this.#components.store.view(isFull);
-    if (restored || (this.#isStoreFull && !wasFull)) this.#noteAll();
-    for (const change of changes) {
-      if (change.kind === 'task' && change.type !== 'remove' && !isRunnable(change.object)) {
-        this.#note(change.object.serviceId);
-      } else if (change.kind === 'task' && change.type === 'update' && hasEnded(change.object)) {
-        this.#note(change.object.serviceId);
-      } else if (
-        change.kind === 'cluster' ||
-        (change.kind === 'node' && change.type === 'remove')
-      ) {
-        this.#noteAll();
-      } else if (change.kind === 'service' && change.type === 'remove')
-        this.#note(change.object.id);
-    }
+    this.#isStoreFull = isFull(tx);
+    if (this.#isStoreFull && !wasFull) return [CLUSTER];
+    if (kind === 'cluster' || (kind === 'node' && type === 'remove')) return [CLUSTER];
+    if (kind === 'service' && type === 'remove') return [{ kind, id: object.id }];
+    if (kind !== 'task' || type === 'remove') return [];
+    return !isRunnable(object) || hasEnded(object)
+      ? [{ kind: 'service', id: object.serviceId }]
+      : [];
   }
 
-  #noteAll(): void {
-    const ids = this.#components.store.view((tx) =>
-      Array.from(tx.all('task'), ({ serviceId }) => serviceId),
-    );
-    for (const id of ids) this.#note(id);
-  }
-
-  #note(serviceId: string): void {
-    this.#dirty.add(serviceId);
-    this.#later(BATCH_MS);
-  }
-
-  #later(ms: number): void {
-    if (this.#stopped) return;
-    this.#timer ??= this.#components.clock.setTimer(ms, () => {
-      this.#timer = undefined;
-      this.#running = this.#running.then(() => this.#reap());
-    });
-  }
-
-  async #reap(): Promise<void> {
-    const { store, logger } = this.#components;
-    const serviceIds = [...this.#dirty];
-    this.#dirty.clear();
-    try {
-      const doomed = await this.#select(serviceIds);
-      await store.batch(doomed, (tx, { id, desiredState }) => {
-        const task = tx.get('task', id);
-        // Desired states never go back, so what was decided still holds unless the task changed hands.
-        if (task && task.desiredState >= desiredState) tx.remove('task', id);
-      });
-    } catch (error) {
-      if (this.#stopped) return;
-      logger.warn({ err: errorMessage(error) }, 'failed to reap tasks, retrying');
-      for (const id of serviceIds) this.#dirty.add(id);
-      this.#later(RETRY_MS);
-    }
-  }
-
-  async #select(serviceIds: readonly string[]): Promise<Task[]> {
-    const slices = new TimeSlices(this.#components, 'task reaper');
+  async reconcile(key: Key, { slices, enqueue }: Attempt): Promise<void> {
+    if (key === CLUSTER) return enqueue(this.#store.view((tx) => this.initialKeys(tx)));
     const doomed: Task[] = [];
-    for (const id of serviceIds) {
-      for (const tasks of reapService(this.#components.store, id)) {
-        for (const task of tasks) doomed.push(task);
-        if (slices.isUsedUp) await slices.next();
-      }
+    for (const tasks of reapService(this.#store, key.id)) {
+      for (const task of tasks) doomed.push(task);
+      if (slices.isUsedUp) await slices.next();
     }
-    return doomed;
+    await this.#store.batch(doomed, (tx, { id, desiredState }) => {
+      const task = tx.get('task', id);
+      // Desired states never go back, so what was decided still holds unless the task changed hands.
+      if (task && task.desiredState >= desiredState) tx.remove('task', id);
+    });
   }
 }
 

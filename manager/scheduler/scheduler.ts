@@ -1,6 +1,7 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
@@ -11,7 +12,6 @@ import { satisfies } from '../model/satisfies.ts';
 import { taskName } from '../model/task-name.ts';
 import { adoptFromPredecessor, claimTentatively } from '../model/volumes/claim-lifecycle.ts';
 import { holdAgainst, mountsData } from '../model/volumes/holds.ts';
-import { StoreLoop } from '../store/store-loop.ts';
 import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
 import { ClusterState, type Group } from './cluster-state.ts';
 import { filterContext } from './context.ts';
@@ -52,37 +52,36 @@ export class Scheduler implements Startable {
   readonly #state = new ClusterState({
     mountsData: (task) => this.#store.view((tx) => mountsData(tx, task)),
   });
-  readonly #loop: StoreLoop;
+  readonly #loop: TriggerLoop;
   #mustLoad = true;
+  #unsubscribe = () => {};
 
   constructor(components: SchedulerComponents) {
     this.#store = components.store;
     this.#clock = components.clock;
     this.#logger = components.logger ?? silentLogger;
     this.#pacing = components;
-    this.#loop = new StoreLoop(
-      { clock: this.#clock, store: this.#store },
-      {
-        act: (signal) => this.#act(signal),
-        concerns: (commit) => this.#note(commit),
-        retryMs: RETRY_MS,
-        onFailure: (error) => this.#onFailure(error),
-      },
-    );
+    this.#loop = new TriggerLoop(components, {
+      act: (signal) => this.#act(signal),
+      retryMs: RETRY_MS,
+      onFailure: (error) => this.#onFailure(error),
+    });
   }
 
   start(): Promise<void> {
+    this.#unsubscribe = this.#store.subscribe((commit) => this.#note(commit));
     return this.#loop.start();
   }
 
   stop(): Promise<void> {
+    this.#unsubscribe();
     return this.#loop.stop();
   }
 
-  #note(commit: Commit): boolean {
+  #note(commit: Commit): void {
     this.#state.note(commit);
     this.#mustLoad ||= commit.restored;
-    return this.#mustLoad || this.#state.hasWork;
+    if (this.#mustLoad || this.#state.hasWork) this.#loop.fire();
   }
 
   async #act(signal: AbortSignal): Promise<void> {

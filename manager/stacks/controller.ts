@@ -1,6 +1,5 @@
-import type { Startable } from '../../common/async/startable.ts';
 import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import {
   StackRevision_State as RevisionState,
@@ -8,12 +7,11 @@ import {
   StackFailure,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
-import type { Annotations } from '../../proto/gen/swarm/types.ts';
+import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
 import { isRelevantNodeChange } from '../model/relevance.ts';
 import { nameOf } from '../model/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { Commit, StoreChange } from '../store/types.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
 import { type StackContext, withStackLock } from './new-revision.ts';
 import { startRollback } from './operations.ts';
 import { findStack, isUnderWay } from './revisions.ts';
@@ -24,107 +22,62 @@ export interface StackReconcilerComponents extends StackContext {
   readonly logger: Logger;
 }
 
-const RETRY_MS = 1_000;
-
 /** What the leader remembers of a stack that is under way. Times are monotonic. */
 interface Active {
   readonly stack: Stack;
   readonly since: number;
   rollout?: Rollout;
-  wakeAt: number;
 }
 
-/** The leader's loop that deploys, rolls back and removes stacks. It ignores the tasks of all others. */
-export class StackReconciler implements Startable {
+/** Deploys, rolls back and removes stacks. Keys are names, because parts can outlive their stack. */
+export class StackReconciler implements Controller {
+  readonly name = 'stacks';
+  /** A request then waits for the stack lock behind one stack, not behind all. */
+  readonly isSerial = true;
   readonly #components: StackReconcilerComponents;
-  readonly #loop: StoreLoop;
-  /** Both by stack name. */
+  /** By stack name. */
   readonly #active = new Map<string, Active>();
-  readonly #dirty = new Set<string>();
 
   constructor(components: StackReconcilerComponents) {
     this.#components = components;
-    this.#loop = new StoreLoop(components, {
-      concerns: (commit) => this.#onCommit(commit),
-      act: (signal) => this.#act(signal),
-      retryMs: RETRY_MS,
-      onFailure: (error) =>
-        components.logger.warn(
-          { err: errorMessage(error) },
-          'failed to reconcile stacks, retrying',
-        ),
-    });
   }
 
-  start(): Promise<void> {
-    this.#markAll();
-    return this.#loop.start();
-  }
-
-  stop(): Promise<void> {
-    return this.#loop.stop();
-  }
-
-  #markAll(): void {
+  initialKeys(tx: ReadTx): Key[] {
     this.#active.clear();
-    this.#components.store.view((tx) => {
-      for (const { spec } of tx.all('stack')) this.#dirty.add(nameOf(spec));
-      for (const { stack } of tx.all('stackPart')) this.#dirty.add(stack);
-    });
+    return keysFor('stack', [
+      ...Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)),
+      ...Array.from(tx.all('stackPart'), ({ stack }) => stack),
+    ]);
   }
 
-  #onCommit({ changes, restored }: Commit): boolean {
-    if (restored) this.#markAll();
-    for (const change of changes) this.#note(change);
-    return this.#dirty.size > 0;
-  }
-
-  #note(change: StoreChange): void {
-    if (change.kind === 'stack') this.#dirty.add(nameOf(change.object.spec));
-    else if (change.kind === 'node') {
-      if (this.#active.size === 0 || !isRelevantNodeChange(change)) return;
-      for (const name of this.#active.keys()) this.#touch(name, undefined);
-    } else if (change.kind === 'service' || change.kind === 'task') {
-      const name = stackOf(change.kind, change.object);
-      if (!name) return;
-      if (change.kind === 'service' && change.type === 'remove') this.#dirty.add(name);
-      this.#touch(
-        name,
-        change.kind === 'task' ? change.object.serviceAnnotations : change.object.spec?.annotations,
-      );
+  keysOf(change: StoreChange): Key[] {
+    if (change.kind === 'stack') return keysFor('stack', [nameOf(change.object.spec)]);
+    if (change.kind === 'node' && this.#active.size > 0 && isRelevantNodeChange(change)) {
+      for (const { rollout } of this.#active.values()) rollout?.tracker.touch();
+      return keysFor('stack', this.#active.keys());
     }
-  }
-
-  #touch(name: string, service: Annotations | undefined): void {
+    if (change.kind !== 'service' && change.kind !== 'task') return [];
+    const name = stackOf(change.kind, change.object);
+    if (!name) return [];
     const active = this.#active.get(name);
-    if (!active) return;
-    active.rollout?.tracker.touch(service?.labels[PRE_START_LABEL] ?? service?.name);
-    this.#dirty.add(name);
+    const service =
+      change.kind === 'task' ? change.object.serviceAnnotations : change.object.spec?.annotations;
+    active?.rollout?.tracker.touch(service?.labels[PRE_START_LABEL] ?? service?.name);
+    const isServiceRemoved = change.kind === 'service' && change.type === 'remove';
+    return active || isServiceRemoved ? keysFor('stack', [name]) : [];
   }
 
-  async #act(signal: AbortSignal): Promise<void> {
-    const { store, clock } = this.#components;
-    for (const [name, { wakeAt }] of this.#active)
-      if (wakeAt <= clock.monotonic()) this.#dirty.add(name);
-    const failures: unknown[] = [];
-    for (const name of [...this.#dirty]) {
-      if (signal.aborted) return;
-      this.#dirty.delete(name);
-      await withStackLock(store, async () =>
-        signal.aborted ? undefined : this.#reconcile(name),
-      ).catch((error) => {
-        this.#active.get(name)?.rollout?.tracker.touch();
-        this.#dirty.add(name);
-        failures.push(error);
-      });
+  async reconcile({ id: name }: Key, attempt: Attempt): Promise<void> {
+    try {
+      await withStackLock(this.#components.store, () => this.#advance(name, attempt));
+    } catch (error) {
+      this.#active.get(name)?.rollout?.tracker.touch();
+      throw error;
     }
-    let earliest = Infinity;
-    for (const { wakeAt } of this.#active.values()) earliest = Math.min(earliest, wakeAt);
-    this.#loop.fireIn(earliest - clock.monotonic());
-    if (failures.length > 0) throw failures[0];
   }
 
-  async #reconcile(name: string): Promise<void> {
+  async #advance(name: string, { signal, wakeIn }: Attempt): Promise<void> {
+    signal.throwIfAborted();
     const { store, clock } = this.#components;
     const stack = store.view((tx) => findStack(tx, name));
     if (!stack || !isUnderWay(stack)) {
@@ -132,13 +85,12 @@ export class StackReconciler implements Startable {
       return this.#tidy(name, stack);
     }
     const known = this.#active.get(name);
-    const active: Active =
-      known?.stack === stack ? known : { stack, since: clock.monotonic(), wakeAt: Infinity };
+    const active: Active = known?.stack === stack ? known : { stack, since: clock.monotonic() };
     this.#active.set(name, active);
     if (stack.state === State.REMOVING) {
       const timeoutAt = active.since + (stack.spec?.timeoutSeconds ?? 0) * 1_000;
       const isGone = await removeAll(store, stack, clock.monotonic() < timeoutAt);
-      active.wakeAt = isGone ? Infinity : timeoutAt;
+      if (!isGone) wakeIn(timeoutAt - clock.monotonic());
     } else if (
       stack.state === State.ROLLING_BACK &&
       stack.revisions.at(-1)?.state === RevisionState.FAILED
@@ -146,7 +98,8 @@ export class StackReconciler implements Startable {
       await this.#rollBack(stack);
     } else {
       active.rollout ??= new Rollout(this.#components, stack);
-      active.wakeAt = await active.rollout.advance();
+      const wakeAt = await active.rollout.advance();
+      wakeIn(wakeAt - clock.monotonic());
     }
   }
 

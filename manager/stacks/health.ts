@@ -106,7 +106,9 @@ function serviceHealth(
     desired,
     hasStarted: current.some(hasStarted),
   };
-  const { state, message } = service.updateStatus ?? {};
+  const { state, message: status } = service.updateStatus ?? {};
+  // A quick rollback may complete before the rollout sees it start.
+  const message = state === UpdateState.ROLLBACK_COMPLETED ? 'update rolled back' : status;
   const updateFailure = () => {
     const task = tasks.findLast(endedByItself);
     const cause = task ? `${message}: ${exitOf(task)}` : message;

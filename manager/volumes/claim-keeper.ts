@@ -1,9 +1,13 @@
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
 import { isStale } from '../../common/volume-stamp.ts';
-import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import type { VolumeClaim, VolumeMove } from '../../proto/gen/swarm/objects.ts';
+import {
+  type Attempt,
+  CLUSTER,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../controller/controller.ts';
 import { clusterLevel, mayLead } from '../model/cluster-level.ts';
 import { isDown } from '../model/nodes.ts';
 import { occupies } from '../model/tasks.ts';
@@ -12,124 +16,87 @@ import { claimId } from '../model/volumes/claims.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
 import { isActive } from '../model/volumes/moves.ts';
 import { reconcileData, relatedIds } from '../model/volumes/reconcile-copy.ts';
-import { StoreLoop } from '../store/store-loop.ts';
-import type { ReadTx, Store, StoreChange } from '../store/types.ts';
-
-const RETRY_MS = 1_000;
-
-export interface ClaimKeeperComponents {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
+import type { ReadTx, StoreChange } from '../store/types.ts';
 
 /**
- * The leader's loop that reconciles volume records when their nodes or moves change, and claims the
+ * Reconciles volume records when their nodes or moves change, and claims the
  * data of running tasks after an upgrade.
  */
-export class ClaimKeeper implements Startable {
-  readonly #store: Store;
-  readonly #clock: Clock;
-  readonly #loop: StoreLoop;
-  readonly #dueClaims = new Set<string>();
-  readonly #dueNodes = new Set<string>();
+export class ClaimKeeper implements Controller {
+  readonly name = 'volume-records';
+  readonly #components: ControllerComponents;
   /** The feature level at the last pass over everything. */
   #level: number | undefined;
-  #mustCheckLevel = true;
 
-  constructor({ store, clock, logger }: ClaimKeeperComponents) {
-    this.#store = store;
-    this.#clock = clock;
-    this.#loop = new StoreLoop(
-      { clock, store },
-      {
-        act: () => this.#act(),
-        concerns: ({ changes }) => {
-          for (const change of changes) this.#note(change);
-          return this.#mustCheckLevel || this.#dueClaims.size + this.#dueNodes.size > 0;
-        },
-        retryMs: RETRY_MS,
-        onFailure: (error) => {
-          this.#level = undefined;
-          this.#mustCheckLevel = true;
-          logger.warn({ err: errorMessage(error) }, 'failed to update volume records, retrying');
-        },
-      },
-    );
+  constructor(components: ControllerComponents) {
+    this.#components = components;
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
+  initialKeys(): Key[] {
+    this.#level = undefined;
+    return [CLUSTER];
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
-  }
-
-  #note(change: StoreChange): void {
-    if (change.kind === 'claim' && change.type === 'update') this.#dueClaims.add(change.object.id);
-    if (change.kind === 'move' && !isActive(change.object)) {
-      const { volumes, fromNodeId } = change.object;
-      for (const volume of volumes) this.#dueClaims.add(claimId(fromNodeId, volume));
-    }
-    if (change.kind !== 'node') return;
+  keysOf(change: StoreChange, tx: ReadTx): Key[] {
+    const withRelated = (id: string) => keysFor('claim', [id, ...relatedIds(tx, id)]);
+    if (change.kind === 'claim' && change.type === 'update') return withRelated(change.object.id);
+    if (change.kind === 'move' && !isActive(change.object))
+      return sourcesOf(change.object).flatMap(withRelated);
+    if (change.kind !== 'node') return [];
     const node = change.object;
     const old = change.type === 'update' ? change.old : undefined;
-    this.#mustCheckLevel ||= mayLead(node) || (old !== undefined && mayLead(old));
+    const keys = mayLead(node) || (old && mayLead(old)) ? [CLUSTER] : [];
     const isSame =
       old && isDown(old) === isDown(node) && old.volumesUnreported === node.volumesUnreported;
-    if (!isSame) this.#dueNodes.add(node.id);
+    return isSame ? keys : [...keys, { kind: 'node', id: node.id }];
   }
 
-  async #act(): Promise<void> {
-    const store = this.#store;
-    if (this.#mustCheckLevel) store.view((tx) => this.#checkLevel(tx));
-    const nodeIds = take(this.#dueNodes);
-    await store.batch(this.#tasksOn(nodeIds), (tx, id) => {
+  async reconcile({ kind, id }: Key, attempt: Attempt): Promise<void> {
+    const { store } = this.#components;
+    if (kind === 'claim') await this.#reconcileClaims([id]);
+    else if (kind === 'node') await this.#reconcileNode(id, attempt);
+    else attempt.enqueue(store.view((tx) => this.#nodesAfterLevelChange(tx)));
+  }
+
+  #nodesAfterLevelChange(tx: ReadTx): Key[] {
+    const level = clusterLevel(tx);
+    if (level === this.#level) return [];
+    this.#level = level;
+    const homes = new Set(Array.from(tx.all('claim'), ({ nodeId }) => nodeId));
+    return keysFor('node', [...tx.all('node'), ...homes]);
+  }
+
+  async #reconcileNode(nodeId: string, { slices }: Attempt): Promise<void> {
+    const { store } = this.#components;
+    const tasks = store
+      .view((tx) => tx.find('task', { nodeId }))
+      .filter((task) => occupies(task) && dataMounts(task.spec).length > 0);
+    await store.batch(tasks, (tx, { id }) => {
       const task = tx.get('task', id);
       if (task) adoptVolumes(tx, task);
     });
-    await store.batch(this.#claimsOn(nodeIds, take(this.#dueClaims)), (tx, id) => {
-      reconcileData(tx, id, this.#clock.now());
+    // Many nodes may have waited for the same commit.
+    if (slices.isUsedUp) await slices.next();
+    await this.#reconcileClaims(
+      store.view((tx) => [
+        ...tx.find('claim', { nodeId }).map(({ id }) => id),
+        ...tx.find('move', { nodeId }).flatMap(sourcesOf),
+      ]),
+    );
+  }
+
+  #reconcileClaims(ids: readonly string[]): Promise<void> {
+    const { store, clock } = this.#components;
+    return store.batch(ids, (tx, id) => {
+      reconcileData(tx, id, clock.now());
       const claim = tx.get('claim', id);
       if (claim && isObsolete(tx, claim)) tx.remove('claim', id);
     });
   }
-
-  #checkLevel(tx: ReadTx): void {
-    this.#mustCheckLevel = false;
-    const level = clusterLevel(tx);
-    if (level === this.#level) return;
-    this.#level = level;
-    for (const { id } of tx.all('node')) this.#dueNodes.add(id);
-    for (const { nodeId } of tx.all('claim')) this.#dueNodes.add(nodeId);
-  }
-
-  *#tasksOn(nodeIds: readonly string[]): Iterable<string> {
-    for (const nodeId of nodeIds) {
-      for (const task of this.#store.view((tx) => tx.find('task', { nodeId }))) {
-        if (occupies(task) && dataMounts(task.spec).length > 0) yield task.id;
-      }
-    }
-  }
-
-  /** With `ids` and their related records, and the sources of moves to these nodes. */
-  *#claimsOn(nodeIds: readonly string[], ids: readonly string[]): Iterable<string> {
-    const tx = this.#store.view((committed) => committed);
-    yield* new Set(ids.flatMap((id) => [id, ...relatedIds(tx, id)]));
-    for (const nodeId of nodeIds) {
-      for (const { id } of tx.find('claim', { nodeId })) yield id;
-      for (const { volumes, fromNodeId } of tx.find('move', { nodeId })) {
-        for (const volume of volumes) yield claimId(fromNodeId, volume);
-      }
-    }
-  }
 }
 
-function take(set: Set<string>): string[] {
-  const all = [...set];
-  set.clear();
-  return all;
+function sourcesOf({ volumes, fromNodeId }: VolumeMove): string[] {
+  return volumes.map((volume) => claimId(fromNodeId, volume));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import {
+  type ControllerStats,
   jobOutcome,
   type ManagerApi,
   nodeName,
@@ -29,13 +30,19 @@ const HELP = {
   swarm_node_state: '1 for the state of a node.',
   swarm_ca_expiry_timestamp_seconds: 'Expiry of the root CA certificate, in Unix seconds.',
   swarm_webhook_failures: 'Consecutive failed attempts to notify a webhook.',
+  swarm_controller_queue_depth: 'Keys of a controller that are due and have not started.',
+  swarm_controller_failing_keys: 'Keys of a controller whose last attempt failed.',
+  swarm_controller_reconciles_total: 'Finished attempts of a controller.',
+  swarm_controller_reconcile_duration_seconds_total:
+    'Duration of the finished attempts of a controller, in seconds.',
+  swarm_controller_errors_total: 'Failed attempts of a controller.',
 } as const;
 
 type Name = keyof typeof HELP;
 type Add = (name: Name, labels: Readonly<Record<string, string>>, value: number) => void;
 
 /**
- * The metrics of the swarm's objects. Only the leader has samples, so sums over managers count
+ * The metrics of the swarm's objects and controllers. Only the leader has samples, so sums over managers count
  * nothing twice. They are formatted here because prom-client cannot do that in time slices.
  */
 export class ClusterMetrics {
@@ -53,6 +60,7 @@ export class ClusterMetrics {
       samples[name] = `${samples[name] ?? ''}${name}${formatLabels(labels)} ${value}\n`;
     };
     if (manager?.isLeader) {
+      for (const stats of manager.stats()?.controllers ?? []) collectController(stats, add);
       // A view of the committed state may be kept across time slices.
       const steps = this.#collect(
         manager.readLocal((tx) => tx),
@@ -126,6 +134,15 @@ export class ClusterMetrics {
       add('swarm_service_update_state', { ...labels, state: updateStateOf(service) || 'none' }, 1);
     }
   }
+}
+
+function collectController(stats: ControllerStats, add: Add): void {
+  const labels = { controller: stats.name };
+  add('swarm_controller_queue_depth', labels, stats.queueDepth);
+  add('swarm_controller_failing_keys', labels, stats.failingKeys);
+  add('swarm_controller_reconciles_total', labels, stats.attempts);
+  add('swarm_controller_reconcile_duration_seconds_total', labels, stats.durationMs / 1_000);
+  add('swarm_controller_errors_total', labels, stats.errors);
 }
 
 function formatLabels(labels: Readonly<Record<string, string>>): string {

@@ -16,6 +16,7 @@ import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { eventually } from '../support/eventually.ts';
 import { LocalProposer } from '../support/local-proposer.ts';
 import { localStore } from '../support/local-store.ts';
+import { runnerOf } from '../support/run-controller.ts';
 import { task } from './store/objects.ts';
 
 /** A slice is five steps of 1 ms, plus its last piece of work: reading a service, and its node for restarts and drains. */
@@ -108,9 +109,9 @@ interface Parts {
 }
 
 const parts: [name: string, create: (parts: Parts) => Startable, steps: number][] = [
-  ['orchestrator', (each) => new Orchestrator(each), SERVICES],
-  ['task reaper', (each) => new TaskReaper(each), SERVICES],
-  ['constraint enforcer', (each) => new ConstraintEnforcer(each), NODES],
+  ['orchestrator', (each) => runnerOf(Orchestrator, each), SERVICES],
+  ['task reaper', (each) => runnerOf(TaskReaper, each), SERVICES],
+  ['constraint enforcer', (each) => runnerOf(ConstraintEnforcer, each), NODES],
 ];
 
 for (const [name, create, steps] of parts) {
@@ -134,7 +135,11 @@ test('nodes that change all at once are looked at one after the other', async ()
   const work = new WorkClock();
   const { clock, yieldTurn } = work;
   const world = { store: counted(store, work), clock, yieldTurn };
-  const orchestrator = new Orchestrator({ ...world, random: systemRandom, logger: silentLogger });
+  const orchestrator = runnerOf(Orchestrator, {
+    ...world,
+    random: systemRandom,
+    logger: silentLogger,
+  });
   await orchestrator.start();
   await work.reaches(SERVICES);
   const begun = work.steps;

@@ -20,6 +20,7 @@ import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { localStore } from '../support/local-store.ts';
 import { noExternalCa } from '../support/no-external-ca.ts';
+import { runnerOf } from '../support/run-controller.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 import { SimNode } from './sim-node.ts';
@@ -161,15 +162,15 @@ export class ControlPlane {
     this.#parts = [
       this.dispatcher,
       this.broker,
-      new Allocator(world),
-      new ClaimKeeper(world),
-      new Orchestrator(world),
-      new TaskReaper(world),
-      new ConstraintEnforcer(world),
+      runnerOf(Allocator, world),
+      runnerOf(ClaimKeeper, world),
+      runnerOf(Orchestrator, world),
+      runnerOf(TaskReaper, world),
+      runnerOf(ConstraintEnforcer, world),
       new Scheduler(world),
-      new Drainer(world),
-      new StackReconciler(world),
-      new AutoRebalancer({ ...world, control: this.control }),
+      runnerOf(Drainer, world),
+      runnerOf(StackReconciler, world),
+      runnerOf(AutoRebalancer, { ...world, control: this.control }),
     ];
     for (const part of this.#parts) await part.start();
   }

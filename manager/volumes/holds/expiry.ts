@@ -1,48 +1,49 @@
-import type { Clock } from '../../../common/async/clock.ts';
-import { errorMessage } from '../../../common/errors.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
-import type { Logger } from '../../../common/logger.ts';
 import type { VolumeHold } from '../../../proto/gen/swarm/objects.ts';
-import { StoreLoop } from '../../store/store-loop.ts';
-import type { Store } from '../../store/types.ts';
-
-export interface HoldExpiryComponents {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
+import {
+  type Attempt,
+  type Controller,
+  type ControllerComponents,
+  type Key,
+  keysFor,
+} from '../../controller/controller.ts';
+import type { ReadTx, StoreChange } from '../../store/types.ts';
 
 export const HOLD_LEASE_MS = VOLUME_MOVE_LIMITS.holdLease.max * 1_000;
-const RETRY_MS = 1_000;
 
-/** The leader's loop that removes holds whose lease was not renewed. A new leader restarts each lease. */
-export function holdExpiry({ store, clock, logger }: HoldExpiryComponents): StoreLoop {
-  // A renewal stores a new object, so each key stands for one lease period.
-  const seenAt = new WeakMap<VolumeHold, number>();
-  const act = async () => {
+/** Removes holds whose lease was not renewed. A new leader restarts each lease. */
+export class HoldExpiry implements Controller {
+  readonly name = 'hold-expiry';
+  readonly #components: ControllerComponents;
+  /** A renewal stores a new object, so each entry stands for one lease period. */
+  readonly #expiresAt = new WeakMap<VolumeHold, number>();
+
+  constructor(components: ControllerComponents) {
+    this.#components = components;
+  }
+
+  initialKeys(tx: ReadTx): Key[] {
+    return keysFor('hold', tx.all('hold'));
+  }
+
+  keysOf({ kind, object }: StoreChange): Key[] {
+    return kind === 'hold' ? [{ kind, id: object.id }] : [];
+  }
+
+  async reconcile({ id }: Key, { wakeIn }: Attempt): Promise<void> {
+    const { store, clock, logger } = this.#components;
+    const hold = store.view((tx) => tx.get('hold', id));
+    if (!hold?.isLeased) return;
     const now = clock.monotonic();
-    const leased = store.view((tx) => [...tx.all('hold')].filter(({ isLeased }) => isLeased));
-    for (const hold of leased) if (!seenAt.has(hold)) seenAt.set(hold, now);
-    const remaining = (hold: VolumeHold) => (seenAt.get(hold) ?? now) + HOLD_LEASE_MS - now;
-    loop.fireIn(Math.min(...leased.map(remaining).filter((ms) => ms > 0)));
-    for (const { id, meta, reason } of leased.filter((hold) => remaining(hold) <= 0)) {
-      const isRemoved = await store.update((tx) => {
-        const isExpired = tx.get('hold', id)?.meta?.version?.index === meta?.version?.index;
-        if (isExpired) tx.remove('hold', id);
-        return isExpired;
-      });
-      if (isRemoved) logger.warn({ hold: id, reason }, 'the lease of a volume hold expired');
-    }
-  };
-  const loop: StoreLoop = new StoreLoop(
-    { store, clock },
-    {
-      act,
-      concerns: ({ changes }) => changes.some(({ kind }) => kind === 'hold'),
-      retryMs: RETRY_MS,
-      onFailure: (error) =>
-        logger.warn({ err: errorMessage(error) }, 'failed to expire volume holds, retrying'),
-    },
-  );
-  return loop;
+    const expiresAt = this.#expiresAt.get(hold) ?? now + HOLD_LEASE_MS;
+    this.#expiresAt.set(hold, expiresAt);
+    if (expiresAt > now) return wakeIn(expiresAt - now);
+    const isRemoved = await store.update((tx) => {
+      const isExpired = tx.get('hold', id)?.meta?.version?.index === hold.meta?.version?.index;
+      if (isExpired) tx.remove('hold', id);
+      return isExpired;
+    });
+    if (isRemoved)
+      logger.warn({ hold: id, reason: hold.reason }, 'the lease of a volume hold expired');
+  }
 }

@@ -1,13 +1,10 @@
-import { sleep } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import type { Startable } from '../../../common/async/startable.ts';
-import { errorMessage } from '../../../common/errors.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
+import { type Attempt, type Controller, type Key, keysFor } from '../../controller/controller.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { isDown } from '../../model/nodes.ts';
 import { isActive, phaseName } from '../../model/volumes/moves.ts';
-import { StoreLoop } from '../../store/store-loop.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { cleanUp } from './cleanup.ts';
 import { MoveRunner, type MoveRunnerComponents } from './runner.ts';
@@ -15,83 +12,61 @@ import { abandonMove } from './steps.ts';
 
 export type VolumeMoverComponents = Omit<MoveRunnerComponents, 'checking' | 'copying'>;
 
-const RETRY_MS = 1_000;
-
 type Duty = 'run' | 'fail' | 'clean';
 
-interface Job {
-  readonly duty: Duty;
-  readonly abort: AbortController;
-  readonly done: Promise<void>;
-}
-
-/** The leader's loop over moves: it keeps one job running for each move that needs one. */
-export class VolumeMover implements Startable {
+/** Runs, fails or cleans up each move. An attempt lasts until the move's duty changes. */
+export class VolumeMover implements Controller {
+  readonly name = 'volume-moves';
+  /** Short, because a service may be stopped for the move. */
+  readonly backoff = { initialMs: 1_000, maxMs: 5_000 };
   readonly #components: MoveRunnerComponents;
-  readonly #loop: StoreLoop;
-  readonly #jobs = new Map<string, Job>();
+  /** The duties of the running attempts, by move. */
+  readonly #duties = new Map<string, Duty>();
 
   constructor(components: VolumeMoverComponents) {
     const { max } = VOLUME_MOVE_LIMITS.copying;
     this.#components = { ...components, checking: new Semaphore(max), copying: new Semaphore(max) };
-    this.#loop = new StoreLoop(components, {
-      act: () => this.#reconcile(),
-      concerns: ({ changes }) => changes.filter((change) => this.#note(change)).length > 0,
-      retryMs: RETRY_MS,
-      onFailure: (error) => this.#warn(error),
-    });
   }
 
-  start(): Promise<void> {
-    return this.#loop.start();
+  initialKeys(tx: ReadTx): Key[] {
+    return keysFor('move', tx.all('move'));
   }
 
-  async stop(): Promise<void> {
-    await this.#loop.stop();
-    await Promise.all([...this.#jobs.values()].map(cancel));
-  }
-
-  #note(change: StoreChange): boolean {
-    const { store, logger } = this.#components;
+  keysOf(change: StoreChange, tx: ReadTx): Key[] {
     if (change.kind === 'node') {
-      if (change.type === 'update' && isDown(change.old) === isDown(change.object)) return false;
-      return store.view((tx) => tx.find('move', { nodeId: change.object.id }).length > 0);
+      if (change.type === 'update' && isDown(change.old) === isDown(change.object)) return [];
+      return keysFor('move', tx.find('move', { nodeId: change.object.id }));
     }
-    if (change.kind !== 'move' || change.type === 'remove') return false;
+    if (change.kind !== 'move') return [];
     const move = change.object;
-    if (change.type === 'update' && change.old.phase === move.phase) return false;
+    if (change.type === 'update' && change.old.phase === move.phase) return [];
     const details = { move: move.id, volumes: move.volumes, err: move.error || undefined };
-    logger.info(details, `volume move: ${phaseName(move)}`);
-    return true;
+    if (change.type !== 'remove')
+      this.#components.logger.info(details, `volume move: ${phaseName(move)}`);
+    return keysFor('move', [move]);
   }
 
-  async #reconcile(): Promise<void> {
+  isSuperseded({ id }: Key): boolean {
+    return (
+      this.#components.store.view((tx) => dutyOf(tx, tx.get('move', id))) !== this.#duties.get(id)
+    );
+  }
+
+  async reconcile({ id }: Key, { signal }: Attempt): Promise<void> {
     const { store } = this.#components;
-    const dutyNow = (id: string) => store.view((tx) => dutyOf(tx, tx.get('move', id)));
-    for (const [id, job] of [...this.#jobs]) if (dutyNow(id) !== job.duty) await cancel(job);
-    for (const move of store.view((tx) => [...tx.all('move')])) {
-      const duty = dutyNow(move.id);
-      if (duty && !this.#jobs.has(move.id)) this.#begin(move, duty);
+    const move = store.view((tx) => tx.get('move', id));
+    const duty = store.view((tx) => dutyOf(tx, move));
+    if (!move || !duty) return;
+    this.#duties.set(id, duty);
+    try {
+      await this.#perform(move, duty, signal);
+    } catch (error) {
+      // A proposal may have ended the move. Its commit supersedes this attempt, which then did not fail.
+      if (!signal.aborted) await store.update(() => undefined);
+      throw error;
+    } finally {
+      this.#duties.delete(id);
     }
-  }
-
-  #begin(move: VolumeMove, duty: Duty): void {
-    const abort = new AbortController();
-    const { signal } = abort;
-    let hasFailed = false;
-    const done = this.#perform(move, duty, signal)
-      .catch(async (error) => {
-        // Lets the commit that ended the move, or the loss of leadership, cancel this job first.
-        await sleep(this.#components.clock, RETRY_MS, signal).catch(() => undefined);
-        hasFailed = !signal.aborted;
-        if (hasFailed) this.#warn(error);
-      })
-      .finally(() => {
-        // In this order, or the loop would find the job still running and not retry it.
-        this.#jobs.delete(move.id);
-        if (hasFailed) this.#loop.fire();
-      });
-    this.#jobs.set(move.id, { duty, abort, done });
   }
 
   #perform(move: VolumeMove, duty: Duty, signal: AbortSignal): Promise<void> {
@@ -106,18 +81,6 @@ export class VolumeMover implements Startable {
       abandonMove(tx, current, { phase: Phase.FAILED, error });
     });
   }
-
-  #warn(error: unknown): void {
-    this.#components.logger.warn(
-      { err: errorMessage(error) },
-      'failed to advance a volume move, retrying',
-    );
-  }
-}
-
-function cancel({ abort, done }: Job): Promise<void> {
-  abort.abort(new Error('the job was cancelled'));
-  return done;
 }
 
 /** A target that is down is cleaned up when it returns. */

@@ -4,19 +4,22 @@ import { silentLogger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import type { ControlContext } from '../../../manager/admission/write.ts';
 import { AlertEvaluator } from '../../../manager/alerts/alert-evaluator.ts';
+import { AlertPruner } from '../../../manager/alerts/alert-pruner.ts';
 import type { WebhookRequest } from '../../../manager/alerts/notification.ts';
 import { createWebhook } from '../../../manager/alerts/operations.ts';
 import { WebhookNotifier } from '../../../manager/alerts/webhook-notifier.ts';
+import type { ControllerRunner } from '../../../manager/controller/runner.ts';
 import type { Kind, ObjectTypes } from '../../../manager/store/types.ts';
 import { WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
 import { type NodeState, NodeStatus } from '../../../proto/gen/swarm/types.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { World } from '../findings/world.ts';
 
 /** A store with the leader's two alert loops, and a receiver. */
 export class AlertWorld extends World {
   readonly requests: { url: string; status: number; notification: Notification }[] = [];
   respond: (url: string) => number = () => 200;
-  #loops: (AlertEvaluator | WebhookNotifier)[] = [];
+  #loops: ControllerRunner[] = [];
 
   /** With the nodes `a` and `b`. */
   static async start(t: TestContext, webhooks = ['ops']): Promise<AlertWorld> {
@@ -50,8 +53,9 @@ export class AlertWorld extends World {
     };
     const components = { ...this.context, logger: silentLogger, postWebhook };
     this.#loops = [
-      new AlertEvaluator(components),
-      new WebhookNotifier(components, { clusterId: 'c' }),
+      runnerOf(AlertEvaluator, components),
+      runnerOf(AlertPruner, components),
+      runnerOf(WebhookNotifier, { ...components, clusterId: 'c' }),
     ];
     for (const loop of this.#loops) await loop.start();
   }

@@ -2,13 +2,15 @@ import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { Allocator } from '../../../manager/allocator/allocator.ts';
 import { describeUsage } from '../../../manager/allocator/usage.ts';
+import type { ControllerRunner } from '../../../manager/controller/runner.ts';
 import { Network } from '../../../proto/gen/swarm/objects.ts';
 import { IPFamily, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 import { addressesOf, World } from './world.ts';
 
-const started: Allocator[] = [];
+const started: ControllerRunner[] = [];
 afterEach(async () => {
   for (const allocator of started.splice(0)) await allocator.stop();
 });
@@ -17,7 +19,7 @@ async function world() {
   const clock = new VirtualClock();
   const { store, proposer } = localStore(clock);
   const w = new World(store);
-  const allocator = new Allocator({ store, clock });
+  const allocator = runnerOf(Allocator, { store, clock });
   await allocator.start();
   started.push(allocator);
   return { w, clock, store, proposer, allocator };
@@ -73,7 +75,7 @@ test('an address is reused as late as possible, also after a change of leader', 
   assert.deepEqual(addressesOf(w.get('b').networks), ['10.9.0.3/29']);
   await w.remove('task', 'b');
   await allocator.stop();
-  const next = new Allocator({ store, clock: new VirtualClock() });
+  const next = runnerOf(Allocator, { store, clock: new VirtualClock() });
   started.push(next);
   await next.start();
   await w.tasks(['c', 'd', 'e'], ['net']);

@@ -5,6 +5,7 @@ import { ConflictLog } from '../../../manager/allocator/conflict-log.ts';
 import { routeConflicts } from '../../../manager/allocator/conflicts.ts';
 import { type Network, Node } from '../../../proto/gen/swarm/objects.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 import { World } from './world.ts';
 
@@ -70,7 +71,7 @@ test('the log tells of each conflict once, and of its end', async () => {
   const hosts = new Hosts(store);
   const lines: { level: number; msg: string }[] = [];
   const logger = pino({ base: null }, { write: (line) => void lines.push(JSON.parse(line)) });
-  const log = new ConflictLog({ store, logger, clock: new VirtualClock() });
+  const log = runnerOf(ConflictLog, { store, logger, clock: new VirtualClock() });
   await log.start();
   await hosts.network('one', named('10.5.0.0/24'));
   await hosts.routes('a', '10.5.0.0/16');

@@ -8,6 +8,7 @@ import { StoreObject } from '../../../proto/gen/swarm/store.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import fc from '../../support/fast-check.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 import { addressesOf, World } from './world.ts';
 
@@ -34,7 +35,7 @@ async function run(steps: readonly Step[], settleEach = true): Promise<string[]>
   const clock = new VirtualClock();
   const { store } = localStore(clock);
   const w = new World(store);
-  let allocator = new Allocator({ store, clock });
+  let allocator = runnerOf(Allocator, { store, clock });
   await allocator.start();
   await w.ingress();
   await w.network('tiny', subnet('10.9.0.0/29'));
@@ -51,7 +52,7 @@ async function run(steps: readonly Step[], settleEach = true): Promise<string[]>
     serial += 1;
     if (current.op === 'restart') {
       await allocator.stop();
-      allocator = new Allocator({ store, clock });
+      allocator = runnerOf(Allocator, { store, clock });
       await allocator.start();
     } else if (current.op === 'task') {
       const networks = current.networks.map((target) => ({
@@ -170,7 +171,7 @@ test('whatever was freed can be had again: a network can always be filled', asyn
       const clock = new VirtualClock();
       const { store } = localStore(clock);
       const w = new World(store);
-      const allocator = new Allocator({ store, clock });
+      const allocator = runnerOf(Allocator, { store, clock });
       await allocator.start();
       await w.network('small', subnet('10.9.1.0/28'));
       const capacity = 13;

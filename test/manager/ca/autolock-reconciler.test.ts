@@ -6,6 +6,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { AutolockReconciler } from '../../../manager/ca/autolock-reconciler.ts';
 import { KeyFile } from '../../../manager/ca/key-file.ts';
+import { ControllerRunner } from '../../../manager/controller/runner.ts';
 import { Cluster } from '../../../proto/gen/swarm/objects.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -23,7 +24,7 @@ test('what the log said once is not followed, only what it says at its end', asy
   bench.members = 3;
   const before = await bench.file();
   await bench.say(OLD_KEY);
-  await bench.reconciler.start();
+  await bench.runner.start();
   await bench.asked(1);
   await bench.say(undefined);
   bench.answer();
@@ -40,7 +41,7 @@ test('what the log said once is not followed, only what it says at its end', asy
 test('without a leader it waits for one, and does not complain', async (t) => {
   const bench = await lockBench(t);
   await bench.say(KEY);
-  await bench.reconciler.start();
+  await bench.runner.start();
   await bench.asked(1);
   bench.refuse(new SwarmError('SWM_NO_LEADER', 'The swarm does not have a leader.'));
   await bench.clock.until(() => bench.count() === 2, 10_000);
@@ -96,7 +97,7 @@ test('where others can tell the key, it is locked at once', async (t) => {
 test('a key that is there when a life begins is not new', async (t) => {
   const bench = await lockBench(t, { answers: true });
   await bench.say(KEY);
-  await bench.reconciler.start();
+  await bench.runner.start();
   await eventually(() => assert.deepEqual(bench.locked(), [KEY, true]));
   await bench.say(undefined);
   await eventually(() => assert.deepEqual(bench.locked(), [undefined, false]));
@@ -106,7 +107,7 @@ test('a key that is there when a life begins is not new', async (t) => {
 async function settledBench(t: TestContext) {
   const bench = await lockBench(t, { answers: true });
   await bench.say(undefined);
-  await bench.reconciler.start();
+  await bench.runner.start();
   await bench.clock.advance(0);
   return bench;
 }
@@ -143,10 +144,12 @@ async function lockBench(t: TestContext, { answers = false } = {}) {
     { clock, logger, store, keys, securityConfig, consensus },
     { clusterId: 'c1' },
   );
-  onEnd(t, () => reconciler.stop());
+  const runner = new ControllerRunner({ clock, logger, store }, reconciler);
+  onEnd(t, () => runner.stop());
   return Object.assign(bench, {
     clock,
     reconciler,
+    runner,
     hesitates: () => eventually(() => assert.equal(clock.pending, 1)),
     /** With what, and whether the TLS key is too. */
     locked: () => [keys.unlockKey, securityConfig.isKeyEncrypted],

@@ -13,6 +13,7 @@ import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import fc from '../../support/fast-check.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const { MANAGER, WORKER } = NodeRole;
@@ -162,12 +163,15 @@ async function reaperBench(t?: TestContext) {
       store.update((tx) => tx.update('node', { ...node, id, meta: tx.get('node', id)!.meta })),
     nodes: () => store.view((tx) => [...tx.all('node')].map(({ id }) => id).sort()),
     lead: async () => {
-      const removeNode = async (id: string) => {
+      const removeNode = async ({ nodeId: id }: { nodeId: string }) => {
         await bench.onRemove(id);
         await store.update((tx) => tx.remove('node', id));
       };
-      const parts = { store, clock, removeNode, logger: silentLogger };
-      const reaper = new JoinReaper({ ...parts, members: () => [{ nodeId: 'm' }] });
+      const parts = { store, clock, control: { removeNode }, logger: silentLogger };
+      const reaper = runnerOf(JoinReaper, {
+        ...parts,
+        consensus: { members: () => [{ nodeId: 'm' }] },
+      });
       if (t) onEnd(t, () => reaper.stop());
       await reaper.start();
       return reaper;

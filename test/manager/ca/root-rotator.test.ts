@@ -9,6 +9,7 @@ import { nextRootCa } from '../../../manager/ca/next-root.ts';
 import { createRootCa, type RootCa } from '../../../manager/ca/root-ca.ts';
 import { RootRotator } from '../../../manager/ca/root-rotator.ts';
 import { SecurityConfig } from '../../../manager/ca/security-config.ts';
+import type { ControllerRunner } from '../../../manager/controller/runner.ts';
 import { type Cluster, Node, type RootCA } from '../../../proto/gen/swarm/objects.ts';
 import { CAConfig, ClusterSpec, NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
 import { IssuanceState } from '../../../proto/gen/swarm/types.ts';
@@ -16,6 +17,7 @@ import { CfsslSigner } from '../../support/cfssl-signer.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { type CaCluster, clusterObject, components, startCaCluster } from './fixture.ts';
@@ -78,9 +80,9 @@ async function join(t: TestContext, cluster: CaCluster, token: string): Promise<
   );
 }
 
-async function lead(t: TestContext, cluster: CaCluster): Promise<RootRotator> {
+async function lead(t: TestContext, cluster: CaCluster): Promise<ControllerRunner> {
   const { clusterId } = cluster.security.identity;
-  const rotator = new RootRotator({ ...components, store: cluster.store }, { clusterId });
+  const rotator = runnerOf(RootRotator, { ...components, store: cluster.store, clusterId });
   onEnd(t, () => rotator.stop());
   await rotator.start();
   return rotator;
@@ -201,7 +203,7 @@ test('many nodes are told by and by, and one that does not answer is told again'
       ),
     );
   const parts = { store, clock, random: seededRandom(1), logger: silentLogger };
-  const rotator = new RootRotator(parts, { clusterId });
+  const rotator = runnerOf(RootRotator, { ...parts, clusterId });
   await rotator.start();
   onEnd(t, () => rotator.stop());
   const counts = [];

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { silentLogger } from '../../../common/logger.ts';
+import type { ControllerRunner } from '../../../manager/controller/runner.ts';
 import { CronScheduler } from '../../../manager/cron/controller.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import { leaderControl } from '../../../manager/server/operations.ts';
@@ -8,6 +9,7 @@ import { type JobRun, JobRun_State, type Task } from '../../../proto/gen/swarm/o
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { noExternalCa } from '../../support/no-external-ca.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { ClusterSim } from '../orchestrator/cluster-sim.ts';
 
@@ -21,7 +23,7 @@ export class JobBench {
   /** Added to the leader's wall clock. */
   clockStep = 0;
   readonly #clock: Clock;
-  #cron: CronScheduler | undefined;
+  #cron: ControllerRunner | undefined;
 
   private constructor(sim: ClusterSim) {
     this.sim = sim;
@@ -65,7 +67,7 @@ export class JobBench {
     await this.sim.run(ms);
     await this.sim.newLeader();
     const { store } = this.sim;
-    this.#cron = new CronScheduler({ store, clock: this.#clock, logger: silentLogger });
+    this.#cron = runnerOf(CronScheduler, { store, clock: this.#clock, logger: silentLogger });
     await this.#cron.start();
     await this.sim.run(0);
   }

@@ -7,6 +7,7 @@ import { GRANT_KEY_PERIOD_MS, GrantKeyRotator } from '../../../manager/dispatche
 import type { AssignmentsMessage, SessionMessage } from '../../../proto/gen/swarm/dispatcher.ts';
 import { Network, Service, type Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { settle } from '../../support/virtual-clock.ts';
 import { type Harness, harness, Reader } from './harness.ts';
@@ -32,7 +33,7 @@ async function worldWith(tasks: Task[]) {
   );
   await world.put({ tasks });
   const components = { ...world, random: seededRandom(3), logger: silentLogger };
-  const rotator = new GrantKeyRotator(components, { clusterId: 'cluster' });
+  const rotator = runnerOf(GrantKeyRotator, { ...components, clusterId: 'cluster' });
   await rotator.start();
   await world.dispatcher.start();
   return { world, rotator };

@@ -8,6 +8,7 @@ import { Orchestrator } from '../../../manager/orchestrator/orchestrator.ts';
 import { CommittedView, ProposedView } from '../../../manager/store/views.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { cluster, node } from '../dispatcher/objects.ts';
@@ -20,10 +21,10 @@ test("a worker's join and state changes make these loops scan neither nodes nor 
   const consensus = membership as unknown as RoleManagerComponents['consensus'];
   const components = { store, clock, consensus, random: seededRandom(1), logger: silentLogger };
   const loops = [
-    new RoleManager(components),
-    new ManagerStatusWriter(components),
-    new RootRotator(components, { clusterId: 'cluster' }),
-    new Orchestrator(components),
+    runnerOf(RoleManager, components),
+    runnerOf(ManagerStatusWriter, components),
+    runnerOf(RootRotator, { ...components, clusterId: 'cluster' }),
+    runnerOf(Orchestrator, components),
   ];
   for (const loop of loops) await loop.start();
   await clock.advance(100);

@@ -6,6 +6,7 @@ import { drainStatus, type ReadTx } from '../../../manager/index.ts';
 import { Drainer } from '../../../manager/maintenance/drainer.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability, NodeSpec } from '../../../proto/gen/swarm/specs.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { hangs, MoveBench, type ServiceOptions } from '../volumes/move-bench.ts';
 
 const nodeA = (tx: ReadTx) => tx.get('node', 'a') as Node;
@@ -14,7 +15,7 @@ const nodeA = (tx: ReadTx) => tx.get('node', 'a') as Node;
 async function start(t: TestContext, ...services: [string, ServiceOptions?][]) {
   const bench = await MoveBench.start(t, ...services);
   const { store, clock, random, control } = bench;
-  const drainer = new Drainer({ store, clock, random, logger: silentLogger });
+  const drainer = runnerOf(Drainer, { store, clock, random, logger: silentLogger });
   await drainer.start();
   t.after(() => drainer.stop());
   return {

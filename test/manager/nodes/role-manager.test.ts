@@ -8,6 +8,7 @@ import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, Reachability } from '../../../proto/gen/swarm/types.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 import { member } from '../control-fixture.ts';
 
@@ -66,7 +67,7 @@ test('a removal that is refused is tried again after 5 s', async (t) => {
       members = [];
     },
   };
-  const roles = new RoleManager({ store, consensus, clock, logger: silentLogger });
+  const roles = runnerOf(RoleManager, { store, consensus, clock, logger: silentLogger });
   await roles.start();
   onEnd(t, () => roles.stop());
   await settle();
@@ -104,7 +105,7 @@ test('a manager that is promoted again while another is removed stays', async (t
       });
     },
   };
-  const roles = new RoleManager({ store, consensus, clock, logger: silentLogger });
+  const roles = runnerOf(RoleManager, { store, consensus, clock, logger: silentLogger });
   await roles.start();
   onEnd(t, () => roles.stop());
   await settle();

@@ -1,4 +1,5 @@
 import { silentLogger } from '../../../common/logger.ts';
+import type { ControllerRunner } from '../../../manager/controller/runner.ts';
 import { Orchestrator } from '../../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../../manager/orchestrator/task-reaper.ts';
 import type { MemoryStore } from '../../../manager/store/memory-store.ts';
@@ -11,6 +12,7 @@ import {
 import { NodeState, TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import type { LocalProposer } from '../../support/local-proposer.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 
@@ -41,8 +43,8 @@ export class ClusterSim {
   creatingCommits = 0;
   /** Every transition that was seen. */
   readonly transitions: { taskId: string; from: TaskState; to: TaskState }[] = [];
-  orchestrator: Orchestrator;
-  reaper: TaskReaper;
+  orchestrator: ControllerRunner;
+  reaper: ControllerRunner;
   #seed = 1;
 
   constructor() {
@@ -162,14 +164,14 @@ export class ClusterSim {
     await settle();
   }
 
-  #newOrchestrator(): Orchestrator {
+  #newOrchestrator(): ControllerRunner {
     const { store, clock } = this;
     const random = seededRandom(this.#seed++);
-    return new Orchestrator({ store, clock, random, logger: silentLogger });
+    return runnerOf(Orchestrator, { store, clock, random, logger: silentLogger });
   }
 
-  #newReaper(): TaskReaper {
-    return new TaskReaper({ store: this.store, clock: this.clock, logger: silentLogger });
+  #newReaper(): ControllerRunner {
+    return runnerOf(TaskReaper, { store: this.store, clock: this.clock, logger: silentLogger });
   }
 
   #onCommit(commit: Commit): void {

@@ -5,6 +5,7 @@ import { ConstraintEnforcer } from '../../../manager/orchestrator/constraint-enf
 import { misplacedTasks } from '../../../manager/orchestrator/misplaced.ts';
 import { Node, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { ClusterSim } from './cluster-sim.ts';
 import { replicated } from './specs.ts';
 
@@ -12,7 +13,7 @@ test('a node that no longer meets the constraints loses the task, another takes 
   const sim = await ClusterSim.start([]);
   await sim.addNode('n1', { disk: 'ssd' });
   const { store, clock } = sim;
-  const enforcer = new ConstraintEnforcer({ store, clock, logger: silentLogger });
+  const enforcer = runnerOf(ConstraintEnforcer, { store, clock, logger: silentLogger });
   await enforcer.start();
   const placement = { constraints: ['node.labels.disk == ssd'] };
   await sim.create(
@@ -53,7 +54,7 @@ test('a rejection whose write is refused is retried', async () => {
   await sim.run(1_000);
   assert.equal(sim.running('s').length, 1);
   sim.proposer.failAfter(0);
-  const enforcer = new ConstraintEnforcer({ store, clock, logger: silentLogger });
+  const enforcer = runnerOf(ConstraintEnforcer, { store, clock, logger: silentLogger });
   await enforcer.start();
   await sim.run(2_000);
   assert.ok(

@@ -10,6 +10,7 @@ import { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { localStore } from '../../support/local-store.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { ClusterSim } from './cluster-sim.ts';
@@ -56,7 +57,7 @@ for (const spec of [replicated(2_000), replicated(0, { mode: job })]) {
       planned.mostInSlice = Math.max(planned.mostInSlice, ++planned.inSlice);
       return seeded.bytes(length);
     };
-    const orchestrator = new Orchestrator({
+    const orchestrator = runnerOf(Orchestrator, {
       store,
       logger: silentLogger,
       random: { ...seeded, bytes },

@@ -6,12 +6,13 @@ import { Allocator } from '../../../manager/allocator/allocator.ts';
 import { ownerName } from '../../../manager/model/volumes/claims.ts';
 import { Orchestrator } from '../../../manager/orchestrator/orchestrator.ts';
 import { Scheduler } from '../../../manager/scheduler/scheduler.ts';
-import { holdExpiry } from '../../../manager/volumes/holds/expiry.ts';
+import { HoldExpiry } from '../../../manager/volumes/holds/expiry.ts';
 import type { CopyOptions, Transfer, VolumeCopier } from '../../../manager/volumes/moves/copier.ts';
 import { VolumeMover } from '../../../manager/volumes/moves/mover.ts';
 import { Node, type Task, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType } from '../../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import type { VirtualClock } from '../../support/virtual-clock.ts';
 import { type Bench, controlBench, serviceSpec } from '../control-fixture.ts';
 
@@ -67,11 +68,11 @@ export class MoveBench {
     const volumeCopier = hasClusterApi ? this.#copier() : undefined;
     const components = { store, clock, random, logger: silentLogger, volumeCopier };
     this.#parts = [
-      new Allocator(components),
-      new Orchestrator(components),
+      runnerOf(Allocator, components),
+      runnerOf(Orchestrator, components),
       new Scheduler(components),
-      new VolumeMover(components),
-      holdExpiry(components),
+      runnerOf(VolumeMover, components),
+      runnerOf(HoldExpiry, components),
     ];
     for (const part of this.#parts) await part.start();
   }

@@ -9,6 +9,7 @@ import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/sw
 import { ReportVolumesRequest } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { type VolumeServiceInit, volumeService } from '../store/volume-service.ts';
 import { MoveBench } from './move-bench.ts';
 
@@ -16,7 +17,7 @@ import { MoveBench } from './move-bench.ts';
 export async function recordBench(t: TestContext) {
   const bench = await MoveBench.start(t);
   const { store, clock, control } = bench;
-  const keeper = new ClaimKeeper({ store, clock, logger: silentLogger });
+  const keeper = runnerOf(ClaimKeeper, { store, clock, logger: silentLogger });
   await keeper.start();
   t.after(() => keeper.stop());
   for (const hostname of ['a', 'b', 'c']) {

@@ -9,6 +9,7 @@ import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
 import { hangs } from '../../manager/volumes/move-bench.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { apiBench, NODE_ID } from './bench.ts';
 
 /** `host1` has the volume `data`, and `other` is a second node. */
@@ -28,7 +29,7 @@ async function benchWith(t: TestContext, steps: Partial<VolumeCopier>) {
   );
   const done = async () => undefined;
   const volumeCopier = { check: done, copy: done, install: done, discard: done, ...steps };
-  const mover = new VolumeMover({ store, clock, logger: silentLogger, volumeCopier });
+  const mover = runnerOf(VolumeMover, { store, clock, logger: silentLogger, volumeCopier });
   await mover.start();
   t.after(() => mover.stop());
   const create = (Volume: string, To = 'other') =>

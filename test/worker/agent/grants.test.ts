@@ -6,6 +6,7 @@ import { GRANT_KEY_PERIOD_MS, GrantKeyRotator } from '../../../manager/dispatche
 import { Network } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { task } from '../../manager/dispatcher/objects.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { AgentWorld } from './harness.ts';
 
@@ -16,7 +17,7 @@ async function start() {
   const world = await AgentWorld.start();
   const { store, clock } = world.manager;
   const components = { store, clock, random: seededRandom(5), logger: silentLogger };
-  const rotator = new GrantKeyRotator(components, { clusterId: 'cluster' });
+  const rotator = runnerOf(GrantKeyRotator, { ...components, clusterId: 'cluster' });
   await rotator.start();
   await world.manager.put({ tasks: [task('t1', 'n1', { networks })] });
   await world.reaches('t1', TaskState.RUNNING);

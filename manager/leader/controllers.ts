@@ -1,0 +1,53 @@
+import { AlertEvaluator } from '../alerts/alert-evaluator.ts';
+import { AlertPruner } from '../alerts/alert-pruner.ts';
+import { WebhookNotifier } from '../alerts/webhook-notifier.ts';
+import { Allocator } from '../allocator/allocator.ts';
+import { ConflictLog } from '../allocator/conflict-log.ts';
+import { RootRotator } from '../ca/index.ts';
+import { JoinReaper } from '../ca/join-reaper.ts';
+import { LimitLog } from '../cluster/limit-log.ts';
+import { CronScheduler } from '../cron/controller.ts';
+import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
+import { AutoRebalancer } from '../maintenance/auto-rebalancer.ts';
+import { Drainer } from '../maintenance/drainer.ts';
+import { ManagerStatusWriter } from '../nodes/manager-status.ts';
+import { RoleManager } from '../nodes/role-manager.ts';
+import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
+import { Orchestrator } from '../orchestrator/orchestrator.ts';
+import { TaskReaper } from '../orchestrator/task-reaper.ts';
+import { StackReconciler } from '../stacks/controller.ts';
+import { ClaimKeeper } from '../volumes/claim-keeper.ts';
+import { HoldExpiry } from '../volumes/holds/expiry.ts';
+import { VolumeMover } from '../volumes/moves/mover.ts';
+
+/** The leader's controllers in start order, each with the `module` of its log lines. */
+export const CONTROLLERS = [
+  [GrantKeyRotator, 'dispatcher'],
+  [Allocator, 'allocator'],
+  [ConflictLog, 'allocator'],
+  [LimitLog, 'limits'],
+  [ClaimKeeper, 'volumes'],
+  [Orchestrator, 'orchestrator'],
+  [CronScheduler, 'cron'],
+  [ConstraintEnforcer, 'constraints'],
+  [TaskReaper, 'reaper'],
+  [VolumeMover, 'volumes'],
+  [HoldExpiry, 'volumes'],
+  [ManagerStatusWriter, 'managers'],
+  [Drainer, 'drain'],
+  [AutoRebalancer, 'rebalance'],
+  [StackReconciler, 'stacks'],
+  [RoleManager, 'roles'],
+  [RootRotator, 'ca'],
+  [AlertEvaluator, 'alerts'],
+  [AlertPruner, 'alerts'],
+  [WebhookNotifier, 'alerts'],
+  [JoinReaper, 'ca'],
+] as const;
+
+/** What the constructors of all controllers need, so the compiler names any that a manager lacks. */
+export type AllControllerComponents = (typeof CONTROLLERS)[number][0] extends new (
+  components: infer C,
+) => unknown
+  ? C
+  : never;
