@@ -1,9 +1,10 @@
 // Most of a short command's time goes into loading code, so the package has `swarmctl` in chunks: a core with
 // what every command needs, and a self-contained chunk for each module that the core imports on demand.
+
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { type BuildOptions, build, type Metafile, type OnResolveArgs, type Plugin } from 'esbuild';
-import { INTERPRETER, SHARED } from './bundle-options.ts';
+import { INTERPRETER, nativeBeside, SHARED } from './bundle-options.ts';
 
 const ENTRY = 'swarmctl/run.ts';
 const SHEBANG = `#!${INTERPRETER}`;
@@ -12,6 +13,9 @@ const SHEBANG = `#!${INTERPRETER}`;
 const CHUNK = {
   ...SHARED,
   format: 'cjs',
+  external: ['*.node'],
+  // CommonJS lacks these. koffi needs them only to search for its native code, which `nativeBeside` provides.
+  define: { 'import.meta.url': 'process.execPath', 'import.meta.dirname': 'undefined' },
   supported: { 'dynamic-import': false },
   banner: { js: '(function (module, require) {' },
   footer: { js: '})' },
@@ -32,7 +36,7 @@ export async function bundleCli(root: string, directory: string): Promise<string
   const chunks = await build({
     ...options,
     entryPoints,
-    plugins: [importFromCore(root, trial.metafile, shared)],
+    plugins: [nativeBeside, importFromCore(root, trial.metafile, shared)],
   });
   await build({
     ...options,

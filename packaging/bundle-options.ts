@@ -1,4 +1,4 @@
-import type { BuildOptions } from 'esbuild';
+import type { BuildOptions, Plugin } from 'esbuild';
 
 /** Where an installation has its own Node.js. */
 export const INTERPRETER = '/usr/lib/swarm-ts/node';
@@ -15,3 +15,19 @@ export const SHARED = {
   metafile: true,
   logLevel: 'warning',
 } as const satisfies BuildOptions;
+
+/**
+ * Native code cannot be bundled. Both packages look for theirs in folders that the bundle does not have; here
+ * it lies beside the bundle.
+ */
+export const nativeBeside: Plugin = {
+  name: 'native-beside',
+  setup({ onLoad }) {
+    onLoad({ filter: /\/classic-level\/binding\.js$/ }, () => ({
+      contents: `module.exports = require('./classic-level.node');`,
+    }));
+    onLoad({ filter: /\/koffi\/src\/koffi\/src\/static\.js$/ }, () => ({
+      contents: `export const loadStatic = () => require('./koffi.node');`,
+    }));
+  },
+};

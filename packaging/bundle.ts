@@ -1,31 +1,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import { build } from 'esbuild';
 import { builtinsByRequire } from './builtins-by-require.ts';
 import { bundleCli } from './bundle-cli.ts';
-import { INTERPRETER, SHARED } from './bundle-options.ts';
+import { INTERPRETER, nativeBeside, SHARED } from './bundle-options.ts';
 import { bundleDashboard } from './dashboard.ts';
 import { packagesIn } from './licenses.ts';
 
 /** Packages written before modules were call `require`, which modules lack. */
 const REQUIRE =
   "import { createRequire as _r } from 'node:module'; const require = _r(import.meta.url);";
-
-/**
- * Native code cannot be bundled. Both packages look for theirs in folders that the bundle does not have; here
- * it lies beside the bundle.
- */
-export const nativeBeside: Plugin = {
-  name: 'native-beside',
-  setup({ onLoad }) {
-    onLoad({ filter: /\/classic-level\/binding\.js$/ }, () => ({
-      contents: `module.exports = require('./classic-level.node');`,
-    }));
-    onLoad({ filter: /\/koffi\/src\/koffi\/src\/static\.js$/ }, () => ({
-      contents: `export const loadStatic = () => require('./koffi.node');`,
-    }));
-  },
-};
 
 /** fastify requires these only for JSON schemas and `inject`, which the daemon does not use. */
 export const UNUSED = [

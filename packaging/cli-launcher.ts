@@ -27,6 +27,7 @@ const core = load('core');
 function requireModule(id: string): unknown {
   if (id.startsWith('core:')) return core[id];
   if (id.startsWith('chunk:')) return load(id.slice('chunk:'.length));
+  if (id.endsWith('.node')) return require(id);
   return LAZY_BUILTINS.has(id) ? lazyBuiltin(id) : process.getBuiltinModule(id);
 }
 

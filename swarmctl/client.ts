@@ -180,7 +180,8 @@ export class ApiClient {
       ...(signal ? { signal } : {}),
     });
     if (upload) {
-      upload.once('error', (error) => request.destroy(error));
+      // Without its code: EACCES or ENOENT of a local file is no connection failure.
+      upload.once('error', (error) => request.destroy(new CliError(error.message)));
       upload.pipe(request);
     } else request.end(json);
     return request;

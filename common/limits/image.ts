@@ -46,6 +46,7 @@ export const ARCHIVE_LIMITS = {
     unit: 'bytes',
   },
   entryName: { subject: 'path or link target of an entry', max: 64 * KIB, unit: 'characters' },
+  records: { subject: 'PAX records of an entry', max: 8 * MIB, unit: 'bytes' },
   depth: { subject: 'directory nesting', max: 2_048, unit: 'levels' },
   directories: {
     subject: 'paths of all directories in an archive, plus 64 characters for each',

@@ -4,8 +4,9 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { extract } from 'tar-stream';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { decodeUtf8 } from '../../common/tar/entry.ts';
+import { TarReader } from '../../common/tar/reader.ts';
 import {
   BACKUP_FORMAT,
   type BackupFile,
@@ -24,8 +25,11 @@ export async function unpackBackup(
   archive: AsyncIterable<Uint8Array>,
   target: string,
 ): Promise<BackupManifest> {
-  const { found, foreign } = await unpack(archive, target).catch((error: unknown) => {
-    throw isSwarmError(error) ? error : damaged(errorMessage(error), error);
+  const input = Readable.from(archive);
+  const { found, foreign } = await unpack(input, target).catch((error: unknown) => {
+    const isOfSender = isSwarmError(error) && error === input.errored;
+    input.destroy();
+    throw isOfSender ? error : damaged(errorMessage(error), error);
   });
   // The version comes first: a later format may have files that this one does not know.
   const manifest = found.pop()?.name === MANIFEST ? await readManifest(target) : undefined;
@@ -42,35 +46,26 @@ interface Unpacked {
 }
 
 async function unpack(archive: AsyncIterable<Uint8Array>, target: string): Promise<Unpacked> {
-  const tar = extract();
   const found: BackupFile[] = [];
   let foreign: string | undefined;
-  const feeding = pipeline(Readable.from(archive), tar);
-  // Told by the loop as well.
-  feeding.catch(() => undefined);
-  for await (const entry of tar) {
-    const { name, type } = entry.header;
+  for await (const { content, entry } of new TarReader(archive, { isLenient: true }).members()) {
+    const { path: name, size, type } = entry;
     if (type !== 'file' || !isBackupFile(name)) {
-      foreign ??= name;
-      entry.resume();
+      foreign ??= decodeUtf8(name);
       continue;
     }
     const path = join(target, name);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     const hash = createHash('sha256');
-    let size = 0;
-    // An entry that ends early fails its iterator, and nothing else.
-    const measured = async function* () {
-      for await (const chunk of entry) {
-        hash.update(chunk as Buffer);
-        size += (chunk as Buffer).length;
-        yield chunk as Buffer;
+    const hashed = async function* () {
+      for await (const chunk of content) {
+        hash.update(chunk);
+        yield chunk;
       }
     };
-    await pipeline(measured, createWriteStream(path, { flags: 'wx', mode: 0o600 }));
+    await pipeline(hashed, createWriteStream(path, { flags: 'wx', mode: 0o600 }));
     found.push({ name, size, sha256: hash.digest('hex') });
   }
-  await feeding;
   return { found, foreign };
 }
 

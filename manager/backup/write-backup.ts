@@ -1,10 +1,8 @@
 import { createHash } from 'node:crypto';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { type Pack, pack } from 'tar-stream';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Random } from '../../common/random.ts';
+import { endMarker, packBytes } from '../../common/tar/writer.ts';
 import type { KeyFile, SecurityConfig } from '../ca/index.ts';
 import { type Capture, frame, Vault } from '../consensus/index.ts';
 import { kinds } from '../store/kinds.ts';
@@ -82,34 +80,14 @@ async function* streamed(
   entries: () => AsyncIterable<Entry>,
   about: Omit<BackupManifest, 'files'>,
 ): AsyncGenerator<Buffer> {
-  const tar = pack();
-  const writing = writeAll(tar, entries(), about).catch((error: Error) => tar.destroy(error));
-  try {
-    for await (const chunk of tar) yield chunk as Buffer;
-  } finally {
-    tar.destroy();
-    await writing;
-  }
-}
-
-async function writeAll(
-  tar: Pack,
-  entries: AsyncIterable<Entry>,
-  about: Omit<BackupManifest, 'files'>,
-): Promise<void> {
   const files: BackupFile[] = [];
-  const mtime = new Date(about.createdAt);
-  const add = ([name, content]: Entry) => {
-    const header = { name, size: content.length, mode: 0o600, mtime };
-    return pipeline(Readable.from([content]), tar.entry(header));
-  };
-  for await (const entry of entries) {
-    const [name, content] = entry;
+  const options = { mode: 0o600, mtimeMs: Date.parse(about.createdAt) };
+  for await (const [name, content] of entries()) {
     const sha256 = createHash('sha256').update(content).digest('hex');
     files.push({ name, size: content.length, sha256 });
-    await add(entry);
+    yield packBytes(name, content, options);
   }
   const manifest: BackupManifest = { ...about, files };
-  await add([MANIFEST, Buffer.from(`${JSON.stringify(BACKUP_FORMAT.stamp(manifest), null, 2)}\n`)]);
-  tar.finalize();
+  yield packBytes(MANIFEST, `${JSON.stringify(BACKUP_FORMAT.stamp(manifest), null, 2)}\n`, options);
+  yield endMarker();
 }

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { pipeline } from 'node:stream/promises';
-import { extract } from 'tar-stream';
 import { readAtMost } from '../../common/async/read-at-most.ts';
+import { TarReader } from '../../common/tar/reader.ts';
 import { CliError } from '../cli-error.ts';
 import type { BackupFile, BackupManifest } from './manifest.ts';
 
@@ -16,9 +15,11 @@ export async function checkBackup(path: string): Promise<BackupManifest> {
     throw new CliError(`${path} is not a complete backup: ${what}`);
   };
   let contents: { files: BackupFile[]; manifest: BackupManifest | undefined };
+  const input = createReadStream(path);
   try {
-    contents = await read(path);
+    contents = await read(input);
   } catch (error) {
+    input.destroy();
     const { syscall, message } = error as NodeJS.ErrnoException;
     if (syscall) throw new CliError(`cannot read ${path}: ${message}`);
     return refuse(message);
@@ -38,33 +39,25 @@ export async function checkBackup(path: string): Promise<BackupManifest> {
 }
 
 async function read(
-  path: string,
+  input: AsyncIterable<Buffer>,
 ): Promise<{ files: BackupFile[]; manifest: BackupManifest | undefined }> {
-  const tar = extract();
-  const feeding = pipeline(createReadStream(path), tar);
-  feeding.catch(() => undefined);
   const files: BackupFile[] = [];
   let manifest: BackupManifest | undefined;
-  for await (const entry of tar) {
-    const { name } = entry.header;
+  for await (const { content, entry } of new TarReader(input, { isLenient: true }).members()) {
+    const { path: name, size } = entry;
     if (name === MANIFEST) {
-      manifest = JSON.parse(await readManifest(entry)) as BackupManifest;
+      manifest = JSON.parse(await readManifest(content)) as BackupManifest;
       continue;
     }
     const hash = createHash('sha256');
-    let size = 0;
-    for await (const chunk of entry) {
-      hash.update(chunk as Buffer);
-      size += (chunk as Buffer).length;
-    }
+    for await (const chunk of content) hash.update(chunk);
     files.push({ name, size, sha256: hash.digest('hex') });
   }
-  await feeding;
   return { files, manifest };
 }
 
-async function readManifest(entry: AsyncIterable<unknown>): Promise<string> {
+async function readManifest(content: AsyncIterable<Buffer>): Promise<string> {
   const tooLong = () => new Error('its manifest is too large');
-  const bytes = await readAtMost(entry as AsyncIterable<Buffer>, MANIFEST_BYTES_MAX, tooLong);
+  const bytes = await readAtMost(content, MANIFEST_BYTES_MAX, tooLong);
   return bytes.toString('utf8');
 }

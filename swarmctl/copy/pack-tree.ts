@@ -1,11 +1,19 @@
-import { createReadStream, type Stats } from 'node:fs';
+import { type BigIntStats, createReadStream } from 'node:fs';
 import { lstat, readdir, readlink, stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { Readable, Writable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { type Header, type Pack, pack } from 'tar-stream';
-
-type NewHeader = Partial<Header> & { name: string };
+import { join, posix } from 'node:path';
+import { Readable } from 'node:stream';
+import {
+  bytesOf,
+  decodeUtf8,
+  type Entry,
+  encodeUtf8,
+  HardLinks,
+  mtimeOf,
+  statEntry,
+  typeOf,
+} from '../../common/tar/entry.ts';
+import { endMarker, packBytes, packEntry } from '../../common/tar/writer.ts';
+import { loadCapabilities } from './capabilities.ts';
 
 export interface PackOptions {
   /** What `path` itself is called in the archive; '.' for its content alone. */
@@ -24,70 +32,54 @@ export interface PackOptions {
 
 /** A tar of `path` and all below it. */
 export function packTree(path: string, options: PackOptions): Readable {
-  const tar = pack();
-  packAll(tar, path, options)
-    .then(() => tar.finalize())
-    .catch((error: Error) => tar.destroy(error));
-  return tar as unknown as Readable;
+  return Readable.from(packAll(encodeUtf8(path), options), { objectMode: false });
 }
 
-async function packAll(tar: Pack, path: string, options: PackOptions): Promise<void> {
-  const first = options.followLink ? await stat(path) : await lstat(path);
-  await packEntry(tar, { path, name: options.name, stats: first }, options);
-  for (const [name, text] of Object.entries(options.extra ?? {})) {
-    tar.entry({ name: `${options.name}/${name}`, mtime: options.mtime ?? first.mtime }, text);
+async function* packAll(top: string, options: PackOptions): AsyncGenerator<Buffer> {
+  const capabilities = await loadCapabilities();
+  const links = new HardLinks();
+  const topName = encodeUtf8(options.name);
+  const first = await (options.followLink ? stat : lstat)(bytesOf(top), { bigint: true });
+  const mtimeMs = (stats: BigIntStats) => Number(options.mtime ?? stats.mtimeMs);
+  for await (const { path, below, stats } of walk(
+    { path: top, below: '', stats: first },
+    options,
+  )) {
+    const type = typeOf(stats);
+    if (!type) continue;
+    const name = below ? `${topName}/${below}` : topName;
+    const firstName = links.firstPath(name, stats);
+    const entry: Entry = {
+      ...statEntry(name, firstName ? 'link' : type, stats),
+      ...(options.keepOwner ? {} : { uid: 0, gid: 0 }),
+      mtime: mtimeOf(mtimeMs(stats)),
+      target: firstName ?? (type === 'symlink' ? await readlink(bytesOf(path), 'latin1') : ''),
+      xattrs: (type === 'file' && capabilities?.read(path)) || [],
+    };
+    // A file that grows meanwhile is truncated to the size in its header.
+    yield* packEntry(entry, () => createReadStream(bytesOf(path), { end: entry.size - 1 }));
   }
+  for (const [name, text] of Object.entries(options.extra ?? {})) {
+    yield packBytes(`${topName}/${encodeUtf8(name)}`, text, { mtimeMs: mtimeMs(first) });
+  }
+  yield endMarker();
 }
 
+/** Paths hold bytes, as in an `Entry`. */
 interface Item {
   readonly path: string;
-  readonly name: string;
-  readonly stats: Stats;
+  /** Relative to the top of the tree. */
+  readonly below: string;
+  readonly stats: BigIntStats;
 }
 
-async function packEntry(tar: Pack, item: Item, options: PackOptions): Promise<void> {
-  const { path, name, stats } = item;
-  const below = name.slice(options.name.length + 1);
-  const omitted = below === '' ? undefined : options.omits?.(below);
-  if (omitted === 'whole' || (omitted && !stats.isDirectory())) return;
-  const header = {
-    name,
-    mode: stats.mode & 0o7777,
-    mtime: options.mtime ?? stats.mtime,
-    uid: options.keepOwner ? stats.uid : 0,
-    gid: options.keepOwner ? stats.gid : 0,
-  };
-  if (stats.isDirectory()) {
-    if (!omitted) await add(tar, { ...header, name: `${name}/`, type: 'directory' });
-    for (const child of (await readdir(path)).sort()) {
-      const inner = join(path, child);
-      const next = { path: inner, name: `${name}/${child}`, stats: await lstat(inner) };
-      await packEntry(tar, next, options);
-    }
-  } else if (stats.isSymbolicLink()) {
-    await add(tar, { ...header, type: 'symlink', linkname: await readlink(path) });
-  } else if (stats.isFIFO()) {
-    await add(tar, { ...header, type: 'fifo' });
-  } else if (stats.isFile()) {
-    await addFile(tar, path, { ...header, type: 'file', size: stats.size });
+async function* walk(item: Item, options: PackOptions): AsyncGenerator<Item> {
+  const omitted = item.below === '' ? undefined : options.omits?.(decodeUtf8(item.below));
+  if (!omitted) yield item;
+  if (omitted === 'whole' || !item.stats.isDirectory()) return;
+  for (const name of (await readdir(bytesOf(item.path), 'latin1')).sort()) {
+    const path = join(item.path, name);
+    const stats = await lstat(bytesOf(path), { bigint: true });
+    yield* walk({ path, below: posix.join(item.below, name), stats }, options);
   }
-  // Sockets and devices mean nothing elsewhere.
-}
-
-function add(tar: Pack, header: NewHeader): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const done = (error?: Error | null) => (error ? reject(error) : resolve());
-    (tar.entry(header, done) as unknown as Writable).end();
-  });
-}
-
-async function addFile(
-  tar: Pack,
-  path: string,
-  header: NewHeader & { readonly size: number },
-): Promise<void> {
-  if (header.size === 0) return add(tar, header);
-  const entry = tar.entry(header) as unknown as Writable;
-  // A file that grows meanwhile is cut: its length is already told.
-  await pipeline(createReadStream(path, { end: header.size - 1 }), entry);
 }

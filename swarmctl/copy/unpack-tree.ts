@@ -1,11 +1,18 @@
-import { createWriteStream } from 'node:fs';
-import { chmod, lchown, link, lstat, lutimes, mkdir, rm, symlink } from 'node:fs/promises';
+import { chmod, lchown, link, lstat, lutimes, mkdir, open, rm, symlink } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import type { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { extract, type Header } from 'tar-stream';
 import { errorCode } from '../../common/system-errors.ts';
+import {
+  bytesOf,
+  dateOf,
+  decodeUtf8,
+  type Entry,
+  encodeUtf8,
+  quoted,
+} from '../../common/tar/entry.ts';
+import { type TarMember, TarReader, writeContent } from '../../common/tar/reader.ts';
 import { CliError } from '../cli-error.ts';
+import { loadCapabilities } from './capabilities.ts';
 
 export interface UnpackOptions {
   /** Restore user and group. */
@@ -26,68 +33,72 @@ export async function unpackTree(
   target: string,
   options: UnpackOptions,
 ): Promise<number> {
-  const entries = extract();
-  const reading = pipeline(source, entries);
-  reading.catch(() => {}); // The loop below throws it.
   const writer = new TreeWriter(target, options);
-  for await (const entry of entries) {
-    await writer.write(entry.header, entry as unknown as Readable);
-    entry.resume();
+  try {
+    for await (const member of new TarReader(source, { isLenient: true }).members())
+      await writer.write(member);
+  } finally {
+    source.destroy();
   }
-  await reading;
   await writer.finish();
   return writer.bytes;
 }
 
+/** Paths hold bytes, as in an `Entry`. */
 class TreeWriter {
   readonly #target: string;
   readonly #options: UnpackOptions;
   /** What is known to be a directory, and no link to one. It stays one: nothing replaces it. */
   readonly #entered = new Set<string>();
   /** Their times are set last, since their children change them. */
-  readonly #directories: { path: string; header: Header }[] = [];
+  readonly #directories: { path: string; entry: Entry }[] = [];
+  /** Devices and FIFOs are not created, nor are hard links to them. */
+  readonly #skipped = new Set<string>();
   bytes = 0;
 
   constructor(target: string, options: UnpackOptions) {
-    this.#target = target;
-    this.#options = options;
+    this.#target = encodeUtf8(target);
+    this.#options = { ...options, within: encodeUtf8(options.within) };
   }
 
-  async write(header: Header, content: Readable): Promise<void> {
-    const path = this.#place(header.name);
-    if (header.type === 'directory') {
+  async write(member: TarMember): Promise<void> {
+    const { entry } = member;
+    const path = this.#place(entry.path);
+    if (entry.type === 'directory') {
       await this.#enter(path);
-      this.#directories.push({ path, header });
+      this.#directories.push({ path, entry });
       return;
     }
     await this.#enter(dirname(path));
-    if (header.type === 'file' || header.type === 'contiguous-file') {
+    if (entry.type === 'file') {
       await this.#replace(path);
-      this.bytes += header.size ?? 0;
-      await pipeline(content, createWriteStream(path, { flags: 'wx' }));
-      await this.#restore(path, header);
-    } else if (header.type === 'symlink') {
+      this.bytes += entry.size;
+      await writeContent(await open(bytesOf(path), 'wx'), member);
+      await this.#restore(path, entry);
+    } else if (entry.type === 'symlink') {
       await this.#replace(path);
-      await symlink(header.linkname ?? '', path);
-      await this.#restore(path, header);
-    } else if (header.type === 'link') {
-      const first = this.#place(header.linkname ?? '');
+      await symlink(bytesOf(entry.target), bytesOf(path));
+      await this.#restore(path, entry);
+    } else if (entry.type === 'link') {
+      const first = this.#place(entry.target);
+      if (this.#skipped.has(first)) return;
       await this.#enter(dirname(first));
       await this.#replace(path);
-      await link(first, path);
+      await link(bytesOf(first), bytesOf(path));
+    } else {
+      this.#skipped.add(path);
     }
-    // Devices and pipes stay where they are.
   }
 
   async finish(): Promise<void> {
-    for (const { path, header } of this.#directories.reverse()) await this.#restore(path, header);
+    for (const { path, entry } of this.#directories.reverse()) await this.#restore(path, entry);
   }
 
   /** Names are not normalized: the first component may be a dot. */
   #place(name: string): string {
     const [, ...rest] = name.replace(/\/+$/, '').split('/');
     if (!rest.includes('..')) return join(this.#target, ...rest);
-    throw new CliError(`the archive has an entry outside the destination: ${name}`);
+    throw new CliError(`the archive has an entry outside the destination: ${decodeUtf8(name)}`);
   }
 
   /** Makes a directory, with those above it, unless it is there. */
@@ -96,26 +107,29 @@ class TreeWriter {
     if (isNamed || this.#entered.has(dir)) return;
     await this.#enter(dirname(dir));
     try {
-      await mkdir(dir);
+      await mkdir(bytesOf(dir));
     } catch (error) {
       if (errorCode(error) !== 'EEXIST') throw error;
-      if (!(await lstat(dir)).isDirectory()) {
-        throw new CliError(`cannot overwrite non-directory "${dir}" with a directory`);
+      if (!(await lstat(bytesOf(dir))).isDirectory()) {
+        throw new CliError(`cannot overwrite non-directory ${quoted(dir)} with a directory`);
       }
     }
     this.#entered.add(dir);
   }
 
   async #replace(path: string): Promise<void> {
-    await rm(path, { force: true }).catch((error: NodeJS.ErrnoException) => {
+    await rm(bytesOf(path), { force: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ERR_FS_EISDIR') throw error;
-      throw new CliError(`cannot overwrite directory "${path}" with a non-directory`);
+      throw new CliError(`cannot overwrite directory ${quoted(path)} with a non-directory`);
     });
   }
 
-  async #restore(path: string, header: Header): Promise<void> {
-    if (this.#options.keepOwner) await lchown(path, header.uid ?? 0, header.gid ?? 0);
-    if (header.type !== 'symlink' && header.mode !== undefined) await chmod(path, header.mode);
-    if (header.mtime) await lutimes(path, header.mtime, header.mtime);
+  async #restore(path: string, entry: Entry): Promise<void> {
+    const file = bytesOf(path);
+    if (this.#options.keepOwner) await lchown(file, entry.uid, entry.gid);
+    if (entry.type !== 'symlink') await chmod(file, entry.mode);
+    await lutimes(file, dateOf(entry.mtime), dateOf(entry.mtime));
+    // After chown, which clears them.
+    if (entry.xattrs.length > 0) (await loadCapabilities())?.write(path, entry.xattrs);
   }
 }

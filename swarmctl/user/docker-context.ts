@@ -1,11 +1,9 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
-import { pack } from 'tar-stream';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
+import { endMarker, packBytes } from '../../common/tar/writer.ts';
 import { CliError } from '../cli-error.ts';
 import { contextPaths, readJsonFile } from '../docker-config.ts';
 
@@ -58,13 +56,12 @@ export async function exportContext(
   context: DockerContext,
   tls: TlsIdentity,
 ): Promise<void> {
-  const tar = pack();
-  tar.entry({ name: 'meta.json' }, JSON.stringify(metaOf(context)));
-  for (const file of PEM_FILES) {
-    tar.entry({ name: `tls/docker/${file}.pem`, mode: PRIVATE }, tls[file]);
-  }
-  tar.finalize();
-  await writeFile(path, await buffer(tar as unknown as Readable), { flag: 'wx', mode: PRIVATE });
+  const tar = [
+    packBytes('meta.json', JSON.stringify(metaOf(context))),
+    ...PEM_FILES.map((file) => packBytes(`tls/docker/${file}.pem`, tls[file], { mode: PRIVATE })),
+    endMarker(),
+  ];
+  await writeFile(path, tar, { flag: 'wx', mode: PRIVATE });
 }
 
 function metaOf({ name, user, host }: DockerContext) {

@@ -188,6 +188,38 @@ test('an image of one’s own: build, a service of it on every node, push', {
   }
 });
 
+test('cp, export, commit and build keep capabilities and names that are not UTF-8', {
+  skip,
+}, async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'files-'));
+  const sh = (script: string) => lab.exec('manager', 'sh', '-ec', `cd ${dir}; ${script}`);
+  try {
+    await sh(`mkdir -p context/files; cd context/files
+      echo 1 >"$(printf 'a\\344')"; echo 2 >"$(printf 'a\\366')"; ln -s "$(printf 'a\\366')" link
+      echo >ping; setcap cap_net_raw+ep ping`);
+    await writeFile(join(dir, 'context/Dockerfile'), `FROM ${image('alpine')}\nCOPY files /files`);
+    for (const client of ['docker', 'swarmctl']) {
+      await sh(`mkdir ${client}; cd ${client}; mkdir copied exported committed built
+        ${client} create --name copied ${image('alpine')}
+        ${client} cp ../context/files copied:/
+        ${client} export copied | tar -x --xattrs --xattrs-include='*' -C exported files
+        ${client} commit copied committed
+        ${client} build --no-cache -t built ../context
+        for name in committed built; do ${client} create --name $name $name; done
+        for name in copied committed built; do ${client} cp $name:/files $name; ${client} rm $name; done`);
+      for (const copy of ['copied', 'exported', 'committed', 'built']) {
+        const found = await sh(`cd ${client}/${copy}/files; cat a* link; getcap ping`);
+        assert.deepEqual(
+          [client, copy, ...lines(found)],
+          [client, copy, '1', '2', '2', 'ping cap_net_raw=ep'],
+        );
+      }
+    }
+  } finally {
+    await rm(dir, { recursive: true });
+  }
+});
+
 test('a bridge of the swarm is one on each node', { skip }, async () => {
   await docker('manager', 'network', 'create', '--scope', 'swarm', '-d', 'bridge', 'here');
   const create = ['service', 'create', '--name', 'pair', '--replicas', '4', '--network', 'here'];

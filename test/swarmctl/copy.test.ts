@@ -16,6 +16,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { extract, type Header, pack } from 'tar-stream';
+import { ApiClient } from '../../swarmctl/client.ts';
 import { FakeEngine, type Route } from './fake-engine.ts';
 import { type RunResult, run } from './run.ts';
 
@@ -324,4 +325,13 @@ describe('into a container', () => {
 test('one side must be a container, and only one', async () => {
   await refuses(/must specify at least one container source/, 'a', './b:c');
   await refuses(/copying between containers is not supported/, 'a:/x', 'b:/y');
+});
+
+test('an unreadable file in an upload is no connection failure', async () => {
+  const unreadable = async function* () {
+    yield readFileSync(join(dir, 'removed'));
+  };
+  await assert.rejects(new ApiClient(engine.host).upload('PUT', '/', Readable.from(unreadable())), {
+    message: /^ENOENT: .*removed'$/,
+  });
 });

@@ -1,5 +1,6 @@
 import { promisify } from 'node:util';
 import koffi from 'koffi';
+import { NS_PER_SECOND } from '../../common/tar/entry.ts';
 import { errnoName, systemError, terminated } from './libc.ts';
 
 // System calls for exact copies of files. Most of them wait for the disk: call those in a helper process.
@@ -13,8 +14,7 @@ const RENAME_EXCHANGE = 2;
 const UTIME_OMIT = (1n << 30n) - 2n;
 /** The kernel's limit for one value, and for the list of names. */
 const XATTR_BYTES = 64 * 1024;
-
-export const NS_PER_SECOND = 1_000_000_000n;
+const UNSUPPORTED = ['ENOTSUP', 'EOPNOTSUPP'];
 
 const libc = koffi.load(null as unknown as string);
 const lseek = libc.func('int64_t lseek(int fd, int64_t offset, int whence)');
@@ -80,7 +80,7 @@ const cName = (name: string): Buffer => terminated(Buffer.from(name, 'latin1'));
 /** Names and values of extended attributes are bytes, here as latin1 strings. */
 export function listXattrs(path: string): string[] {
   const bytes = Number(listxattr(path, scratch, scratch.length));
-  if (bytes < 0 && ['ENOTSUP', 'EOPNOTSUPP'].includes(errnoName())) return [];
+  if (bytes < 0 && UNSUPPORTED.includes(errnoName())) return [];
   check(bytes, 'listxattr');
   return scratch.toString('latin1', 0, bytes).split('\0').filter(Boolean);
 }
@@ -88,7 +88,7 @@ export function listXattrs(path: string): string[] {
 /** Undefined if the attribute does not exist. */
 export function getXattr(path: string, name: string): string | undefined {
   const bytes = Number(getxattr(path, cName(name), scratch, scratch.length));
-  if (bytes < 0 && errnoName() === 'ENODATA') return undefined;
+  if (bytes < 0 && ['ENODATA', ...UNSUPPORTED].includes(errnoName())) return undefined;
   check(bytes, `getxattr ${name}`);
   return scratch.toString('latin1', 0, bytes);
 }

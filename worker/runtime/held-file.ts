@@ -104,3 +104,12 @@ export function unlessMissing<T>(action: () => T): T | undefined {
     throw error;
   }
 }
+
+/** Closes `file` after the synchronous `action`. */
+export function using<T>(file: HeldFile, action: (file: HeldFile) => T): T {
+  try {
+    return action(file);
+  } finally {
+    file.close();
+  }
+}

@@ -63,13 +63,6 @@ const mknodCall = program.func('int mknod(const void *path, uint32_t mode, uint6
 const readlinkCall = program.func(
   'long readlinkat(int directory, const char *path, void *text, size_t bytes)',
 );
-const listxattrCall = program.func('long listxattr(const char *path, void *names, size_t bytes)');
-const getxattrCall = program.func(
-  'long getxattr(const char *path, const char *name, void *value, size_t bytes)',
-);
-const setxattrCall = program.func(
-  'int setxattr(const char *path, const char *name, const void *value, size_t bytes, int flags)',
-);
 const syscall = program.func('long syscall(long number, ...)');
 const fcntlCall = program.func('int fcntl(int fd, int command, ...)');
 const fstatvfsCall = program.func('int fstatvfs(int fd, void *result)');
@@ -131,16 +124,17 @@ export function mknod(
  */
 export function openInRoot(
   root: number,
-  path: string,
+  path: string | Buffer,
   flags: number,
   resolve: keyof typeof RESOLVE = 'inRoot',
 ): number {
   const how = Buffer.alloc(OPEN_HOW_BYTES);
   how.writeBigUInt64LE(BigInt(flags | O_PATH | O_CLOEXEC), 0);
   how.writeBigUInt64LE(BigInt(RESOLVE[resolve] | RESOLVE_NO_MAGICLINKS), 16);
+  const where = ['int', root, 'void *', terminated(path)];
   const size = ['size_t', OPEN_HOW_BYTES];
   for (let tries = 1; ; tries++) {
-    const fd = Number(syscall(SYS_OPENAT2, 'int', root, 'str', path, 'void *', how, ...size));
+    const fd = Number(syscall(SYS_OPENAT2, ...where, 'void *', how, ...size));
     if (fd >= 0) return fd;
     const code = errnoName();
     if (code !== 'EAGAIN' || tries === OPEN_TRIES) throw systemError(code, `open ${path}`);
@@ -153,27 +147,6 @@ export function readLink(fd: number): Buffer {
   const bytes = Number(readlinkCall(fd, '', text, text.length));
   if (bytes < 0) throw systemError(errnoName(), 'readlink');
   return text.subarray(0, bytes);
-}
-
-/** Gives a file an extended attribute, if its file system takes it. */
-export function setAttribute(path: string, name: string, value: Buffer): void {
-  setxattrCall(path, name, value, value.length, 0);
-}
-
-/** Copies extended attributes, access lists among them, as far as the file system takes them. */
-export function copyAttributes(from: string, to: string): void {
-  const names = filled((buffer) => listxattrCall(from, buffer, buffer.length));
-  for (const name of names.toString('utf8').split('\0').filter(Boolean)) {
-    const value = filled((buffer) => getxattrCall(from, name, buffer, buffer.length));
-    setAttribute(to, name, value);
-  }
-}
-
-/** What `call` writes into a buffer, which it takes the size of first. */
-function filled(call: (buffer: Buffer) => number | bigint): Buffer {
-  const size = Number(call(Buffer.alloc(0)));
-  const buffer = Buffer.alloc(Math.max(size, 0));
-  return size > 0 ? buffer.subarray(0, Math.max(Number(call(buffer)), 0)) : buffer;
 }
 
 /** Lazily, so that a process that still looks at it cannot make it fail. */

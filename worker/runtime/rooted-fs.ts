@@ -2,7 +2,7 @@ import { constants, mkdirSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { SwarmError } from '../../common/errors.ts';
 import { errorCode } from '../../common/system-errors.ts';
-import { HeldFile, unlessMissing } from './held-file.ts';
+import { type FileName, HeldFile, unlessMissing } from './held-file.ts';
 import { openInRoot, systemError } from './libc.ts';
 
 const { O_DIRECTORY, O_NOFOLLOW } = constants;
@@ -51,7 +51,7 @@ export class RootedFs {
   }
 
   /** A directory, links followed. */
-  directory(path: string): HeldFile {
+  directory(path: FileName): HeldFile {
     return this.#open(path, O_DIRECTORY);
   }
 
@@ -108,8 +108,9 @@ export class RootedFs {
     }
   }
 
-  #open(path: string, flags: number): HeldFile {
-    return new HeldFile(openInRoot(this.#root.fd, posix.normalize(`/${path}`), flags));
+  #open(path: FileName, flags: number): HeldFile {
+    const clean = posix.normalize(`/${Buffer.from(path).toString('latin1')}`);
+    return new HeldFile(openInRoot(this.#root.fd, Buffer.from(clean, 'latin1'), flags));
   }
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { errorMessage } from '../../../common/errors.ts';
-import { nativeBeside } from '../../../packaging/bundle.ts';
+import { nativeBeside } from '../../../packaging/bundle-options.ts';
 import { kernelLacks } from '../skips.ts';
 import { BUSYBOX } from '../tools.ts';
 import { archiveOf } from './archive.ts';

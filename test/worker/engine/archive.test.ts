@@ -115,12 +115,15 @@ describe('files in and out of containers', { skip: skipReason }, () => {
       Readable.from([execFileSync('tar', ['-C', secret, '-S', ...options, '-c', 'big'])]);
     const put = (data: AsyncIterable<Buffer>) =>
       engine.archivePut(id, '/tmp', data, { noOverwriteDirNonDir: false });
-    for (const version of ['0.1', '1.0']) {
-      await put(tar('--format=posix', `--sparse-version=${version}`));
+    const posix = ['0.1', '1.0'].map((version) => [
+      '--format=posix',
+      `--sparse-version=${version}`,
+    ]);
+    for (const format of [...posix, ['--format=gnu']]) {
+      await put(tar(...format));
       const tree = await unpacked(await engine.archiveGet(id, '/tmp/big'));
       assert.equal(tree['big']?.text, await readFile(file, 'utf8'));
     }
-    await assert.rejects(put(tar('--format=gnu')), /"big" has an unsupported format/);
     await assert.rejects(
       put(tar('--format=posix', '--sparse-version=0.0')),
       /unsupported sparse format/,
@@ -135,7 +138,7 @@ describe('files in and out of containers', { skip: skipReason }, () => {
     await put(packed([{ name: 'small', text: 'x', pax }]));
     const { small } = await unpacked(await engine.archiveGet(id, '/tmp/small'));
     // Neither number fits into the header proper.
-    assert.deepEqual(small?.header.pax, { path: 'small', uid: '3000000', gid: '0' });
+    assert.deepEqual(small?.header.pax, { uid: '3000000' });
     assert.deepEqual(small?.header.mtime, new Date(1_700_000_000_000));
     await engine.remove(id, { force: true, volumes: true });
   });

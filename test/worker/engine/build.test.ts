@@ -447,9 +447,8 @@ CMD cat /said /copied`,
     const [base, ...added] = (await lab.engine.images.inspect(id)).layers;
     assert.deepEqual([base], (await lab.engine.images.inspect('busybox')).layers);
     for (const digest of added) {
-      for await (const entry of tarEntries(lab.engine.runtime.content.stream(digest))) {
-        if (entry.header.type === 'file') names.push(entry.header.name);
-        entry.resume();
+      for await (const { entry } of tarEntries(lab.engine.runtime.content.stream(digest))) {
+        if (entry.type === 'file') names.push(entry.path);
       }
     }
     assert.deepEqual(names, [`etc/a${long}`, 'z', 'etc/hostname']);
@@ -461,9 +460,8 @@ CMD cat /said /copied`,
     const listings: string[][] = [];
     for (const digest of (await lab.engine.images.inspect(id)).layers.slice(2)) {
       const names: string[] = [];
-      for await (const entry of tarEntries(lab.engine.runtime.content.stream(digest))) {
-        names.push(entry.header.name);
-        entry.resume();
+      for await (const { entry } of tarEntries(lab.engine.runtime.content.stream(digest))) {
+        names.push(entry.path);
       }
       listings.push(names);
     }

@@ -4,7 +4,7 @@ import { mkdtemp, readdir, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { removeTree } from '../../../worker/engine/remove-tree.ts';
+import { removeTree } from '../../../worker/engine/tree/remove-tree.ts';
 import { HeldFile } from '../../../worker/runtime/held-file.ts';
 import { skipReason } from './harness.ts';
 

@@ -21,8 +21,8 @@ async function read(tar: Buffer): Promise<string[]> {
   const pieces = async function* () {
     for (let at = 0; at < tar.length; at += 100) yield tar.subarray(at, at + 100);
   };
-  for await (const entry of tarEntries(pieces())) {
-    files.push(`${entry.header.name}: ${await text(entry)}`);
+  for await (const { content, entry } of tarEntries(pieces())) {
+    files.push(`${entry.path}: ${await text(content)}`);
   }
   return files;
 }
@@ -33,7 +33,7 @@ test('a tar may end with the last byte of its last file', async () => {
   const files = ['a: a', `Dockerfile: ${CONTENT}`];
   assert.deepEqual(await read(tar), files);
   assert.deepEqual(await read(tar.subarray(0, end)), files);
-  const why = /Unexpected end of data|Invalid tar header/;
+  const why = /it is truncated/;
   for (const early of [end - 1, end - CONTENT.length, end - CONTENT.length - 100]) {
     await assert.rejects(read(tar.subarray(0, early)), why, String(early));
   }

@@ -1,11 +1,19 @@
 import type { Stats } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
 import { posix } from 'node:path';
-import type { Writable } from 'node:stream';
-import { type Pack, pack } from 'tar-stream';
-import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import {
+  CAPABILITY_XATTR,
+  type Entry,
+  encodeUtf8,
+  mtimeOf,
+  withPrefix,
+} from '../../../common/tar/entry.ts';
+import { endMarker, packEntry } from '../../../common/tar/writer.ts';
+import type { HeldFile } from '../../runtime/held-file.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
-import { headerOf, type NewHeader } from './file-header.ts';
+import { describe, type OpenEntry, xattrsOf } from '../tree/entry.ts';
+import { walkAsync } from '../tree/walk.ts';
+
+const CHUNK_BYTES = 64 * 1024;
 
 /** Go's os.FileMode bits, from which Docker clients read the file type. */
 const GO_MODE = {
@@ -49,8 +57,11 @@ export function statPath(root: RootedFs, path: string): PathStat {
 
 /** A recursive tar of `path`, with entry names as `docker cp` expects. */
 export async function* readTree(root: RootedFs, path: string): AsyncGenerator<Buffer> {
-  const file = root.hold(path);
-  yield* written(file, (tar) => writeEntry(tar, file, topName(path), new Map()));
+  const name = encodeUtf8(topName(path));
+  for await (const found of walkAsync(root.hold(path))) {
+    yield* pack(found, found.path ? `${name}/` : name);
+  }
+  yield endMarker();
 }
 
 /** The Docker CLI replaces this prefix with the destination's name, so it must be exact. */
@@ -61,119 +72,41 @@ function topName(path: string): string {
 
 /** A tar of the whole filesystem, with names relative to the root. */
 export async function* readWhole(root: RootedFs): AsyncGenerator<Buffer> {
-  const top = root.hold('/');
-  yield* written(top, (tar) => writeChildren(tar, top, '', new Map()));
+  for await (const found of walkAsync(root.hold('/'))) {
+    if (found.path) yield* pack(found, '');
+  }
+  yield endMarker();
 }
 
-async function* written(
-  file: HeldFile,
-  write: (tar: Pack) => Promise<void>,
-): AsyncGenerator<Buffer> {
-  const tar = pack();
-  // The reader gets the error.
-  tar.on('error', () => {});
-  const writing = write(tar)
-    .then(() => tar.finalize())
-    .catch((error: Error) => tar.destroy(error));
+function pack(found: OpenEntry, prefix: string): AsyncIterable<Buffer> {
+  const { file, stats, type } = found;
+  const xattrs = type === 'file' ? capabilityOf(file) : [];
+  const entry = { ...describe(found, xattrs), mtime: mtimeOf(stats.mtimeMs) };
+  return packEntry(withPrefix(prefix, entry), () => readExactly(file, entry.size));
+}
+
+function capabilityOf(file: HeldFile): Entry['xattrs'] {
   try {
-    yield* tar as unknown as AsyncIterable<Buffer>;
-  } finally {
-    tar.destroy();
-    await writing;
-    file.close();
+    return xattrsOf(file, [CAPABILITY_XATTR]);
+  } catch {
+    // A malformed capability, or a filesystem that refuses the call, must not fail the copy.
+    return [];
   }
-}
-
-/** `seen` holds the first name of each multiply linked file; later names become hard links. */
-async function writeEntry(
-  tar: Pack,
-  file: HeldFile,
-  name: string,
-  seen: Map<string, string>,
-): Promise<void> {
-  const header = headerOf(file, name);
-  if (header?.type === 'directory') {
-    await add(tar, { ...header, name: `${name}/` });
-    return writeChildren(tar, file, `${name}/`, seen);
-  }
-  if (header?.type !== 'file') return header && add(tar, header);
-  const { dev, ino, nlink } = file.stats();
-  const first = nlink > 1 ? seen.get(`${dev}:${ino}`) : undefined;
-  if (first) return add(tar, { ...header, size: 0, type: 'link', linkname: first });
-  if (nlink > 1) seen.set(`${dev}:${ino}`, name);
-  await addFile(tar, file, header);
-}
-
-async function writeChildren(
-  tar: Pack,
-  dir: HeldFile,
-  prefix: string,
-  seen: Map<string, string>,
-): Promise<void> {
-  for (const child of await dir.names()) {
-    const file = unlessMissing(() => dir.hold(child));
-    try {
-      if (file) await writeEntry(tar, file, `${prefix}${child}`, seen);
-    } finally {
-      file?.close();
-    }
-  }
-}
-
-function add(tar: Pack, header: NewHeader): Promise<void> {
-  return withEntry(tar, header, async (entry) => void entry.end());
 }
 
 /** A file that shrinks during the read is zero-padded; one that grows is truncated. */
-async function addFile(tar: Pack, file: HeldFile, header: NewHeader): Promise<void> {
-  const { size = 0 } = header;
-  if (size === 0) return add(tar, header);
+async function* readExactly(file: HeldFile, size: number): AsyncGenerator<Buffer> {
   const source = await file.read();
   try {
-    await withEntry(tar, header, (entry) => copyExactly(source, size, entry));
+    for (let missing = size; missing > 0; ) {
+      const chunk = Buffer.alloc(Math.min(missing, CHUNK_BYTES));
+      const length = (await source.read(chunk)).bytesRead || chunk.length;
+      missing -= length;
+      yield chunk.subarray(0, length);
+    }
   } finally {
     await source.close();
   }
-}
-
-/** Resolves when the entry that `write` ends has been written to the archive. */
-function withEntry(
-  tar: Pack,
-  header: NewHeader,
-  write: (entry: Writable) => Promise<void>,
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const done = (error?: Error | null) => (error ? reject(error) : resolve());
-    const entry = tar.entry(header, done) as unknown as Writable;
-    // `done` gets the error too.
-    entry.on('error', () => {});
-    write(entry).catch((error: Error) => entry.destroy(error));
-  });
-}
-
-async function copyExactly(source: FileHandle, size: number, entry: Writable): Promise<void> {
-  let missing = size;
-  const write = async (chunk: Buffer) => {
-    missing -= chunk.length;
-    if (!entry.write(chunk)) await drained(entry);
-  };
-  const chunks = source.createReadStream({ end: size - 1, autoClose: false });
-  for await (const chunk of chunks) await write(chunk);
-  while (missing > 0) await write(Buffer.alloc(Math.min(missing, 64 * 1024)));
-  entry.end();
-}
-
-/** Rejects if the reader has closed. */
-function drained(entry: Writable): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const finish = (action: () => void) => {
-      entry.off('drain', onDrain).off('close', onClose);
-      action();
-    };
-    const onDrain = () => finish(resolve);
-    const onClose = () => finish(() => reject(new Error('the archive reader has closed')));
-    entry.on('drain', onDrain).on('close', onClose);
-  });
 }
 
 function goMode(stats: Stats): number {

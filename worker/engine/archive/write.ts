@@ -1,21 +1,18 @@
-import { link, lstat, mkdir, utimes, writeFile } from 'node:fs/promises';
+import { link, lstat, mkdir, open, utimes } from 'node:fs/promises';
 import { posix } from 'node:path';
-import type { Header } from 'tar-stream';
 import { SwarmError } from '../../../common/errors.ts';
 import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import { bytesOf, dateOf, type Entry, encodeUtf8, quoted } from '../../../common/tar/entry.ts';
+import { type TarMember, writeContent } from '../../../common/tar/reader.ts';
 import type { HeldFile } from '../../runtime/held-file.ts';
 import { tarEntries } from '../../runtime/image/tar-entries.ts';
-import { setAttribute } from '../../runtime/libc.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
-import { removeTree } from '../remove-tree.ts';
-import { type ArchiveEntry, archiveEntry } from './entry.ts';
-import { applyMetadata, makeFile } from './file-header.ts';
-import { writeSparse } from './sparse-file.ts';
-
-/** Approximate memory per tracked directory, excluding its path. */
-export const DIRECTORY_OVERHEAD = 64;
+import { DirectoryTimes } from '../tree/directory-times.ts';
+import { applyMetadata } from '../tree/entry.ts';
+import { makeFile } from '../tree/make-file.ts';
+import { removeTree } from '../tree/remove-tree.ts';
 
 export interface WriteTreeOptions {
   readonly noOverwriteDirNonDir: boolean;
@@ -37,27 +34,21 @@ export async function writeTree(
   tar: AsyncIterable<Buffer>,
   options: WriteTreeOptions,
 ): Promise<void> {
-  const target = { root, path: posix.normalize(`/${path}`), dir: extractionPoint(root, path) };
+  const target = {
+    root,
+    path: posix.join('/', encodeUtf8(path)),
+    dir: extractionPoint(root, path),
+  };
   try {
-    // Directory mtimes are set last, because creating children changes them.
-    const directories: { path: string; mtime: Date }[] = [];
-    let kept = 0;
-    for await (const part of tarEntries(tar)) {
-      const entry = archiveEntry(part.header);
-      const { header } = entry;
-      const names = namesOf(header.name);
-      const bytes = part as unknown as AsyncIterable<Buffer>;
-      if (names.length > 0) await writeEntry(target, names, entry, bytes, options);
-      if (names.length > 0 && header.type === 'directory' && header.mtime) {
-        const path = names.join('/');
-        kept += path.length + DIRECTORY_OVERHEAD;
-        checkLimit(ARCHIVE_LIMITS.directories, 'archive', kept);
-        directories.push({ path, mtime: header.mtime });
-      }
-      for await (const _ of bytes);
+    const times = new DirectoryTimes();
+    for await (const member of tarEntries(tar)) {
+      const names = namesOf(member.entry.path);
+      if (names.length === 0) continue;
+      await writeEntry(target, names, member, options);
+      times.add({ ...member.entry, path: names.join('/') });
     }
-    for (const { path, mtime } of directories.reverse()) {
-      await within(target, namesOf(path), (dir) => utimes(dir.path, mtime, mtime));
+    for (const [path, mtime] of times.byPath) {
+      await within(target, namesOf(path), (dir) => utimes(dir.path, dateOf(mtime), dateOf(mtime)));
     }
   } finally {
     target.dir.close();
@@ -67,35 +58,31 @@ export async function writeTree(
 async function writeEntry(
   target: Target,
   names: readonly string[],
-  { header, attributes, sparse }: ArchiveEntry,
-  bytes: AsyncIterable<Buffer>,
+  member: TarMember,
   options: WriteTreeOptions,
 ): Promise<void> {
-  const name = names.at(-1) as string;
+  const { entry } = member;
+  const name = bytesOf(names.at(-1) as string);
   await within(target, names.slice(0, -1), async (dir) => {
     const existing = await lstat(dir.child(name)).catch(() => undefined);
-    if (existing) checkOverwrite(header, existing.isDirectory(), options);
-    const merges = header.type === 'directory' && existing?.isDirectory();
+    if (existing) checkOverwrite(entry, existing.isDirectory(), options);
+    const merges = entry.type === 'directory' && existing?.isDirectory();
     if (existing && !merges) await removeTree(dir, name);
-    if (header.type === 'link') return makeLink(target, header, dir.child(name));
-    const file = merges ? dir.holdDirectory(name) : await makeFile(dir, name, header);
+    if (entry.type === 'link') return makeLink(target, entry, dir.child(name));
+    const file = merges ? dir.holdDirectory(name) : await makeFile(dir, name, entry);
     try {
-      if (sparse) await writeSparse(file.path, bytes, sparse);
-      else if (isRegular(header)) await writeFile(file.path, bytes, { flag: 'r+' });
-      await applyMetadata(file, { ...header, ...options.owner });
-      for (const { name: key, value } of attributes) setAttribute(file.path, key, value);
+      if (entry.type === 'file') await writeContent(await open(file.path, 'r+'), member);
+      await applyMetadata(file, { ...entry, ...options.owner });
     } finally {
       file.close();
     }
   });
 }
 
-const isRegular = ({ type }: Header): boolean => type === 'file' || type === 'contiguous-file';
-
 /** A hard link's target is an entry of the same archive, so it is under the same directory. */
-async function makeLink(target: Target, { linkname }: Header, path: Buffer): Promise<void> {
-  const names = namesOf(linkname ?? '');
-  const name = names.at(-1) ?? '.';
+async function makeLink(target: Target, entry: Entry, path: Buffer): Promise<void> {
+  const names = namesOf(entry.target);
+  const name = bytesOf(names.at(-1) ?? '.');
   await within(target, names.slice(0, -1), (dir) => link(dir.child(name), path));
 }
 
@@ -110,7 +97,7 @@ async function within<T>(
   try {
     for (const name of names) {
       path = posix.join(path, name);
-      const next = await enter(target.root, dir, name, path);
+      const next = await enter(target.root, dir, bytesOf(name), bytesOf(path));
       dir.close();
       dir = next;
     }
@@ -124,8 +111,8 @@ async function within<T>(
 async function enter(
   root: RootedFs,
   parent: HeldFile,
-  name: string,
-  path: string,
+  name: Buffer,
+  path: Buffer,
 ): Promise<HeldFile> {
   try {
     return parent.holdDirectory(name);
@@ -147,14 +134,14 @@ function extractionPoint(root: RootedFs, path: string): HeldFile {
 }
 
 function checkOverwrite(
-  { name, type }: Header,
+  { path, type }: Entry,
   existsAsDirectory: boolean,
   options: WriteTreeOptions,
 ): void {
   if (!options.noOverwriteDirNonDir || existsAsDirectory === (type === 'directory')) return;
   const message = existsAsDirectory
-    ? `cannot overwrite directory "${name}" with non-directory`
-    : `cannot overwrite non-directory "${name}" with directory`;
+    ? `cannot overwrite directory ${quoted(path)} with non-directory`
+    : `cannot overwrite non-directory ${quoted(path)} with directory`;
   throw new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 

@@ -2,9 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Writable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { type Pack, pack } from 'tar-stream';
+import { endMarker, fileEntry, packBytes, packEntry } from '../../../common/tar/writer.ts';
 import { parseImageConfig, parseManifest } from '../../runtime/image/documents.ts';
 import { tarEntries } from '../../runtime/image/tar-entries.ts';
 
@@ -12,7 +10,6 @@ import { tarEntries } from '../../runtime/image/tar-entries.ts';
 const MOUNT_POINTS = new Set(['etc/hostname', 'etc/hosts', 'etc/resolv.conf']);
 /** buildah mounts a file here too, which puts the directory into the layer of each RUN step. */
 const RUN_DIR = 'run/';
-const BLOCK_BYTES = 512;
 
 /** Bytes of a file from `start` up to `end`, which is not included. */
 interface Range {
@@ -32,16 +29,10 @@ interface StepLayer {
  * the mount points in the layers of RUN steps. `inherited` are the diff IDs of the base images, whose
  * layers stay as they are.
  */
-export function builtArchive(dir: string, inherited: ReadonlySet<string>): AsyncIterable<Buffer> {
-  const tar = pack();
-  writeImage(tar, dir, inherited).then(
-    () => tar.finalize(),
-    (error: Error) => tar.destroy(error),
-  );
-  return tar as AsyncIterable<Buffer>;
-}
-
-async function writeImage(tar: Pack, dir: string, inherited: ReadonlySet<string>): Promise<void> {
+export async function* builtArchive(
+  dir: string,
+  inherited: ReadonlySet<string>,
+): AsyncGenerator<Buffer> {
   const pathOf = (digest: string) => join(dir, digest.replace('sha256:', ''));
   const manifest = parseManifest(await readFile(join(dir, 'manifest.json')));
   let configText = await readFile(pathOf(manifest.config.digest), 'utf8');
@@ -58,15 +49,16 @@ async function writeImage(tar: Pack, dir: string, inherited: ReadonlySet<string>
       ? await withoutMountPoints(path, size, runDir)
       : { ranges: [{ start: 0, end: size }] };
     runDir = layer.runDir;
-    const written = await writeLayer(tar, `${index}.tar`, path, layer.ranges);
+    const written = yield* packLayer(`${index}.tar`, path, layer.ranges);
     if (written) diffIds[index] = written;
   }
   if (diffIds.some((id, index) => id !== config.rootfs.diff_ids[index])) {
     configText = JSON.stringify({ ...config, rootfs: { ...config.rootfs, diff_ids: diffIds } });
   }
   const Layers = diffIds.map((_, index) => `${index}.tar`);
-  tar.entry({ name: 'config.json' }, configText);
-  tar.entry({ name: 'manifest.json' }, JSON.stringify([{ Config: 'config.json', Layers }]));
+  yield packBytes('config.json', configText);
+  yield packBytes('manifest.json', JSON.stringify([{ Config: 'config.json', Layers }]));
+  yield endMarker();
 }
 
 /**
@@ -81,12 +73,10 @@ async function withoutMountPoints(
   const dropped = new Map<string, Range>();
   let runDir: string | undefined;
   let start = 0;
-  for await (const entry of tarEntries(createReadStream(path))) {
-    const { name, type, size: length = 0, mode, uid, gid, pax } = entry.header;
-    const { offset } = entry as unknown as { offset: number };
-    const end = offset + BLOCK_BYTES + Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES;
+  for await (const { end, entry } of tarEntries(createReadStream(path))) {
+    const { path: name, type, size: length, mode, uid, gid, xattrs } = entry;
     if (name === RUN_DIR) {
-      runDir = JSON.stringify([mode, uid, gid, pax]);
+      runDir = JSON.stringify([mode, uid, gid, xattrs]);
       if (runDir === lowerRunDir) dropped.set(name, { start, end });
     } else if (name.startsWith(RUN_DIR)) {
       dropped.delete(RUN_DIR);
@@ -94,20 +84,18 @@ async function withoutMountPoints(
       dropped.set(name, { start, end });
     }
     start = end;
-    entry.resume();
   }
   const gaps = [...dropped.values(), { start: size, end: size }];
   const ranges = gaps.map((gap, index) => ({ start: gaps[index - 1]?.end ?? 0, end: gap.start }));
   return { ranges, runDir };
 }
 
-/** Resolves with the new diff ID if part of the layer was left out. */
-async function writeLayer(
-  tar: Pack,
+/** Returns the new diff ID if part of the layer was left out. */
+async function* packLayer(
   name: string,
   path: string,
   ranges: readonly Range[],
-): Promise<string | undefined> {
+): AsyncGenerator<Buffer, string | undefined> {
   const hash = ranges.length > 1 ? createHash('sha256') : undefined;
   async function* bytes(): AsyncGenerator<Buffer> {
     for (const { start, end } of ranges.filter((range) => range.end > range.start)) {
@@ -118,6 +106,6 @@ async function writeLayer(
     }
   }
   const size = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
-  await pipeline(bytes(), tar.entry({ name, size }) as unknown as Writable);
+  yield* packEntry(fileEntry(name, size), bytes);
   return hash && `sha256:${hash.digest('hex')}`;
 }

@@ -44,13 +44,14 @@ export class VolumeBackups {
   async unpack(ref: RestoreRef, willStop: boolean, io: OperationIo): Promise<void> {
     checkVolumeName(ref.volume);
     if (!willStop) this.#volumes.checkUnused(ref.volume);
-    await this.#checkReplaceable(ref);
+    const replaced = await this.#checkReplaceable(ref);
     const key = transferKey(ref.id);
     await this.#staging.exclusive(key, io.signal, async (signal) => {
       const staging = this.#staging.pathOf(key);
       try {
         await this.#staging.create(key);
-        const labels = await runOperation('unpack', { dir: dataPath(staging) }, { ...io, signal });
+        const args = { dir: dataPath(staging), replaced };
+        const labels = await runOperation('unpack', args, { ...io, signal });
         await writeLineage(staging, { labels, transfers: [ref.id] });
       } catch (error) {
         await this.#staging.discard(key);
@@ -88,10 +89,12 @@ export class VolumeBackups {
     return this.#staging.exclusive(key, signal, () => this.#staging.discard(key));
   }
 
-  async #checkReplaceable({ force, volume }: RestoreRef): Promise<void> {
-    if (!(await this.#volumes.stamps.verify(volume))) return;
-    const dir = HeldFile.at(this.#volumes.inspectPlain(volume).mountpoint);
-    if ((await dir.isEmpty().finally(() => dir.close())) || force) return;
+  /** Returns the volume's directory, if it exists. */
+  async #checkReplaceable({ force, volume }: RestoreRef): Promise<string | undefined> {
+    if (!(await this.#volumes.stamps.verify(volume))) return undefined;
+    const { mountpoint } = this.#volumes.inspectPlain(volume);
+    const dir = HeldFile.at(mountpoint);
+    if ((await dir.isEmpty().finally(() => dir.close())) || force) return mountpoint;
     throw new SwarmError('SWM_CONFLICT', `volume ${volume} is not empty`, {
       hint: 'Use --force to replace its contents.',
     });

@@ -1,14 +1,14 @@
 // The stream of changes from a volume to its staged copy. Nodes of different releases exchange it.
 
+import { ByteReader } from '../../../common/async/byte-reader.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import type { Entry } from '../../../common/tar/entry.ts';
+import type { Extent } from '../../../common/tar/sparse-map.ts';
 import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
-import { ByteReader } from '../archive/byte-reader.ts';
-import type { Extent } from '../archive/sparse-file.ts';
 import type { Reply } from '../fs-helper/reply.ts';
-import type { Entry } from './entry.ts';
-import type { TreeSize } from './walk.ts';
+import type { TreeSize } from './tree-summary.ts';
 
 /** What a copy takes along from its source, beside the files. */
 export interface Origin {

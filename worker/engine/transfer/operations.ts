@@ -4,7 +4,7 @@ import { receiveChanges } from './receiver.ts';
 import { type SendOptions, sendChanges } from './sender.ts';
 import { readIndex, rebuildIndex } from './staged-index.ts';
 import { packVolume } from './tar-pack.ts';
-import { summarize, type TreeSummary } from './walk.ts';
+import { summarize, type TreeSummary } from './tree-summary.ts';
 
 export interface Streams {
   readonly input: AsyncIterable<Buffer>;
@@ -21,10 +21,13 @@ export const OPERATIONS = {
   pack: ({ dir, labels }: { dir: string; labels: Origin['labels'] }, { write }: Streams) =>
     drain(packVolume(dir, labels), write),
 
-  async unpack({ dir }: { dir: string }, { input }: Streams): Promise<Origin['labels']> {
+  async unpack(
+    { dir, replaced }: { dir: string; replaced: string | undefined },
+    { input }: Streams,
+  ): Promise<Origin['labels']> {
     // Loaded on demand: the start of this process counts towards a move's downtime.
     const { unpackVolume } = await import('./tar-unpack.ts');
-    return unpackVolume(dir, input);
+    return unpackVolume(dir, input, replaced);
   },
 
   /** A failure travels in the stream, so that the receiver reports its cause. */

@@ -3,9 +3,12 @@ import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../../common/errors.ts';
 import { syncDirectory } from '../../../common/storage/atomic-file.ts';
-import { dropCache, NS_PER_SECOND, punchHole, setMtime } from '../../runtime/file-syscalls.ts';
+import { type Entry, NS_PER_SECOND, parentOf, quoted } from '../../../common/tar/entry.ts';
+import { dropCache, punchHole, setMtime } from '../../runtime/file-syscalls.ts';
 import type { HeldFile } from '../../runtime/held-file.ts';
+import { using } from '../../runtime/held-file.ts';
 import { resultOf } from '../fs-helper/reply.ts';
+import { applyEntry, describe, openEntry } from '../tree/entry.ts';
 import {
   BLOCK_BYTES,
   type BlockHashes,
@@ -15,7 +18,6 @@ import {
   writeAll,
   ZEROS,
 } from './blocks.ts';
-import { applyEntry, describe, type Entry, parentOf, quoted, typeOf } from './entry.ts';
 import { decodeFrames, type Frame, interrupted, type Origin, type PassProgress } from './frames.ts';
 import { dataPath, type IndexRow, indexPath, readIndex, writeIndex } from './staged-index.ts';
 import { TreeWriter } from './tree-writer.ts';
@@ -181,21 +183,13 @@ class Pass {
         );
         return first.ino === stats.ino;
       }
-      const type = typeOf(stats);
-      const found = type && describe({ path: entry.path, type, file, stats });
+      const opened = openEntry(file, entry.path);
+      const found = opened && describe(opened);
       // Some filesystems store whole seconds.
       const drift = BigInt(entry.mtime) - stats.mtimeNs;
       const isOnTime = drift >= 0n && drift < NS_PER_SECOND;
       return isOnTime && isDeepStrictEqual({ ...found, mtime: entry.mtime }, entry);
     });
-  }
-}
-
-function using<T>(file: HeldFile, action: (file: HeldFile) => T): T {
-  try {
-    return action(file);
-  } finally {
-    file.close();
   }
 }
 

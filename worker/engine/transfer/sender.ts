@@ -1,10 +1,11 @@
 import { closeSync, constants, openSync, statfsSync } from 'node:fs';
 import { writeBack } from '../../runtime/file-syscalls.ts';
+import { describe, type OpenEntry } from '../tree/entry.ts';
+import { walk } from '../tree/walk.ts';
 import { BLOCK_BYTES, type BlockHashes, dataBlocks, hashOf, readBlock } from './blocks.ts';
-import { describe, type OpenEntry } from './entry.ts';
 import { encodeFrame, type Origin } from './frames.ts';
 import type { IndexRow, StagedIndex } from './staged-index.ts';
-import { stampOf, summarize, Tally, type TreeSize, type TreeSummary, walk } from './walk.ts';
+import { stampOf, summarize, Tally, type TreeSize, type TreeSummary } from './tree-summary.ts';
 
 /** A write within the timestamp granularity of the last one leaves the ctime as it is. */
 export const RACY_MS = 2_000;

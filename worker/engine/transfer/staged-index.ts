@@ -3,10 +3,12 @@ import { closeSync, constants, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJsonLines } from '../../../common/async/json-lines.ts';
 import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
+import type { EntryType } from '../../../common/tar/entry.ts';
+import type { OpenEntry } from '../tree/entry.ts';
+import { walk } from '../tree/walk.ts';
 import { type BlockHashes, dataBlocks, hashOf, readBlock } from './blocks.ts';
-import type { EntryType, OpenEntry } from './entry.ts';
 import { interrupted } from './frames.ts';
-import { type TreeSize, walk } from './walk.ts';
+import type { TreeSize } from './tree-summary.ts';
 
 export interface IndexRow {
   readonly path: string;

@@ -9,7 +9,7 @@ import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
-import { removeTree } from '../remove-tree.ts';
+import { removeTree } from '../tree/remove-tree.ts';
 import { interrupted } from './frames.ts';
 import { dataPath } from './staged-index.ts';
 

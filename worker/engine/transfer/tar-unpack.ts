@@ -5,71 +5,104 @@ import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { mapOf, string } from '../../../common/storage/shape.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import { decodeUtf8, type Entry, mtimeOf, quoted } from '../../../common/tar/entry.ts';
+import { notTar } from '../../../common/tar/format.ts';
+import { type TarMember, TarReader, unsupported } from '../../../common/tar/reader.ts';
 import { setMtime } from '../../runtime/file-syscalls.ts';
-import { unlessMissing } from '../../runtime/held-file.ts';
+import { HeldFile, unlessMissing, using } from '../../runtime/held-file.ts';
 import { decompressed } from '../../runtime/image/compression.ts';
-import { DIRECTORY_OVERHEAD } from '../archive/write.ts';
+import { DirectoryTimes } from '../tree/directory-times.ts';
+import { applyEntry, describe, type OpenEntry, openEntry, xattrsOf } from '../tree/entry.ts';
+import { aclFromText } from './acl-text.ts';
 import { writeAll } from './blocks.ts';
-import { applyEntry, bytesOf, quoted } from './entry.ts';
-import { LABELS_COMMENT } from './tar-format.ts';
-import { damaged, type TarMember, TarReader } from './tar-reader.ts';
+import { LABELS_COMMENT } from './tar-pack.ts';
 import { TreeWriter } from './tree-writer.ts';
 
-/** Unpacks a whole archive into the empty directory `dir`, and syncs it. Returns the archive's labels. */
+const ACL_XATTRS = ['system.posix_acl_access', 'system.posix_acl_default'];
+
+/**
+ * Unpacks a whole archive into the empty directory `dir`, and syncs it. Returns the archive's labels.
+ * Unless the archive has an entry for ".", `dir` gets the owner and permissions of `replaced`.
+ */
 export async function unpackVolume(
   dir: string,
   input: AsyncIterable<Buffer>,
+  replaced?: string,
 ): Promise<Record<string, string>> {
   const tar = new TarReader(await decompressed(input));
   const tree = new TreeWriter(dir);
   try {
-    // Directory mtimes are set last, because creating children changes them.
-    const mtimes = new Map<string, string>();
-    let tracked = 0;
+    const times = new DirectoryTimes();
     let isEmpty = true;
     for await (const member of tar.members()) {
-      const { mtime, path, type } = member.entry;
+      const entry = volumeEntry(member);
       isEmpty = false;
-      await extract(tree, tar, member).catch((error: unknown) => {
-        throw explained(path, error);
+      await extract(tree, { ...member, entry }).catch((error: unknown) => {
+        throw explained(entry.path, error);
       });
-      mtimes.delete(path);
-      if (type !== 'directory') continue;
-      tracked += path.length + DIRECTORY_OVERHEAD;
-      checkLimit(ARCHIVE_LIMITS.directories, 'archive', tracked);
-      mtimes.set(path, mtime);
+      times.add(entry);
     }
-    if (isEmpty) throw damaged('it has no entries');
-    for (const [path, mtime] of mtimes) {
+    if (isEmpty) throw notTar('it has no entries');
+    if (replaced && !times.byPath.has('')) copyPermissions(replaced, dir);
+    for (const [path, mtime] of times.byPath) {
       const directory = unlessMissing(() => tree.hold(path));
       if (directory) setMtime(directory.path, BigInt(mtime));
       directory?.close();
     }
     tree.sync();
     return labelsOf(tar.globals.get('comment') ?? '');
-  } catch (error) {
-    throw isBadGzip(error) ? damaged(errorMessage(error)) : error;
   } finally {
     tree.close();
   }
 }
 
-async function extract(
-  tree: TreeWriter,
-  tar: TarReader,
-  { entry, extents }: TarMember,
-): Promise<void> {
+function copyPermissions(from: string, to: string): void {
+  using(HeldFile.at(from), (source) => {
+    const entry = describe(openEntry(source, '') as OpenEntry, xattrsOf(source, ACL_XATTRS));
+    using(HeldFile.at(to), (target) =>
+      applyEntry(target, { ...entry, mtime: mtimeOf(target.stats().mtimeMs) }),
+    );
+  });
+}
+
+function volumeEntry(member: TarMember): Entry {
+  const { entry } = member;
+  const target = entry.type === 'link' ? relativePath(entry.target) : entry.target;
+  return { ...entry, path: relativePath(entry.path), target, xattrs: xattrsWithAcls(member) };
+}
+
+function xattrsWithAcls({ entry, records }: TarMember): Entry['xattrs'] {
+  const xattrs = new Map(entry.xattrs);
+  for (const kind of ['access', 'default']) {
+    const text = records.get(`SCHILY.acl.${kind}`);
+    const xattr = `system.posix_acl_${kind}`;
+    if (!text || xattrs.has(xattr)) continue;
+    const acl = aclFromText(text);
+    if (!acl) throw unsupported(entry.path, 'an ACL without numeric IDs', '--xattrs --no-acls');
+    xattrs.set(xattr, acl);
+  }
+  return [...xattrs];
+}
+
+function relativePath(name: string): string {
+  const names = name.split('/').filter((one) => one !== '' && one !== '.');
+  checkLimit(ARCHIVE_LIMITS.depth, 'archive entry', names.length + 1);
+  if (!name.startsWith('/') && !names.includes('..')) return names.join('/');
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    `archive path ${quoted(name)} is outside the volume`,
+    {
+      hint: 'Create the archive with relative paths: tar -C DIR -cf FILE .',
+    },
+  );
+}
+
+async function extract(tree: TreeWriter, { chunks, entry }: TarMember): Promise<void> {
   // GNU tar stores a file that was listed twice as a link to itself.
   if (entry.type === 'link' && entry.target === entry.path) return;
   const file = await tree.create(entry);
   try {
-    for (const { offset, length } of extents) {
-      for (let done = 0; done < length; ) {
-        const part = await tar.data.take(length - done);
-        writeAll(file.fd, part, offset + done);
-        done += part.length;
-      }
-    }
+    for await (const [chunk, offset] of chunks) writeAll(file.fd, chunk, offset);
     if (entry.type === 'file') ftruncateSync(file.fd, entry.size);
     if (entry.type !== 'link') applyEntry(file, entry);
   } finally {
@@ -78,7 +111,7 @@ async function extract(
 }
 
 function explained(path: string, error: unknown): unknown {
-  if (isSwarmError(error) || isBadGzip(error)) return error;
+  if (isSwarmError(error)) return error;
   const code = errorCode(error);
   const reasons: Readonly<Record<string, string>> = {
     ENOTDIR: 'its path leads through a symlink or a file',
@@ -95,13 +128,11 @@ function explained(path: string, error: unknown): unknown {
 function labelsOf(comment: string): Record<string, string> {
   if (!comment.startsWith(LABELS_COMMENT)) return {};
   try {
-    const json = bytesOf(comment.slice(LABELS_COMMENT.length)).toString();
+    const json = decodeUtf8(comment.slice(LABELS_COMMENT.length));
     const labels = mapOf(string)(JSON.parse(json), 'labels');
     checkConfigSize('volume', { Labels: labels });
     return labels;
   } catch (error) {
-    throw damaged(`invalid labels: ${errorMessage(error)}`);
+    throw notTar(`invalid labels: ${errorMessage(error)}`);
   }
 }
-
-const isBadGzip = (error: unknown): boolean => errorCode(error).startsWith('Z_');

@@ -15,7 +15,7 @@ import { lineagePath, readLineage, writeLineage } from './lineage.ts';
 import { dataPath, indexPath } from './staged-index.ts';
 import { type Staging, transferKey } from './staging.ts';
 import { type OperationIo, runOperation } from './transfer-process.ts';
-import type { TreeSize } from './walk.ts';
+import type { TreeSize } from './tree-summary.ts';
 
 const EPOCHS_MAX = 10_000;
 const MIB = 1024 * 1024;

@@ -1,11 +1,11 @@
 import { closeSync, constants, fsyncSync, linkSync, lstatSync, mkdirSync, openSync } from 'node:fs';
 import { SwarmError } from '../../../common/errors.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import { bytesOf, type Entry, parentOf, quoted } from '../../../common/tar/entry.ts';
 import { syncFilesystem } from '../../runtime/file-syscalls.ts';
 import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
-import { makeFile } from '../archive/file-header.ts';
-import { removeTree } from '../remove-tree.ts';
-import { bytesOf, type Entry, parentOf, quoted } from './entry.ts';
+import { makeFile } from '../tree/make-file.ts';
+import { removeTree } from '../tree/remove-tree.ts';
 
 /** Changes a private directory by untrusted paths: it follows no symlink, and refuses "..". */
 export class TreeWriter {
@@ -37,17 +37,15 @@ export class TreeWriter {
    * Replaces what is at the path, except a directory by a directory, and creates missing parents. A
    * regular file is returned empty and open for writing. The caller closes it.
    */
-  async create({ major, minor, path, target, type }: Entry): Promise<HeldFile> {
+  async create(entry: Entry): Promise<HeldFile> {
+    const { path, target, type } = entry;
     if (path === '' && type === 'directory') return this.hold('');
     const name = nameOf(path);
     const dir = this.#parent(path, true);
     const existing = lstatSync(dir.child(name), { throwIfNoEntry: false });
     if (existing?.isDirectory() && type === 'directory') return dir.holdDirectory(name);
     if (existing) await removeTree(dir, name);
-    if (type !== 'link') {
-      const header = { name: path, type, devmajor: major, devminor: minor };
-      return makeFile(dir, name, header, bytesOf(target));
-    }
+    if (type !== 'link') return makeFile(dir, name, entry);
     const targetName = nameOf(target);
     const targetDir = this.#descend(parentOf(target), false);
     try {

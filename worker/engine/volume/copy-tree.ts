@@ -1,16 +1,17 @@
 import { copyFile, link } from 'node:fs/promises';
 import { errorCode } from '../../../common/system-errors.ts';
+import type { Entry } from '../../../common/tar/entry.ts';
 import type { HeldFile } from '../../runtime/held-file.ts';
-import { copyAttributes } from '../../runtime/libc.ts';
-import { applyMetadata, headerOf, makeFile, type NewHeader } from '../archive/file-header.ts';
+import { applyMetadata, describe, openEntry } from '../tree/entry.ts';
+import { makeFile } from '../tree/make-file.ts';
 
 /**
  * Copies the contents of `from` with owners, modes, times, hard links and extended attributes.
  * Existing entries in `to` are kept. Symlinks are copied, never followed.
  */
 export async function copyTree(from: HeldFile, to: HeldFile): Promise<void> {
-  const header = headerOf(from, '.');
-  if (header) await new TreeCopy(to).fill(from, to, header, []);
+  const top = openEntry(from, '');
+  if (top) await new TreeCopy(to).fill(from, to, describe(top), []);
 }
 
 class TreeCopy {
@@ -23,17 +24,10 @@ class TreeCopy {
   }
 
   /** Copies the content and metadata of `from` to the new or empty file `to`, located at `path`. */
-  async fill(
-    from: HeldFile,
-    to: HeldFile,
-    header: NewHeader,
-    path: readonly Buffer[],
-  ): Promise<void> {
-    if (header.type === 'file') await copyFile(from.path, to.path);
-    if (header.type === 'directory') await this.#copyChildren(from, to, path);
-    await applyMetadata(to, header);
-    // Last, because chown clears file capabilities.
-    copyAttributes(from.path, to.path);
+  async fill(from: HeldFile, to: HeldFile, entry: Entry, path: readonly Buffer[]): Promise<void> {
+    if (entry.type === 'file') await copyFile(from.path, to.path);
+    if (entry.type === 'directory') await this.#copyChildren(from, to, path);
+    await applyMetadata(to, entry);
   }
 
   async #copyChildren(from: HeldFile, to: HeldFile, path: readonly Buffer[]): Promise<void> {
@@ -51,16 +45,16 @@ class TreeCopy {
 
   async #copy(file: HeldFile, to: HeldFile, path: readonly Buffer[]): Promise<void> {
     const name = path.at(-1) as Buffer;
-    const header = headerOf(file, `${name}`);
-    if (!header) return;
-    const { dev, ino, nlink } = file.stats();
+    const found = openEntry(file, '');
+    if (!found) return;
+    const { dev, ino, nlink } = found.stats;
     const first = this.#linked.get(`${dev}:${ino}`);
     if (first) return this.#link(first, to.child(name));
-    const target = header.type === 'symlink' ? file.linkTarget() : undefined;
-    const made = await makeFile(to, name, header, target);
+    const entry = describe(found);
+    const made = await makeFile(to, name, entry);
     try {
-      if (nlink > 1 && header.type !== 'directory') this.#linked.set(`${dev}:${ino}`, path);
-      await this.fill(file, made, header, path);
+      if (nlink > 1 && entry.type !== 'directory') this.#linked.set(`${dev}:${ino}`, path);
+      await this.fill(file, made, entry, path);
     } finally {
       made.close();
     }

@@ -21,7 +21,7 @@ import { diskUsage } from '../disk-usage.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import { checkVolumeName } from '../names.ts';
-import { removeTree } from '../remove-tree.ts';
+import { removeTree } from '../tree/remove-tree.ts';
 import type { MountPoint, VolumeInfo, VolumesApi } from '../types.ts';
 import { DeviceMounts } from './device-mounts.ts';
 import type { Source } from './source.ts';

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
 import { ARCHIVE_LIMITS, IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { decodeUtf8 } from '../../../common/tar/entry.ts';
 import { formatOf, layerMediaType, peek } from './compression.ts';
 import type { ContentStore } from './content.ts';
 import { readDocument } from './documents.ts';
@@ -40,22 +41,20 @@ export async function readArchive(
     kept += bytes;
     checkLimit(ARCHIVE_LIMITS.metadata, 'archive', kept);
   };
-  for await (const entry of tarEntries(tar)) {
-    const { name, size = 0, type, linkname } = entry.header;
+  for await (const { entry, content: bytes } of tarEntries(tar)) {
+    const { size, type } = entry;
+    // Manifests refer to these names in JSON.
+    const [name, linkname] = [decodeUtf8(entry.path), decodeUtf8(entry.target)];
     const path = posix.normalize(name).replace(/^\.?\//, '');
-    keep(ENTRY_BYTES + name.length + (linkname?.length ?? 0));
+    keep(ENTRY_BYTES + name.length + linkname.length);
     if (type === 'symlink' && linkname) {
       links.set(path, posix.join(posix.dirname(path), linkname));
     } else if (type === 'link' && linkname) {
       links.set(path, posix.normalize(linkname));
     }
-    if (type !== 'file') {
-      entry.resume();
-      continue;
-    }
+    if (type !== 'file') continue;
     const hex = BLOB.exec(path)?.[1];
     const isLayer = hex !== undefined || size > IMAGE_LIMITS.document.max || LAYER.test(path);
-    const bytes = entry as unknown as AsyncIterable<Buffer>;
     if (isLayer) {
       blobs.set(path, await storeBlob(content, { entry: bytes, path, size, hex, lease }));
       continue;
@@ -85,8 +84,6 @@ async function storeBlob(
     ? { ref: `load-${hex}`, lease, expected: { digest: `sha256:${hex}`, size } }
     : { ref: `load-${lease}-${path}`, lease };
   const stored = await content.write(whole, options);
-  // The archive goes on after an entry that was not read because its blob exists.
-  for await (const _ of whole);
   return { mediaType: layerMediaType(formatOf(head)), ...stored };
 }
 

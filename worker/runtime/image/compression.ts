@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { SwarmError } from '../../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import { notTar } from '../../../common/tar/format.ts';
 import { MediaType } from './types.ts';
 
 type Format = 'tar' | 'gzip' | 'zstd' | 'bzip2' | 'xz';
@@ -50,10 +51,17 @@ export async function decompressed(
   const format = formatOf(head);
   if (format === 'tar') return whole;
   const input = Readable.from(whole, { objectMode: false });
-  if (format !== 'gzip') return through(format, input);
+  return format === 'gzip' ? gunzipped(input) : through(format, input);
+}
+
+async function* gunzipped(input: Readable): AsyncGenerator<Uint8Array> {
   const gunzip = createGunzip();
   input.once('error', (error) => gunzip.destroy(error));
-  return input.pipe(gunzip);
+  try {
+    yield* input.pipe(gunzip);
+  } catch (error) {
+    throw errorCode(error).startsWith('Z_') ? notTar(errorMessage(error), error) : error;
+  }
 }
 
 /** The first bytes (8 or fewer), and the stream with them still at its start. */

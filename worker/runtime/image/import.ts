@@ -1,5 +1,6 @@
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { notTar } from '../../../common/tar/format.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { callMessage, isCallFailure } from '../containerd/errors.ts';
 import { withLease } from '../containerd/lease.ts';
@@ -8,7 +9,6 @@ import { applyChanges } from './changes.ts';
 import { decompressed } from './compression.ts';
 import type { ContentStore } from './content.ts';
 import type { StoredImage } from './store.ts';
-import { notTar } from './tar-entries.ts';
 import { type ImageConfig, MediaType, type Platform } from './types.ts';
 
 export interface ImportComponents {

@@ -15,7 +15,7 @@ import {
   readIndex,
   rebuildIndex,
 } from '../../../../worker/engine/transfer/staged-index.ts';
-import { walk } from '../../../../worker/engine/transfer/walk.ts';
+import { walk } from '../../../../worker/engine/tree/walk.ts';
 import { punchHole, setMtime, setXattr } from '../../../../worker/runtime/file-syscalls.ts';
 import { mkfifo } from '../../../../worker/runtime/libc.ts';
 import fc from '../../../support/fast-check.ts';

@@ -5,13 +5,15 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { pack } from 'tar-stream';
-import type { NewHeader } from '../../../../worker/engine/archive/file-header.ts';
+import { type Header, pack } from 'tar-stream';
 import { aclFromText } from '../../../../worker/engine/transfer/acl-text.ts';
 import { packVolume } from '../../../../worker/engine/transfer/tar-pack.ts';
 import { unpackVolume } from '../../../../worker/engine/transfer/tar-unpack.ts';
+import { setXattr } from '../../../../worker/runtime/file-syscalls.ts';
 import fc from '../../../support/fast-check.ts';
 import { ACL, AS_ROOT, allocated, MIB, plantTree, scratch, snapshot, writeAt } from './trees.ts';
+
+type NewHeader = Partial<Header> & Pick<Header, 'name'>;
 
 const XATTRS = ['--numeric-owner', '--xattrs', '--xattrs-include=*'];
 const INVALID = { code: 'SWM_INVALID_ARGUMENT' };
@@ -59,6 +61,40 @@ test("GNU tar's own format restores all that it stores", AS_ROOT, async (t) => {
   });
   assert.deepEqual(snapshot(ours), snapshot(theirs));
 });
+
+test('BusyBox extracts every sparse file, long names and large IDs', AS_ROOT, (t) => {
+  const [source, copy] = [planted(t), scratch(t)];
+  execFileSync('busybox', ['tar', '-x', '-C', copy], { input: packed(source) });
+  const paths = Object.keys(snapshot(source)).map((path) =>
+    path.replace(/^\/(hole|sparse)$/, '/GNUSparseFile.0$&'),
+  );
+  assert.deepEqual(new Set(Object.keys(snapshot(copy))), new Set([...paths, '/GNUSparseFile.0']));
+  assert.equal(fs.statSync(join(copy, 'setuid')).uid, 3_000_000);
+});
+
+test(
+  'the root keeps its permissions unless the archive has an entry for it',
+  AS_ROOT,
+  async (t) => {
+    const [source, old] = [planted(t), scratch(t)];
+    fs.chownSync(old, 999, 998);
+    fs.chmodSync(old, 0o2770);
+    setXattr(old, 'system.posix_acl_default', ACL);
+    for (const [name, expected] of [
+      ['empty', old],
+      ['.', source],
+    ] as const) {
+      const copy = scratch(t);
+      await unpackVolume(
+        copy,
+        Readable.from([execFileSync('tar', ['-cS', '-C', source, name])]),
+        old,
+      );
+      const rootOf = (dir: string) => ({ ...(snapshot(dir)[''] as object), mtimeNs: 0 });
+      assert.deepEqual(rootOf(copy), rootOf(expected));
+    }
+  },
+);
 
 test('a textual ACL needs numeric IDs', () => {
   assert.equal(aclFromText('user::rw-\ngroup::r--\nuser:1234:r--\nmask::r--\nother::---\n'), ACL);

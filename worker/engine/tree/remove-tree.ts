@@ -1,6 +1,6 @@
 import { rename, rmdir, unlink } from 'node:fs/promises';
-import { errorCode } from '../../common/system-errors.ts';
-import type { FileName, HeldFile } from '../runtime/held-file.ts';
+import { errorCode } from '../../../common/system-errors.ts';
+import type { FileName, HeldFile } from '../../runtime/held-file.ts';
 
 /**
  * Removes what is at `name`, if anything, with all below it; links are removed, never followed. What

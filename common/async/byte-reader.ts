@@ -1,5 +1,7 @@
 /** Reads given amounts from a stream of chunks. */
 export class ByteReader {
+  /** The number of bytes read so far. */
+  position = 0;
   readonly #source: AsyncIterator<Uint8Array>;
   readonly #truncated: () => Error;
   #left: Buffer = Buffer.alloc(0);
@@ -24,12 +26,25 @@ export class ByteReader {
     if (this.#left.length === 0 && (await this.isAtEnd())) throw this.#truncated();
     const part = this.#left.subarray(0, max);
     this.#left = this.#left.subarray(part.length);
+    this.position += part.length;
     return part;
   }
 
+  /** The chunks up to the position `end`. */
+  async *until(end: number): AsyncGenerator<Buffer, void> {
+    while (this.position < end) yield await this.take(end - this.position);
+  }
+
   async exactly(length: number): Promise<Buffer> {
+    const bytes = await this.atMost(length);
+    if (bytes.length < length) throw this.#truncated();
+    return bytes;
+  }
+
+  /** Returns fewer bytes only at the end of the stream. */
+  async atMost(length: number): Promise<Buffer> {
     const parts: Buffer[] = [];
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0 && !(await this.isAtEnd()); ) {
       const part = await this.take(missing);
       if (part.length === length) return part;
       parts.push(part);

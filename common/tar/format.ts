@@ -1,6 +1,5 @@
-// tar-stream decodes names and PAX records as UTF-8, which loses binary ACLs, capabilities and names.
-import { NS_PER_SECOND } from '../../runtime/file-syscalls.ts';
-import type { EntryType } from './entry.ts';
+import { SwarmError } from '../errors.ts';
+import { type EntryType, NS_PER_SECOND } from './entry.ts';
 
 export const TAR_BLOCK = 512;
 
@@ -34,8 +33,6 @@ export const TYPE_FLAGS: Readonly<Record<EntryType, string>> = {
 };
 
 export const XATTR_PREFIX = 'SCHILY.xattr.';
-/** Starts the global `comment` record with the volume's labels. Other programs ignore comments. */
-export const LABELS_COMMENT = 'swarm volume labels: ';
 
 export const paddingOf = (bytes: number): number => (TAR_BLOCK - (bytes % TAR_BLOCK)) % TAR_BLOCK;
 
@@ -55,4 +52,9 @@ export function formatTime(ns: bigint): string {
 export function parseTime(text: string): bigint | undefined {
   const [, seconds, fraction = ''] = /^(-?\d{1,18})(?:\.(\d*))?$/.exec(text) ?? [];
   return seconds ? BigInt(`${seconds}${fraction.padEnd(9, '0').slice(0, 9)}`) : undefined;
+}
+
+export function notTar(why: string, cause?: unknown): SwarmError {
+  const message = `the archive is damaged or is not a tar archive: ${why}`;
+  return new SwarmError('SWM_INVALID_ARGUMENT', message, { cause });
 }

@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
-import {
-  checksumOf,
-  FIELDS,
-  paddingOf,
-  TAR_BLOCK,
-} from '../../../../worker/engine/transfer/tar-format.ts';
-import { TarReader } from '../../../../worker/engine/transfer/tar-reader.ts';
+import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
+import { checksumOf, FIELDS, paddingOf, TAR_BLOCK } from '../../../common/tar/format.ts';
+import { TarReader } from '../../../common/tar/reader.ts';
 
 function member(flag: string, body = ''): Buffer {
   const header = Buffer.alloc(TAR_BLOCK);
@@ -20,7 +15,7 @@ function member(flag: string, body = ''): Buffer {
 }
 
 test('the global headers of an archive share one size limit', async () => {
-  const size = Math.floor(TRANSFER_LIMITS.record.max * 0.6);
+  const size = Math.floor(ARCHIVE_LIMITS.records.max * 0.6);
   const withGlobal = (key: string) => [
     member('g', `${`${size} ${key}=`.padEnd(size - 1, 'x')}\n`),
     member('0'),

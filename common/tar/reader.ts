@@ -1,23 +1,21 @@
-import { SwarmError } from '../../../common/errors.ts';
-import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
-import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
-import { notTar } from '../../runtime/image/tar-entries.ts';
-import { ByteReader } from '../archive/byte-reader.ts';
-import { checkExtents, type Extent, extentsOf, readSparseMap } from '../archive/sparse-file.ts';
-import { aclFromText } from './acl-text.ts';
-import { ZEROS } from './blocks.ts';
+import type { FileHandle } from 'node:fs/promises';
+import { ByteReader } from '../async/byte-reader.ts';
+import { SwarmError } from '../errors.ts';
+import { ARCHIVE_LIMITS } from '../limits/image.ts';
+import { checkLimit } from '../limits/limit.ts';
 import { type Entry, type EntryType, quoted } from './entry.ts';
 import {
   checksumOf,
   FIELDS,
   type Field,
+  notTar,
   paddingOf,
   parseTime,
   TAR_BLOCK,
   TYPE_FLAGS,
   XATTR_PREFIX,
-} from './tar-format.ts';
+} from './format.ts';
+import { bytesIn, checkExtents, type Extent, extentsOf, readSparseMap } from './sparse-map.ts';
 
 type Records = Map<string, string>;
 
@@ -28,22 +26,57 @@ const LONG_NAMES: Readonly<Record<string, string>> = { L: 'path', K: 'linkpath' 
 /** Where the headers of GNU's own sparse format keep their extents. */
 const GNU_SPARSE = { first: [386, 4], further: [0, 21], realSizeAt: 483, pairBytes: 24 } as const;
 const LINUX_XATTR = /^(security|system|trusted|user)\./;
+const ZEROS = Buffer.alloc(TAR_BLOCK);
 const ID_MAX = 0xfffffffe;
 
 export interface TarMember {
   readonly entry: Entry;
-  /** The caller reads their data from `TarReader.data` before the next member. */
+  /** Its PAX records. */
+  readonly records: ReadonlyMap<string, string>;
   readonly extents: readonly Extent[];
+  /** The data of the extents. What is unread when the next member is requested is skipped. */
+  readonly content: AsyncIterable<Buffer>;
+  /** Instead of `content`: the same data, with each chunk's offset in the file. */
+  readonly chunks: AsyncIterable<readonly [chunk: Buffer, offset: number]>;
+  /** The offset in the archive after this member and its padding. */
+  readonly end: number;
 }
 
-/** Reads POSIX and GNU archives strictly: one without its end marker is truncated. */
+/** Writes the data of a regular file into the empty `file`, keeping its holes, and closes it. */
+export async function writeContent(
+  file: FileHandle,
+  { chunks, entry, extents }: TarMember,
+): Promise<void> {
+  try {
+    for await (const [chunk, offset] of chunks) {
+      for (let done = 0; done < chunk.length; ) {
+        done += (await file.write(chunk, done, chunk.length - done, offset + done)).bytesWritten;
+      }
+    }
+    if (bytesIn(extents) < entry.size) await file.truncate(entry.size);
+  } finally {
+    await file.close();
+  }
+}
+
+export interface TarReaderOptions {
+  /**
+   * Accepts an archive without an end marker, or with entries after it. The `docker build` of a
+   * Dockerfile outside the context ends its archive with the last byte of the last file.
+   */
+  readonly isLenient?: boolean;
+}
+
+/** Reads POSIX and GNU archives. Throws SWM_INVALID_ARGUMENT. The caller closes the input. */
 export class TarReader {
-  readonly data: ByteReader;
   /** The records of global headers. */
   readonly globals: Records = new Map();
+  readonly #data: ByteReader;
+  readonly #isLenient: boolean;
 
-  constructor(input: AsyncIterable<Uint8Array>) {
-    this.data = new ByteReader(input, () => damaged('it is truncated'));
+  constructor(input: AsyncIterable<Uint8Array>, { isLenient = false }: TarReaderOptions = {}) {
+    this.#isLenient = isLenient;
+    this.#data = new ByteReader(input, truncated);
   }
 
   async *members(): AsyncGenerator<TarMember> {
@@ -51,41 +84,67 @@ export class TarReader {
     let recordBytes = 0;
     // Global records stay in memory, so they count for every later entry.
     let globalBytes = 0;
-    for (;;) {
-      const header = await this.data.exactly(TAR_BLOCK);
-      if (isZero(header)) return await this.#readEnd();
-      if (numberOf(header, 'checksum') !== checksumOf(header)) throw damaged('invalid header');
+    for (let header = await this.#nextHeader(); header; header = await this.#nextHeader()) {
       const flag = textOf(header, 'flag');
       if (['x', 'g', 'L', 'K'].includes(flag)) {
         const size = whole(numberOf(header, 'size'));
         recordBytes += size;
         if (flag === 'g') globalBytes += size;
-        checkLimit(TRANSFER_LIMITS.record, 'archive entry', recordBytes);
-        const text = (await this.data.exactly(size + paddingOf(size))).toString('latin1', 0, size);
+        checkLimit(ARCHIVE_LIMITS.records, 'archive entry', recordBytes);
+        const text = (await this.#data.exactly(size + paddingOf(size))).toString('latin1', 0, size);
         const key = LONG_NAMES[flag];
         if (key) records.set(key, text.replace(/\0.*/s, ''));
         else parseRecords(text, flag === 'g' ? this.globals : records);
         continue;
       }
-      const member = await this.#member(header, records);
-      yield member;
-      await this.data.exactly(paddingOf(bytesIn(member.extents)));
+      const { entry, extents } = await this.#member(header, records);
+      const dataEnd = this.#data.position + bytesIn(extents);
+      const content = this.#data.until(dataEnd);
+      const chunks = this.#chunks(extents);
+      yield { entry, records, extents, content, chunks, end: dataEnd + paddingOf(dataEnd) };
+      // Waits for a read that the consumer has abandoned.
+      await content.return();
+      for await (const _ of this.#data.until(dataEnd));
+      await this.#data.atMost(paddingOf(dataEnd));
       records = new Map();
       recordBytes = globalBytes;
+    }
+    if (records.size > 0) throw truncated();
+  }
+
+  /** Undefined at the end of the archive. */
+  async #nextHeader(): Promise<Buffer | undefined> {
+    let block = await this.#data.atMost(TAR_BLOCK);
+    for (; isZero(block); block = await this.#data.atMost(TAR_BLOCK)) {
+      if (!this.#isLenient) await this.#readEnd();
+      if (await this.#data.isAtEnd()) return undefined;
+    }
+    if (block.length < TAR_BLOCK) throw truncated();
+    if (numberOf(block, 'checksum') !== checksumOf(block)) throw notTar('invalid header');
+    return block;
+  }
+
+  async *#chunks(extents: readonly Extent[]): TarMember['chunks'] {
+    for (const { offset, length } of extents) {
+      for (let done = 0; done < length; ) {
+        const chunk = await this.#data.take(length - done);
+        yield [chunk, offset + done];
+        done += chunk.length;
+      }
     }
   }
 
   /** Reads to the end of the input, so that a compressed stream's checksum is verified. */
   async #readEnd(): Promise<void> {
-    let rest = await this.data.exactly(TAR_BLOCK);
+    let rest = await this.#data.exactly(TAR_BLOCK);
     while (isZero(rest)) {
-      if (await this.data.isAtEnd()) return;
-      rest = await this.data.take(ZEROS.length);
+      if (await this.#data.isAtEnd()) return;
+      rest = await this.#data.take(ZEROS.length);
     }
-    throw damaged('data follows its end marker');
+    throw notTar('data follows its end marker');
   }
 
-  async #member(header: Buffer, records: Records): Promise<TarMember> {
+  async #member(header: Buffer, records: Records): Promise<Pick<TarMember, 'entry' | 'extents'>> {
     const entry = entryOf(header, records);
     if (entry.type !== 'file') return { entry, extents: [] };
     const stored = whole(Number(records.get('size') ?? numberOf(header, 'size')));
@@ -97,29 +156,29 @@ export class TarReader {
       sparse = { size, extents: await this.#gnuExtents(header) };
     } else if (records.get('GNU.sparse.major') === '1') {
       const size = Number(records.get('GNU.sparse.realsize'));
-      sparse = { size, extents: await readSparseMap(this.data, name) };
+      sparse = { size, extents: await readSparseMap(this.#data, name) };
     } else if (records.has('GNU.sparse.size')) {
-      if (!map) throw unsupported(name, 'an obsolete sparse format', '--sparse-version=1.0');
+      if (!map) throw unsupported(name, 'an unsupported sparse format', '--sparse-version=1.0');
       const size = Number(records.get('GNU.sparse.size'));
       sparse = { size, extents: extentsOf(map.split(',').map(Number)) };
     }
     const { extents, size } = sparse ?? { size: stored, extents: [{ offset: 0, length: stored }] };
-    checkExtents(extents, { name, size });
-    if (bytesIn(extents) > stored) throw damaged(`invalid sparse map for ${quoted(name)}`);
+    checkExtents(extents, name, size);
+    if (bytesIn(extents) > stored) throw notTar(`invalid sparse map for ${quoted(name)}`);
     return { entry: { ...entry, size }, extents };
   }
 
   async #gnuExtents(header: Buffer): Promise<Extent[]> {
     const { first, further, pairBytes } = GNU_SPARSE;
     const extents: Extent[] = [];
-    for (let block = header; ; block = await this.data.exactly(TAR_BLOCK)) {
+    for (let block = header; ; block = await this.#data.exactly(TAR_BLOCK)) {
       const [start, count] = block === header ? first : further;
       const end = start + count * pairBytes;
       for (let at = start; at < end && block[at]; at += pairBytes) {
         extents.push({ offset: numberAt(block, at, 12), length: numberAt(block, at + 12, 12) });
       }
       if (!block[end]) return extents;
-      if (!block[start]) throw damaged('invalid sparse map');
+      if (!block[start]) throw notTar('invalid sparse map');
       checkLimit(ARCHIVE_LIMITS.sparseMap, 'archive entry', extents.length * pairBytes);
     }
   }
@@ -133,56 +192,42 @@ function entryOf(header: Buffer, records: Records): Entry {
   const linkname = records.get('linkpath') ?? textOf(header, 'linkname');
   const flag = textOf(header, 'flag');
   const types = Object.keys(TYPE_FLAGS) as EntryType[];
-  const type = FILE_FLAGS.includes(flag) ? 'file' : types.find((one) => TYPE_FLAGS[one] === flag);
+  // Before POSIX, only the slash marked a directory.
+  const plain = name.endsWith('/') ? 'directory' : 'file';
+  const type = FILE_FLAGS.includes(flag) ? plain : types.find((one) => TYPE_FLAGS[one] === flag);
   if (!type) throw unsupported(name, `the unsupported type ${quoted(flag)}`, '--format=posix');
   const id = (key: 'uid' | 'gid') =>
     whole(Number(records.get(key) ?? numberOf(header, key)), ID_MAX);
   const mtime = parseTime(records.get('mtime') ?? `${numberOf(header, 'mtime')}`);
-  if (mtime === undefined) throw damaged(`invalid time for ${quoted(name)}`);
+  if (mtime === undefined) throw notTar(`invalid time for ${quoted(name)}`);
   return {
-    path: relativePath(name),
+    path: checkedName(name),
     type,
     mode: whole(numberOf(header, 'mode')) & 0o7777,
     uid: id('uid'),
     gid: id('gid'),
     mtime: `${mtime}`,
     size: 0,
-    target: type === 'link' ? relativePath(linkname) : linkname,
-    major: numberOf(header, 'major'),
-    minor: numberOf(header, 'minor'),
-    xattrs: xattrsOf(name, records),
+    target: checkedName(linkname),
+    major: numberOf(header, 'major') || 0,
+    minor: numberOf(header, 'minor') || 0,
+    xattrs: xattrsOf(records),
   };
 }
 
-function xattrsOf(name: string, records: Records): Entry['xattrs'] {
+function xattrsOf(records: Records): Entry['xattrs'] {
   const xattrs = new Map<string, string>();
   for (const [key, value] of records) {
     const xattr = key.slice(XATTR_PREFIX.length).replace(/%25|%3D/g, decodeURIComponent);
     if (key.startsWith(XATTR_PREFIX) && LINUX_XATTR.test(xattr)) xattrs.set(xattr, value);
   }
-  for (const kind of ['access', 'default']) {
-    const text = records.get(`SCHILY.acl.${kind}`);
-    const xattr = `system.posix_acl_${kind}`;
-    if (!text || xattrs.has(xattr)) continue;
-    const acl = aclFromText(text);
-    if (!acl) throw unsupported(name, 'an ACL without numeric IDs', '--xattrs --no-acls');
-    xattrs.set(xattr, acl);
-  }
   return [...xattrs];
 }
 
-function relativePath(name: string): string {
+function checkedName(name: string): string {
   checkLimit(ARCHIVE_LIMITS.entryName, 'archive entry', name.length);
-  const names = name.split('/').filter((one) => one !== '' && one !== '.');
-  checkLimit(ARCHIVE_LIMITS.depth, 'archive entry', names.length + 1);
-  if (!name.startsWith('/') && !names.includes('..')) return names.join('/');
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `archive path ${quoted(name)} is outside the volume`,
-    {
-      hint: 'Create the archive with relative paths: tar -C DIR -cf FILE .',
-    },
-  );
+  if (name.includes('\0')) throw notTar(`invalid name ${quoted(name)}`);
+  return name;
 }
 
 function parseRecords(text: string, into: Records): void {
@@ -191,7 +236,7 @@ function parseRecords(text: string, into: Records): void {
     const end = at + Number(text.slice(at, space));
     const equals = text.indexOf('=', space);
     const isValid = at < space && space < equals && equals < end && text[end - 1] === '\n';
-    if (!isValid) throw damaged('invalid PAX record');
+    if (!isValid) throw notTar('invalid PAX record');
     into.set(text.slice(space + 1, equals), text.slice(equals + 1, end - 1));
     at = end;
   }
@@ -224,16 +269,13 @@ function numberAt(block: Buffer, at: number, length: number): number {
 
 function whole(value: number, max = Number.MAX_SAFE_INTEGER): number {
   if (Number.isInteger(value) && value >= 0 && value <= max) return value;
-  throw damaged('invalid number in a header');
+  throw notTar('invalid number in a header');
 }
 
+const truncated = (): SwarmError => notTar('it is truncated');
 const isZero = (bytes: Buffer): boolean => bytes.equals(ZEROS.subarray(0, bytes.length));
-const bytesIn = (extents: readonly Extent[]): number =>
-  extents.reduce((sum, { length }) => sum + length, 0);
 
-export const damaged = (why: string): SwarmError => notTar(why, undefined);
-
-function unsupported(name: string, what: string, flags: string): SwarmError {
+export function unsupported(name: string, what: string, flags: string): SwarmError {
   return new SwarmError('SWM_INVALID_ARGUMENT', `archive entry ${quoted(name)} has ${what}`, {
     hint: `Create a full archive with: tar ${flags}`,
   });
