@@ -31,19 +31,9 @@ tuneForStartup();
 const { createDaemonCommand } = await import('./options/options.ts');
 const [action] = createDaemonCommand().parse(process.argv).args;
 
-if (action === 'tear-down') {
-  const { runTearDown } = await import('./tear-down.ts');
-  process.exit(await runTearDown(process.argv));
-}
-
-if (action === 'validate') {
-  const { runValidate } = await import('./validate.ts');
-  process.exit(runValidate(process.argv));
-}
-
-if (action === 'shutdown') {
-  const { runShutdown } = await import('./shutdown.ts');
-  process.exit(await runShutdown(process.argv));
+if (action) {
+  const { runSubcommand } = await import('./subcommand.ts');
+  process.exit(await runSubcommand(action, process.argv));
 }
 
 const { run } = await import('./run.ts');

@@ -1,29 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '../common/logger.ts';
-import { explain } from './explain.ts';
 import type { DaemonOptions } from './options/options.ts';
-import { readOptions } from './options/read-options.ts';
 import { isDaemon, PidFile } from './supervision/pid-file.ts';
 
 const POLL_MS = 100;
 
-/** `swarmd shutdown`, with the options of the daemon; resolves with the exit code. */
-export async function runShutdown(argv: readonly string[]): Promise<number> {
-  // The clock's timers do not keep Node running.
-  const keepAlive = setInterval(() => {}, 60_000);
-  try {
-    await shutDown(readOptions(argv));
-    return 0;
-  } catch (error) {
-    explain(error);
-    return 1;
-  } finally {
-    clearInterval(keepAlive);
-  }
-}
-
 /** Prepares for a host shutdown: resolves when all containers and the daemon have stopped. */
-async function shutDown(options: DaemonOptions): Promise<void> {
+export async function shutDown(options: DaemonOptions): Promise<void> {
   const pidFile = new PidFile(options.runDir);
   const pid = await pidFile.read();
   if (pid !== undefined && (await isDaemon(pid))) {

@@ -3,31 +3,18 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../common/async/clock.ts';
 import { SwarmError } from '../common/errors.ts';
-import { createLogger, type Logger } from '../common/logger.ts';
+import { createLogger } from '../common/logger.ts';
 import { isSocketListening } from '../common/net/socket-probe.ts';
 import { systemRandom } from '../common/random.ts';
 import { clearKernel, LinuxKernel, RelayProcess } from '../netdriver/index.ts';
 import { endContainers } from '../worker/index.ts';
-import { explain } from './explain.ts';
 import type { DaemonOptions } from './options/options.ts';
-import { readOptions } from './options/read-options.ts';
-
-/** `swarmd tear-down`, with the options of the daemon; resolves with the exit code. */
-export async function runTearDown(argv: readonly string[]): Promise<number> {
-  try {
-    await tearDown(createLogger('warn'), readOptions(argv));
-    return 0;
-  } catch (error) {
-    explain(error);
-    return 1;
-  }
-}
 
 /**
  * Ends all that this node runs, and removes what it has in the kernel: what is left is the state directory.
  * The package does it before it takes the programs away. Throws SWM_FAILED_PRECONDITION while a daemon runs.
  */
-async function tearDown(logger: Logger, options: DaemonOptions): Promise<void> {
+export async function tearDown(options: DaemonOptions): Promise<void> {
   const { stateDir, runDir, cgroupParent, containerd } = options;
   if (await isSocketListening(join(runDir, 'swarmd.sock'))) {
     throw new SwarmError('SWM_FAILED_PRECONDITION', 'swarmd is running on this node', {
@@ -36,7 +23,7 @@ async function tearDown(logger: Logger, options: DaemonOptions): Promise<void> {
   }
   // Since the last start of the machine there was no daemon.
   if (!existsSync(runDir)) return;
-  const components = { clock: systemClock, random: systemRandom, logger };
+  const components = { clock: systemClock, random: systemRandom, logger: createLogger('warn') };
   const address = containerd ? { containerdAddress: containerd } : {};
   await endContainers(components, { stateDir, runDir, cgroupParent, ...address });
   const nothing = { netns: '', scheduler: 'rr', ports: [] } as const;

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { chmod, chown, rm } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -100,14 +101,9 @@ export class Listener implements Startable {
     await closed;
   }
 
-  #listen(options: ListenOptions | { fd: number }, where: string): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const onError = (error: Error) => reject(listenError(where, error, this.#role));
-      this.#server.once('error', onError);
-      this.#server.listen(options, () => {
-        this.#server.off('error', onError);
-        resolve();
-      });
+  async #listen(options: ListenOptions | { fd: number }, where: string): Promise<void> {
+    await once(this.#server.listen(options), 'listening').catch((error: unknown) => {
+      throw listenError(where, error, this.#role);
     });
   }
 }

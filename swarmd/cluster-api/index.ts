@@ -1,17 +1,14 @@
 import type { FastifyRequest } from 'fastify';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import type { Logger } from '../../common/logger.ts';
 import type { MemberLinks } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
-import type { VolumeTransfers } from '../../worker/index.ts';
 import type { Engines } from '../api/access/engines.ts';
 import { guardRoutes } from '../api/access/guard.ts';
 import { emptyApp } from '../api/app.ts';
 import { auditRequests } from '../api/audit/hook.ts';
-import type { ListenAddress, PortsInUse, RequestListener, SwarmNodeApi } from '../api/index.ts';
+import type { ListenAddress, PortsInUse, RequestListener } from '../api/index.ts';
 import { rootListener } from '../api/root-listener.ts';
-import type { AuditLog } from '../audit/audit-log.ts';
 import type { NodeAudit } from '../audit/cluster-reader.ts';
 import type { AuditQuery } from '../audit/query.ts';
 import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
@@ -21,8 +18,8 @@ import { NodeApiClient } from '../node-rpc/client.ts';
 import { ClusterCall } from '../node-rpc/cluster-call.ts';
 import { requestCopy } from '../node-rpc/image-copy.ts';
 import { Locator } from '../node-rpc/locator.ts';
-import { type KeepImage, LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
-import { NodeApiServer } from '../node-rpc/server.ts';
+import { LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
+import { NodeApiServer, type NodeApiServerComponents } from '../node-rpc/server.ts';
 import { clusterEngines } from './engines.ts';
 import { readRemoteAudit } from './merge/audit.ts';
 import { containerRoutes } from './routes/containers.ts';
@@ -49,16 +46,10 @@ export const ROUTES = [
   usageRoutes,
 ] as const;
 
-export interface ClusterApiComponents {
-  readonly node: SwarmNodeApi;
+/** `route` also handles all swarm routes of the cluster API. */
+export interface ClusterApiComponents extends NodeApiServerComponents {
   readonly links: MemberLinks;
   readonly clock: Clock;
-  readonly logger: Logger;
-  /** This node's API, which also handles all swarm routes. */
-  readonly route: RequestListener;
-  readonly keepImage: KeepImage;
-  readonly audit?: AuditLog | undefined;
-  readonly volumeTransfers?: VolumeTransfers;
 }
 
 export interface ClusterApi extends Startable {

@@ -1,13 +1,14 @@
 import { request as httpRequest } from 'node:http';
-import { type Duplex, duplexPair } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Caller } from '../../common/access.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { Trigger } from '../../common/async/trigger.ts';
 import { setCaller } from '../api/access/caller.ts';
+import { connectionPair } from '../api/http/connection-pair.ts';
 import { badRequest, type ErrorBody } from '../api/http/errors.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
-import { responseText } from '../node-rpc/response-text.ts';
+import { responseText } from '../node-rpc/response.ts';
 import { send } from './web-sockets.ts';
 
 /** A browser's WebSocket has no backpressure. Without a window, Ctrl+C would wait behind a flood of output. */
@@ -55,10 +56,7 @@ function startExec(
   { execId, caller, remoteAddress }: TerminalRequest,
   signal: AbortSignal,
 ): Promise<Duplex> {
-  const [client, server] = duplexPair();
-  // Unlike a socket, a pair does not tell one side that the other was destroyed.
-  client.once('close', () => server.destroy());
-  server.once('close', () => server.writableFinished || client.destroy());
+  const { client, server } = connectionPair();
   onAbort(signal, () => client.destroy());
   unboundApiServer((request, response) => {
     setCaller(request, caller);

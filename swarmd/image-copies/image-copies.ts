@@ -6,6 +6,7 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
+import { whileManager } from '../api/while-manager.ts';
 import { type LocalOnlyImage, localOnlyImages, mayLackCopies } from './local-only-images.ts';
 
 export interface ImageCopiesComponents {
@@ -35,8 +36,6 @@ export class ImageCopies implements Startable {
   readonly #pulls = new Semaphore(1);
   /** References of the images that this node will look for, or looks for now. */
   readonly #expected = new Set<string>();
-  #manager: ManagerApi | undefined;
-  #ending = new AbortController();
   #unsubscribe = () => {};
 
   constructor(components: ImageCopiesComponents) {
@@ -45,21 +44,11 @@ export class ImageCopies implements Startable {
 
   async start(): Promise<void> {
     const { node } = this.#parts;
-    this.#unsubscribe = node.onState(() => this.#follow(node.manager));
-    this.#follow(node.manager);
+    this.#unsubscribe = whileManager(node, (manager, signal) => void this.#watch(manager, signal));
   }
 
   async stop(): Promise<void> {
     this.#unsubscribe();
-    this.#follow(undefined);
-  }
-
-  #follow(manager: ManagerApi | undefined): void {
-    if (manager === this.#manager) return;
-    this.#manager = manager;
-    this.#ending.abort(new Error('this node is no longer a manager'));
-    this.#ending = new AbortController();
-    if (manager) void this.#watch(manager, this.#ending.signal);
   }
 
   async #watch(manager: ManagerApi, signal: AbortSignal): Promise<void> {
@@ -114,7 +103,7 @@ export class ImageCopies implements Startable {
   async #keep(reference: string, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { keep, logger, node } = this.#parts;
-    const known = this.#manager?.readLocal(localOnlyImages);
+    const known = node.manager?.readLocal(localOnlyImages);
     const image = known?.find((one) => one.reference === reference);
     if (!image) return;
     const own = node.state().nodeId;

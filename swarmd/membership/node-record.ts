@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import {
+  type AddressRequest,
   DEFAULT_DATA_PATH_PORT,
   joinHostPort,
   resolveAddresses,
@@ -12,18 +13,12 @@ import { listInterfaces } from '../machine/interfaces.ts';
 import { type NodeRecord, writeNodeRecord } from './node-files.ts';
 import { followInterface } from './relocation.ts';
 
-export interface WantedAddresses {
-  readonly listenAddr: string;
-  readonly advertiseAddr: string;
-  readonly dataPathAddr: string;
-}
-
 /**
  * The record of a node that is to have these addresses. One that joins managers by IPv6 is of that family
  * itself where it has both. Throws where they are none of this machine.
  */
 export function nodeRecord(
-  wanted: WantedAddresses,
+  wanted: AddressRequest,
   dataPathPort: number,
   managers: readonly string[],
 ): NodeRecord {
@@ -55,7 +50,7 @@ export async function relocated(
 /** For `--force-new-cluster`: fields that the request omits keep their stored values. */
 export function amendedRecord(
   stored: NodeRecord,
-  request: WantedAddresses & { readonly dataPathPort: number },
+  request: AddressRequest & { readonly dataPathPort: number },
 ): NodeRecord {
   const { advertiseAddr, listenAddr, dataPathAddr, dataPathPort } = stored;
   const kept = {

@@ -12,7 +12,7 @@ import type { NodeApiClient } from './client.ts';
 import { nodesNamed } from './names.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from './nodes.ts';
 import { CALLER_HEADER } from './protocol.ts';
-import { responseText } from './response-text.ts';
+import { responseText } from './response.ts';
 
 /** A node that has not responded by then is reported as unreachable. */
 const RESPONSE_TIMEOUT_MS = 2_000;

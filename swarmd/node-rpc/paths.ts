@@ -17,12 +17,6 @@ export function withQuery(request: FastifyRequest, path: string): string {
   return query === '' ? path : `${path}?${query}`;
 }
 
-/** Splits `NODE/NAME/json` into the reference and the action. */
-export function splitPath(path: string): { readonly ref: string; readonly action: string } {
-  const slash = path.lastIndexOf('/');
-  return { ref: path.slice(0, Math.max(slash, 0)), action: path.slice(slash + 1) };
-}
-
 /** `path` with the request's query, keeping only the filters in `keys`. */
 export function withFilters(
   request: FastifyRequest,

@@ -9,8 +9,8 @@ import { responseFilter } from '../api/http/response-filter.ts';
 import { RAW_STREAM } from '../api/http/stream-reply.ts';
 import { hijack, splice } from '../api/http/upgrade.ts';
 import { type ClusterCall, requireUp } from './cluster-call.ts';
-import { jsonLines } from './json-lines.ts';
 import type { ClusterNode } from './nodes.ts';
+import { jsonLines } from './response.ts';
 
 export interface Destination {
   readonly node: ClusterNode;

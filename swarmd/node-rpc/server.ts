@@ -1,5 +1,5 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { type Duplex, duplexPair } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
 import type { VolumeTransfers } from '../../worker/index.ts';
@@ -7,6 +7,7 @@ import { asRoot } from '../api/access/caller.ts';
 import { loggedUrl } from '../api/app.ts';
 import { skipAudit } from '../api/audit/annotations.ts';
 import { withoutVersion } from '../api/http/api-version.ts';
+import { connectionPair } from '../api/http/connection-pair.ts';
 import { httpErrorOf, notFound } from '../api/http/errors.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
@@ -95,12 +96,9 @@ export class NodeApiServer {
 
   /** An in-process connection, for a manager that calls its own engine. */
   connect(nodeId: string): Duplex {
-    const [ours, theirs] = duplexPair();
-    // Unlike a socket, a pair does not tell one side that the other was destroyed.
-    ours.once('close', () => theirs.destroy());
-    theirs.once('close', () => theirs.writableFinished || ours.destroy());
-    this.#serve(theirs, nodeId);
-    return ours;
+    const { client, server } = connectionPair();
+    this.#serve(server, nodeId);
+    return client;
   }
 
   #serve(connection: Duplex, manager: string): void {

@@ -5,9 +5,8 @@ import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
 import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
 import type { ErrorBody } from '../api/http/errors.ts';
 import type { NodeApiClient } from './client.ts';
-import { jsonLines } from './json-lines.ts';
 import { COPY_PATH, TRANSFER_PATH, type TransferStep } from './protocol.ts';
-import { responseText } from './response-text.ts';
+import { jsonLines, responseText } from './response.ts';
 
 export interface NodeVolumeCopierComponents {
   /** Throws if this node cannot call other nodes. */

@@ -53,6 +53,16 @@ export interface InfoInputs {
   readonly now: number;
 }
 
+export function containerCounts(statuses: readonly string[]) {
+  const count = (...wanted: string[]) => statuses.filter((one) => wanted.includes(one)).length;
+  return {
+    Containers: statuses.length,
+    ContainersRunning: count('running', 'restarting'),
+    ContainersPaused: count('paused'),
+    ContainersStopped: count('created', 'exited', 'dead', 'removing'),
+  };
+}
+
 /** GET /info. */
 export function infoToApi({
   system,
@@ -62,15 +72,10 @@ export function infoToApi({
   warnings,
   now,
 }: InfoInputs): Api.Info {
-  const count = (...states: string[]) =>
-    containers.filter(({ state }) => states.includes(state.status)).length;
   return {
     ID: system.id,
     Name: system.hostname,
-    Containers: containers.length,
-    ContainersRunning: count('running', 'restarting'),
-    ContainersPaused: count('paused'),
-    ContainersStopped: count('created', 'exited', 'dead', 'removing'),
+    ...containerCounts(containers.map(({ state }) => state.status)),
     Images: images,
     ServerVersion: ENGINE_VERSION,
     SystemTime: new Date(now).toISOString(),

@@ -3,7 +3,7 @@ import {
   pullProgressIn,
   pullProgressText,
 } from '../../../common/docker/pull-progress.ts';
-import type { Commit, ReadTx } from '../../../manager/index.ts';
+import { type Commit, nodeName, type ReadTx } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ApiEvent } from './event-hub.ts';
@@ -40,7 +40,7 @@ function event(tx: ReadTx, serviceId: string, now: number): ApiEvent[] {
   const arrivals = tx.find('task', { serviceId }).flatMap((task) => arrivalOf(task) ?? []);
   const [slowest] = arrivals.sort((a, b) => a.share - b.share);
   if (!slowest) return [];
-  const nameOf = (nodeId: string) => tx.get('node', nodeId)?.description?.hostname || nodeId;
+  const nameOf = (nodeId: string) => nodeName(tx, nodeId);
   const { serviceAnnotations, nodeId } = slowest.task;
   const attributes = {
     name: serviceAnnotations?.name ?? '',

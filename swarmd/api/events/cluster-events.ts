@@ -48,16 +48,19 @@ export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
 
 /** Undefined when there is nothing to tell. */
 function differences(change: StoreChange & { type: 'update' }): Attributes | undefined {
-  if (change.kind === 'service') return serviceDifferences(change.old, change.object);
+  if (change.kind === 'service') return specDifferences(change, serviceWords);
   if (change.kind === 'stack') return stackDifferences(change.old, change.object);
   if (change.kind === 'user') return {};
-  if (change.kind === 'node') return nodeDifferences(change.old, change.object);
+  if (change.kind === 'node') return specDifferences(change, nodeWords);
   return isDeepStrictEqual(specOf(change.old), specOf(change.object)) ? undefined : {};
 }
 
-function serviceDifferences(old: Service, service: Service): Attributes | undefined {
-  const attributes = pairs(serviceWords(old), serviceWords(service));
-  const same = Object.keys(attributes).length === 0 && isDeepStrictEqual(old.spec, service.spec);
+function specDifferences<T extends Service | Node>(
+  { old, object }: { readonly old: T; readonly object: T },
+  words: (object: T) => Attributes,
+): Attributes | undefined {
+  const attributes = pairs(words(old), words(object));
+  const same = Object.keys(attributes).length === 0 && isDeepStrictEqual(old.spec, object.spec);
   return same ? undefined : attributes;
 }
 
@@ -77,12 +80,6 @@ function stackDifferences(old: Stack, stack: Stack): Attributes | undefined {
 
 function stackWords(stack: Stack): Attributes {
   return { state: stackState(stack), revision: `${stack.revisions.at(-1)?.number ?? 0}` };
-}
-
-function nodeDifferences(old: Node, node: Node): Attributes | undefined {
-  const attributes = pairs(nodeWords(old), nodeWords(node));
-  const same = Object.keys(attributes).length === 0 && isDeepStrictEqual(old.spec, node.spec);
-  return same ? undefined : attributes;
 }
 
 /** { 'x.old', 'x.new' } for every word that is not the same in both. */

@@ -1,7 +1,9 @@
+import { onAbort } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import type { Startable } from '../../../common/async/startable.ts';
 import type { ManagerApi } from '../../../manager/index.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
+import { whileManager } from '../while-manager.ts';
 import { PullEvents } from './arrival-events.ts';
 import { clusterEvents } from './cluster-events.ts';
 import type { EventHub } from './event-hub.ts';
@@ -19,8 +21,6 @@ export interface EventSourcesComponents {
 export class EventSources implements Startable {
   readonly #components: EventSourcesComponents;
   #stops: (() => void)[] = [];
-  #manager: ManagerApi | undefined;
-  #unsubscribe: (() => void) | undefined;
 
   constructor(components: EventSourcesComponents) {
     this.#components = components;
@@ -30,24 +30,19 @@ export class EventSources implements Startable {
     const { node, events } = this.#components;
     this.#stops = [
       node.engine.onEvent((event) => events.publish({ ...event, scope: 'local' })),
-      node.onState(() => this.#follow(node.manager)),
+      whileManager(node, (manager, signal) => onAbort(signal, this.#subscribe(manager))),
     ];
-    this.#follow(node.manager);
   }
 
   async stop(): Promise<void> {
-    this.#follow(undefined);
     for (const stop of this.#stops) stop();
     this.#stops = [];
   }
 
-  #follow(manager: ManagerApi | undefined): void {
-    if (manager === this.#manager) return;
-    this.#unsubscribe?.();
-    this.#manager = manager;
+  #subscribe(manager: ManagerApi): () => void {
     const { events, clock } = this.#components;
     const arrivals = new PullEvents();
-    this.#unsubscribe = manager?.subscribe((commit) => {
+    return manager.subscribe((commit) => {
       const now = clock.now();
       const pullEvents = manager.readLocal((tx) => arrivals.of(commit, tx, now));
       for (const event of [...clusterEvents(commit, now), ...pullEvents]) events.publish(event);

@@ -1,6 +1,5 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
 import { routeConflicts } from '../../../manager/index.ts';
 import {
   configured,
@@ -37,7 +36,7 @@ export async function createNetwork(
     (driver === 'overlay' || json.string('Scope') === 'swarm' || json.boolean('Ingress'));
   checkRequest(json, name, isSwarm);
   const existing = (await listNetworks(node)).find((network) => network.name === name);
-  if (isSwarm && !node.manager) throw noManagerFor(components);
+  if (isSwarm && !node.manager) requireManagerForNetwork(components);
   if (existing) throw conflict(`network with name ${name} already exists`);
   const { id, warnings } = await (isSwarm
     ? createInSwarm(components, json)
@@ -72,21 +71,14 @@ function checkRequest(json: JsonReader, name: string, isSwarm: boolean): void {
   checkIpam(ipamConfigs(json), families);
 }
 
-/** Only managers make networks of the swarm. */
-function noManagerFor({ node }: ApiComponents): SwarmError {
+function requireManagerForNetwork({ node }: ApiComponents): void {
   const { localNodeState, role } = node.state();
   if (localNodeState === 'active' && role === 'worker') {
-    return forbidden(
+    throw forbidden(
       'Cannot create a multi-host network from a worker node. Please create the network from a manager node.',
     );
   }
-  try {
-    requireManager(node);
-  } catch (error) {
-    if (error instanceof SwarmError) return error;
-    throw error;
-  }
-  return new SwarmError('SWM_UNAVAILABLE', 'the manager on this node has just changed; try again');
+  requireManager(node);
 }
 
 async function createInSwarm({ node }: ApiComponents, json: JsonReader) {

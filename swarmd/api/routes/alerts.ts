@@ -12,11 +12,8 @@ import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
+import type { ById } from '../http/params.ts';
 import { clusterOf, lookUp } from '../lookup.ts';
-
-interface ById {
-  Params: { id: string };
-}
 
 /** Not of Docker's API: alerts, and the webhooks that are notified of them. */
 export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn }) => {

@@ -1,10 +1,10 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { RouteGroup } from '../components.ts';
 import { badRequest } from '../http/errors.ts';
+import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, streamReply, TAR } from '../http/stream-reply.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
-import type { ByName } from './containers.ts';
 
 /** Files in and out of a container as tar: `docker cp`. */
 export const archiveRoutes: RouteGroup = (app, { node }) => {

@@ -7,6 +7,7 @@ import { isOlderThan } from '../http/api-version.ts';
 import { badRequest } from '../http/errors.ts';
 import { type LogQuery, logLine, readLogQuery, STDERR, STDOUT } from '../http/log-format.ts';
 import { frame } from '../http/multiplex.ts';
+import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import {
   clientSignal,
@@ -18,7 +19,6 @@ import {
 } from '../http/stream-reply.ts';
 import { hijack, splice } from '../http/upgrade.ts';
 import { withPrevious } from '../stats.ts';
-import type { ByName } from './containers.ts';
 
 const WAIT_CONDITIONS = ['not-running', 'next-exit', 'removed'] as const;
 const STATS_INTERVAL_MS = 1_000;

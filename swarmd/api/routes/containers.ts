@@ -10,14 +10,11 @@ import { isOlderThan } from '../http/api-version.ts';
 import { badRequest, notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
+import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, streamReply, TAR } from '../http/stream-reply.ts';
 import { ignoredFieldWarnings, warnOfIgnoredFields } from '../ignored-fields.ts';
 import { keepsLabels, PRUNE_FILTERS, untilOf } from '../networks/prune.ts';
-
-export interface ByName {
-  Params: { name: string };
-}
 
 /** Containers of this node: lists, and everything that has an ordinary answer. */
 export const containerRoutes: RouteGroup = (app, { node, clock }) => {

@@ -1,4 +1,5 @@
 import type { RouteGroup } from '../components.ts';
+import type { ByWildcard } from '../http/params.ts';
 import { registryAuth } from '../http/registry-auth.ts';
 import { notFoundHandler } from '../not-found.ts';
 
@@ -7,7 +8,7 @@ import { notFoundHandler } from '../not-found.ts';
  * this node has is pinned as well: the other nodes get it from here.
  */
 export const distributionRoutes: RouteGroup = (app, { node }) => {
-  app.get<{ Params: { '*': string } }>('/distribution/*', async (request, reply) => {
+  app.get<ByWildcard>('/distribution/*', async (request, reply) => {
     const path = request.params['*'];
     if (!path.endsWith('/json')) return notFoundHandler(request, reply);
     const name = path.slice(0, -'/json'.length);

@@ -4,13 +4,10 @@ import type { RouteGroup } from '../components.ts';
 import { integers, readFields } from '../convert/json-fields.ts';
 import { badRequest } from '../http/errors.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
+import type { ById, ByName } from '../http/params.ts';
 import { MULTIPLEXED_STREAM, RAW_STREAM } from '../http/stream-reply.ts';
 import { hijack, splice } from '../http/upgrade.ts';
-import { type ByName, sizeOf } from './containers.ts';
-
-interface ById {
-  Params: { id: string };
-}
+import { sizeOf } from './containers.ts';
 
 /** Commands in running containers. */
 export const execRoutes: RouteGroup = (app, { node }) => {

@@ -9,13 +9,14 @@ import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import { badRequest, fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
+import type { ById } from '../http/params.ts';
 import { lookUp } from '../lookup.ts';
 
 type Kind = 'secret' | 'config';
 
 export const fileRotationRoutes: RouteGroup = (app, { node }) => {
   for (const kind of ['secret', 'config'] as const) {
-    app.post<{ Params: { id: string } }>(`/${kind}s/:id/rotate`, async (request, reply) => {
+    app.post<ById>(`/${kind}s/:id/rotate`, async (request, reply) => {
       const manager = requireManager(node);
       const data = (await readJson(request)).bytes('Data');
       if (data.length === 0) throw badRequest(`the new data of the ${kind} is empty`);

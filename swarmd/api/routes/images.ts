@@ -21,18 +21,15 @@ import { isOlderThan } from '../http/api-version.ts';
 import { badRequest, notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readOptionalJson } from '../http/json-body.ts';
+import { type ByWildcard, splitPath } from '../http/params.ts';
 import { platformsOf } from '../http/platform-query.ts';
 import { Query } from '../http/query.ts';
 import { registryAuth } from '../http/registry-auth.ts';
 import { clientSignal, openStream, progressReply, streamReply, TAR } from '../http/stream-reply.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { FILTERS, selectImages } from '../image-filters.ts';
-import { keepsLabels, untilOf } from '../networks/prune.ts';
+import { keepsLabels, PRUNE_FILTERS, untilOf } from '../networks/prune.ts';
 import { notFoundHandler } from '../not-found.ts';
-
-interface ByWildcard {
-  Params: { '*': string };
-}
 
 /** Image names contain slashes, so what is asked of one stands at the end of a wildcard. */
 export const imageRoutes: RouteGroup = (app, components) => {
@@ -101,7 +98,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
   });
 
   app.post('/images/prune', async (request) => {
-    const filters = new Filters(request, ['dangling', 'label', 'label!', 'until']);
+    const filters = new Filters(request, ['dangling', ...PRUNE_FILTERS]);
     const until = untilOf(filters, components.clock.now());
     const kept = new Set((await readOptionalJson(request))?.strings('Keep'));
     const { deleted, reclaimed } = await images.prune({
@@ -115,7 +112,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
   });
 
   app.get<ByWildcard>('/images/*', async (request, reply) => {
-    const { name, action } = split(request.params['*']);
+    const { ref: name, action } = splitPath(request.params['*']);
     if (action === 'json')
       return inspect(components, request, await find(components, name, request));
     if (action === 'attestations')
@@ -126,7 +123,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
   });
 
   app.post<ByWildcard>('/images/*', async (request, reply) => {
-    const { name, action } = split(request.params['*']);
+    const { ref: name, action } = splitPath(request.params['*']);
     if (action === 'push') return push(components, name, request, reply);
     if (action !== 'tag') return notFoundHandler(request, reply);
     const query = new Query(request);
@@ -155,11 +152,6 @@ function inspect({ node }: ApiComponents, request: FastifyRequest, image: ImageD
     ...(isWhole ? imageManifests(image, node.engine.list()) : {}),
     ...(isOlderThan('1.44', request) ? legacyImageSize(image) : {}),
   };
-}
-
-function split(path: string): { name: string; action: string } {
-  const slash = path.lastIndexOf('/');
-  return { name: path.slice(0, Math.max(slash, 0)), action: path.slice(slash + 1) };
 }
 
 function pull({ node }: ApiComponents, request: FastifyRequest, reply: FastifyReply) {

@@ -6,11 +6,8 @@ import { jobToApi } from '../convert/job.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import { sendList } from '../http/json-list.ts';
+import type { ById } from '../http/params.ts';
 import { lookUp } from '../lookup.ts';
-
-interface ById {
-  Params: { id: string };
-}
 
 /** Not of Docker's API: job services with their schedules and runs. */
 export const jobRoutes: RouteGroup = (app, components) => {

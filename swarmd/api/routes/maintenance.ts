@@ -13,12 +13,9 @@ import type { RebalanceResponse } from '../../../proto/gen/swarm/control.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import { badRequest, fromManager } from '../http/errors.ts';
+import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { lookUp } from '../lookup.ts';
-
-interface ById {
-  Params: { id: string };
-}
 
 export const maintenanceRoutes: RouteGroup = (app, components) => {
   const { node } = components;

@@ -4,6 +4,7 @@ import { endpointSettingsFromApi } from '../convert/container-create.ts';
 import { networkViewToApi } from '../convert/local-network.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
+import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { createNetwork } from '../networks/create.ts';
@@ -20,10 +21,6 @@ import type { SwarmNodeApi } from '../node-api.ts';
 
 export const NETWORK_FILTERS = ['dangling', 'driver', 'id', 'label', 'name', 'scope', 'type'];
 const WORDS = { type: ['builtin', 'custom'] };
-
-interface ById {
-  Params: { id: string };
-}
 
 export const networkRoutes: RouteGroup = (app, components) => {
   const { node } = components;

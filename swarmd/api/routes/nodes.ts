@@ -11,15 +11,12 @@ import { fromManager } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
+import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { lookUp } from '../lookup.ts';
 
 const FILTERS = ['id', 'label', 'membership', 'name', 'node.label', 'role'];
 const WORDS = { membership: ['accepted', 'pending'], role: roles.all };
-
-interface ById {
-  Params: { id: string };
-}
 
 export const nodeRoutes: RouteGroup = (app, components) => {
   const { node } = components;

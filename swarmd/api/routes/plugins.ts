@@ -1,9 +1,6 @@
 import type { RouteGroup } from '../components.ts';
 import { notFound, notImplemented } from '../http/errors.ts';
-
-interface ByWildcard {
-  Params: { '*': string };
-}
+import type { ByWildcard } from '../http/params.ts';
 
 /** Docker's managed plugins. This engine has none: volumes, networks and logs are its own. */
 export const pluginRoutes: RouteGroup = (app) => {

@@ -14,13 +14,10 @@ import { fromManager } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
+import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { lookUp } from '../lookup.ts';
-
-interface ById {
-  Params: { id: string };
-}
 
 export const secretRoutes: RouteGroup = routesOf('secret', {
   filters: ['id', 'label', 'name', 'names'],

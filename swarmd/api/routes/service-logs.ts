@@ -13,12 +13,9 @@ import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import { type LogQuery, logLine, readLogQuery, STDERR, STDOUT } from '../http/log-format.ts';
 import { frame } from '../http/multiplex.ts';
+import type { ById } from '../http/params.ts';
 import { clientSignal, logReply } from '../http/stream-reply.ts';
 import { lookUp } from '../lookup.ts';
-
-interface ById {
-  Params: { id: string };
-}
 
 /** Logs of services and tasks, wherever in the swarm they run. */
 export const serviceLogRoutes: RouteGroup = (app, { node, clock }) => {

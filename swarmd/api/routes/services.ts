@@ -27,6 +27,7 @@ import { badRequest, fromManager } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
+import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { registryAuthHeader } from '../http/registry-auth.ts';
 import { ignoredFieldWarnings } from '../ignored-fields.ts';
@@ -44,10 +45,6 @@ import { resolveNetworks } from '../service-networks.ts';
 
 const FILTERS = ['id', 'label', 'mode', 'name', 'runtime'];
 const WORDS = { mode: modes };
-
-interface ById {
-  Params: { id: string };
-}
 
 export const serviceRoutes: RouteGroup = (app, components) => {
   const { node } = components;

@@ -20,14 +20,11 @@ import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack
 import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
 import { requireManager } from '../guards.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
+import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { responseFilter } from '../http/response-filter.ts';
 import { clientSignal, streamReply } from '../http/stream-reply.ts';
 import { readStack, stackGone, watchStack } from '../stack-watch.ts';
-
-interface ByName {
-  Params: { name: string };
-}
 
 /** Not of Docker's API, where a stack is only a label. */
 export const stackRoutes: RouteGroup = (app, components) => {

@@ -12,6 +12,7 @@ import { runtimeOf } from '../convert/task-spec-to-api.ts';
 import { requireManager } from '../guards.ts';
 import { Filters } from '../http/filters.ts';
 import { memoized, sendList } from '../http/json-list.ts';
+import type { ById } from '../http/params.ts';
 import { lookUp } from '../lookup.ts';
 
 const FILTERS = [
@@ -40,13 +41,13 @@ export const taskRoutes: RouteGroup = (app, components) => {
     );
   });
 
-  app.get<{ Params: { id: string } }>('/tasks/:id', async (request) => {
+  app.get<ById>('/tasks/:id', async (request) => {
     const manager = requireManager(node);
     return taskToApi(await manager.read((tx) => lookUp(tx, 'task', request.params.id)));
   });
 
   // Not of Docker's API: why no node takes a task now, or what speaks against the other nodes.
-  app.get<{ Params: { id: string } }>('/tasks/:id/placement', async (request) => {
+  app.get<ById>('/tasks/:id/placement', async (request) => {
     const { summary, rejections } = await requireManager(node).read((tx) =>
       explainPlacement(tx, lookUp(tx, 'task', request.params.id)),
     );

@@ -22,15 +22,12 @@ import { requireManager } from '../guards.ts';
 import { badRequest } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
+import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { clusterOf, lookUp } from '../lookup.ts';
 import { digestOf, newToken } from '../users/login.ts';
 
 const DEFAULT_CERTIFICATE_VALIDITY_MS = 365 * 86_400_000;
-
-interface ById {
-  Params: { id: string };
-}
 
 interface ByCredential {
   Params: { id: string; credential: string };

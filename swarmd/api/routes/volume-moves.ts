@@ -12,12 +12,9 @@ import { volumeMoveToApi } from '../convert/volume-move.ts';
 import { requireManager } from '../guards.ts';
 import { badRequest } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
+import type { ById } from '../http/params.ts';
 import { clientSignal } from '../http/stream-reply.ts';
 import { lookUp } from '../lookup.ts';
-
-interface ById {
-  Params: { id: string };
-}
 
 /** Moves of local volumes between nodes. */
 export const volumeMoveRoutes: RouteGroup = (app, { node }) => {

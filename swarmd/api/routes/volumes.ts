@@ -7,16 +7,13 @@ import { isOlderThan } from '../http/api-version.ts';
 import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readOptionalJson } from '../http/json-body.ts';
+import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { rfc3339 } from '../http/time.ts';
 import { keepsLabels } from '../networks/prune.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 
 export const VOLUME_FILTERS = ['dangling', 'driver', 'label', 'name'];
-
-interface ByName {
-  Params: { name: string };
-}
 
 /** Volumes of this node. */
 export const volumeRoutes: RouteGroup = (app, { node }) => {

@@ -1,12 +1,12 @@
-import { once } from 'node:events';
+import { setMaxListeners } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { clientSignal, progressReply } from '../../api/http/stream-reply.ts';
 import type { ClusterCall, UnreachableNode } from '../../node-rpc/cluster-call.ts';
-import { jsonLines } from '../../node-rpc/json-lines.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
+import { jsonLines, responseTo } from '../../node-rpc/response.ts';
 import { reasonsByNode } from '../placement/reasons.ts';
 
 /** A line of a progress stream. */
@@ -35,6 +35,8 @@ export function fanOut(
   { path, nodes, unreachable }: Targets,
 ): Promise<void> {
   const signal = clientSignal(reply);
+  // One listener per node.
+  setMaxListeners(0, signal);
   const auth = request.headers['x-registry-auth'];
   const type = request.headers['content-type'];
   return progressReply(reply, async (emit) => {
@@ -51,12 +53,9 @@ export function fanOut(
         ...{ 'x-registry-auth': auth, 'content-type': type },
       }),
     );
-    const end = () => {
-      for (const one of requests) one.destroy();
-    };
-    signal.addEventListener('abort', end, { once: true });
     const done = nodes.map(async (node, i) => {
-      await follow(requests[i] as ClientRequest, (line) => relay(node, line));
+      const response = await responseTo(requests[i] as ClientRequest, signal);
+      await follow(response, (line) => relay(node, line));
     });
     const outcomes = Promise.allSettled(done);
     await sendToAll(request.raw, requests);
@@ -79,9 +78,10 @@ export function fanOut(
 }
 
 /** Relays a node's progress; rejects if the node reports an error. */
-async function follow(request: ClientRequest, relay: (line: ProgressLine) => void): Promise<void> {
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  request.on('error', () => undefined);
+async function follow(
+  response: IncomingMessage,
+  relay: (line: ProgressLine) => void,
+): Promise<void> {
   for await (const line of jsonLines<ProgressLine & { readonly message?: string }>(response)) {
     if (line.error) throw new Error(line.error);
     if ((response.statusCode ?? 500) >= 400) throw new Error(line.message ?? JSON.stringify(line));

@@ -1,5 +1,3 @@
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import { sleep } from '../../../common/async/clock.ts';
 import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
 import { errorMessage } from '../../../common/errors.ts';
@@ -7,8 +5,8 @@ import type { Logger } from '../../../common/logger.ts';
 import type { EventStream } from '../../api/events/event-stream.ts';
 import type { Filters } from '../../api/http/filters.ts';
 import type { ClusterCall, ClusterComponents } from '../../node-rpc/cluster-call.ts';
-import { jsonLines } from '../../node-rpc/json-lines.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import { jsonLines, responseTo } from '../../node-rpc/response.ts';
 import { type EventLine, EventOrder, eventFilters, eventInCluster } from './events.ts';
 
 /** How often to subscribe to new or recovered nodes. */
@@ -75,10 +73,7 @@ export class EventStreams {
     const last = this.#last.get(node.id);
     if (last !== undefined) asked.set('since', String((last + 1_000_000) / 1e9));
     const request = call.request(node, 'GET', `/events?${asked}`);
-    output.signal.addEventListener('abort', () => request.destroy(), { once: true });
-    request.end();
-    const [response] = (await once(request, 'response')) as [IncomingMessage];
-    request.on('error', () => undefined);
+    const response = await responseTo(request.end(), output.signal);
     for await (const event of jsonLines<EventLine>(response)) {
       this.#last.set(node.id, event.timeNano);
       // Every manager emits the swarm events; keep only this one's.

@@ -1,18 +1,14 @@
 import { spacedBinarySize } from '../../../common/docker/units.ts';
+import { containerCounts } from '../../api/convert/system.ts';
 import type { Candidate } from '../placement/candidates.ts';
 import { active, reserved } from '../placement/placement.ts';
 
 /** The fields of GET /info that are aggregated over all nodes. */
 export function clusterInfo(reports: readonly Candidate[]) {
   const containers = reports.flatMap(({ facts }) => facts?.containers ?? []);
-  const count = (...wanted: string[]) =>
-    containers.filter(({ status }) => wanted.includes(status)).length;
   const images = reports.flatMap(({ facts }) => facts?.images.map(({ id }) => id) ?? []);
   return {
-    Containers: containers.length,
-    ContainersRunning: count('running', 'restarting'),
-    ContainersPaused: count('paused'),
-    ContainersStopped: count('created', 'exited', 'dead', 'removing'),
+    ...containerCounts(containers.map(({ status }) => status)),
     Images: new Set(images).size,
     NCPU: reports.reduce((sum, { node }) => sum + node.cpus, 0),
     MemTotal: reports.reduce((sum, { node }) => sum + node.memory, 0),

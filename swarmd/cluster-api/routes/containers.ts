@@ -9,6 +9,7 @@ import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../../api/container-filters.
 import { badRequest, conflict } from '../../api/http/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
+import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import { Query } from '../../api/http/query.ts';
 import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
 import {
@@ -18,7 +19,7 @@ import {
 } from '../../node-rpc/call-route.ts';
 import { ClusterCall, type UnreachableNode } from '../../node-rpc/cluster-call.ts';
 import { namesToFilter, nodesNamed } from '../../node-rpc/names.ts';
-import { splitPath, withFilters, withQuery } from '../../node-rpc/paths.ts';
+import { withFilters, withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
 import { ensureImage } from '../images/resolve.ts';
 import {
@@ -39,10 +40,6 @@ import { ensureVolumes } from './volumes.ts';
 
 /** How long a creation may block the next one if its node does not respond. */
 const CREATE_LOCK_TIMEOUT_MS = 5_000;
-
-interface ByWildcard {
-  Params: { '*': string };
-}
 
 /** Lists the containers of all nodes, and proxies requests for one container to its node. */
 export function containerRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {

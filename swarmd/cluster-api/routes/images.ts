@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { idIn } from '../../../worker/index.ts';
 import { badRequest, conflict } from '../../api/http/errors.ts';
+import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import { Query } from '../../api/http/query.ts';
 import {
   type ClusterRouteComponents,
@@ -12,7 +13,7 @@ import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
 import { SYSTEM_KEYS } from '../../node-rpc/facts.ts';
 import { notFoundOnNodes } from '../../node-rpc/locator.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import { splitPath, withQuery } from '../../node-rpc/paths.ts';
+import { withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
 import { fanOut } from '../images/fan-out.ts';
 import { pruneImages } from '../images/prune.ts';
@@ -23,10 +24,6 @@ import { type ImageSummary, mergeImages } from '../merge/images.ts';
 import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { meetsConstraint } from '../placement/placement.ts';
 import { parseRules, type Rule } from '../placement/rules.ts';
-
-interface ByWildcard {
-  Params: { '*': string };
-}
 
 /** Image routes. Each node has its own store; an image exists if any node has it. */
 export function imageRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {

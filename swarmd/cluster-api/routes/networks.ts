@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { badRequest, conflict } from '../../api/http/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
+import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import type { SwarmNodeApi } from '../../api/index.ts';
 import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
 import { notFoundHandler } from '../../api/not-found.ts';
@@ -15,13 +16,9 @@ import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
 import { notFoundOnNodes } from '../../node-rpc/locator.ts';
 import { FULL_ID, namesToFilter, readReference } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import { splitPath, withFilters, withQuery } from '../../node-rpc/paths.ts';
+import { withFilters, withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
 import { withFields } from '../placement/create-request.ts';
-
-interface ByWildcard {
-  Params: { '*': string };
-}
 
 /** Every node has these; the manager's own represent them all. */
 const PREDEFINED = ['bridge', 'host', 'none'];

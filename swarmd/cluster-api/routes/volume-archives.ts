@@ -24,7 +24,7 @@ import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { readReference } from '../../node-rpc/names.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { TRANSFER_PATH, type TransferStep } from '../../node-rpc/protocol.ts';
-import { responseText } from '../../node-rpc/response-text.ts';
+import { responseText } from '../../node-rpc/response.ts';
 import { transferError } from '../../node-rpc/volume-copier.ts';
 import { findVolume } from './volumes.ts';
 

@@ -4,6 +4,7 @@ import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { homeOf } from '../../api/convert/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
+import type { ByWildcard } from '../../api/http/params.ts';
 import { VOLUME_FILTERS } from '../../api/routes/volumes.ts';
 import {
   type ClusterRouteComponents,
@@ -22,10 +23,6 @@ import { withFields } from '../placement/create-request.ts';
 import { placeVolume } from '../placement/placement.ts';
 import { parseRules, rulesOfLabels } from '../placement/rules.ts';
 import { isStaleOn, withVolumeRecords } from '../placement/volume-records.ts';
-
-interface ByWildcard {
-  Params: { '*': string };
-}
 
 interface Volume {
   readonly Name: string;

@@ -32,17 +32,11 @@ import { networkToApi } from '../../api/convert/network.ts';
 import { nodeWords } from '../../api/convert/node.ts';
 import { portToApi } from '../../api/convert/published-port.ts';
 import { updateStateOf } from '../../api/convert/service.ts';
+import { modeOf } from '../../api/convert/service-spec.ts';
 import { taskStates } from '../../api/convert/task.ts';
 import { isListedCopy, volumeCopyToApi } from '../../api/convert/volume-status.ts';
 import { rfc3339 } from '../../api/http/time.ts';
 import { countTasks } from '../../api/service-counts.ts';
-
-const MODES = {
-  replicated: 'replicated',
-  global: 'global',
-  replicatedJob: 'replicated-job',
-  globalJob: 'global-job',
-} as const;
 
 export function nodeRow(node: Node, members: readonly MemberStatus[]): NodeRow {
   const { id, description, spec, status } = node;
@@ -81,7 +75,7 @@ export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
     name: spec?.annotations?.name ?? '',
     stack: stackOf('service', service),
     image: imageOf(spec?.task),
-    mode: MODES[spec?.mode?.$case ?? 'replicated'],
+    mode: modeOf(spec),
     running: RunningTasks,
     desired: DesiredTasks,
     completed: CompletedTasks,

@@ -1,6 +1,3 @@
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
-import { onAbort } from '../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import type { UsageMessage, UsageSample, Watch } from '../../../common/dashboard.ts';
@@ -11,7 +8,7 @@ import type { NodeApiClient } from '../../node-rpc/client.ts';
 import { requireUp } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { USAGE_PATH } from '../../node-rpc/protocol.ts';
-import { responseText } from '../../node-rpc/response-text.ts';
+import { responseText, responseTo } from '../../node-rpc/response.ts';
 
 /** Also the timeout of a sample, so that a node never has two requests in flight. */
 const INTERVAL_MS = 2_000;
@@ -99,10 +96,7 @@ function sampleOf(usage: Usage, previous: Usage | undefined): UsageSample {
 export function usageReader(engines: Pick<NodeApiClient, 'request'>): ReadUsage {
   return async (nodeId, signal) => {
     const request = engines.request(nodeId, { method: 'GET', path: USAGE_PATH });
-    onAbort(signal, () => request.destroy());
-    // After the response has begun, its stream reports the errors.
-    request.on('error', () => {});
-    const [response] = (await once(request.end(), 'response')) as [IncomingMessage];
+    const response = await responseTo(request.end(), signal);
     const body: unknown = JSON.parse(await responseText(response));
     if (response.statusCode === 200) return body as NodeUsage;
     throw new Error(`node ${nodeId}: ${(body as { message?: string }).message}`);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
-import { jsonLines } from '../../../swarmd/node-rpc/json-lines.ts';
+import { jsonLines } from '../../../swarmd/node-rpc/response.ts';
 
 const read = (answer: Readable) => Readable.from(jsonLines(answer)).toArray();
 
