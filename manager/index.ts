@@ -1,4 +1,4 @@
-export { validateCluster } from './admission/cluster.ts';
+export { admitCluster } from './admission/cluster.ts';
 export { featuresInUse } from './admission/feature-gate.ts';
 export { PREDEFINED_LABEL } from './admission/network.ts';
 export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';

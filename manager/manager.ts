@@ -4,7 +4,6 @@ import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
 import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService as MembershipService } from '../proto/gen/swarm/raft.ts';
-import type { ControlContext } from './admission/write.ts';
 import { writeBackup } from './backup/write-backup.ts';
 import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import {
@@ -31,7 +30,7 @@ import { LeaderLink } from './server/control/leader-link.ts';
 import { routedControl } from './server/control/routing.ts';
 import { leaderLogs } from './server/leader-logs.ts';
 import { createManagerServer } from './server/manager-server.ts';
-import type { ControlApi } from './server/operations.ts';
+import type { ControlApi, OperationContext } from './server/operations.ts';
 import { guardOlderLeader, leaderControl } from './server/operations.ts';
 import type { ManagerInit } from './startup/init.ts';
 import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
@@ -383,7 +382,7 @@ export class Manager implements ManagerApi {
     return leaderControl({ ...this.#controlContext(), request });
   }
 
-  #controlContext(): ControlContext {
+  #controlContext(): OperationContext {
     const { clock, random, securityConfig, yieldTurn } = this.#components;
     const { clusterId } = securityConfig.identity;
     const external = this.#external();

@@ -241,3 +241,5 @@ export const CLUSTER_LIMITS = {
 
 /** A shorter period would have healthy nodes marked down and their tasks replaced. */
 export const HEARTBEAT_PERIOD_MIN_MS = 100;
+
+export const MIN_CERTIFICATE_VALIDITY_MS = 3_600_000;

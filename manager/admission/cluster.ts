@@ -1,23 +1,42 @@
+import { normalizePem } from '../../common/crypto/pem.ts';
 import { durationMs } from '../../common/docker/duration.ts';
-import { HEARTBEAT_PERIOD_MIN_MS } from '../../common/limits/cluster.ts';
 import {
-  type ClusterSpec,
+  HEARTBEAT_PERIOD_MIN_MS,
+  CLUSTER_LIMITS as LIMITS,
+  MIN_CERTIFICATE_VALIDITY_MS,
+} from '../../common/limits/cluster.ts';
+import {
+  ClusterSpec,
   type ExternalCA,
   ExternalCA_CAProtocol,
 } from '../../proto/gen/swarm/specs.ts';
-import { MIN_CERTIFICATE_VALIDITY_MS, normalizePem } from '../ca/index.ts';
+import { sizeOf } from '../store/sizes.ts';
+import { type FieldLimits, fieldsOver, sizeOver } from './field-limits.ts';
 import { logDriverViolations } from './log-driver.ts';
 import { invalid } from './names.ts';
-import { swarmOverLimits } from './object-limits.ts';
+
 import { attempt, refuseNew, type Violations, violation } from './violations.ts';
 
+const SWARM_FIELDS: FieldLimits = {
+  taskHistoryRetentionLimit: LIMITS.taskHistory,
+  snapshotInterval: LIMITS.raftEntries,
+  logEntriesForSlowFollowers: LIMITS.raftEntries,
+  keepOldSnapshots: LIMITS.oldSnapshots,
+  heartbeatTick: LIMITS.raftTicks,
+  electionTick: LIMITS.raftTicks,
+  heartbeatPeriod: LIMITS.heartbeatPeriod,
+  nodeCertExpiry: LIMITS.certificateExpiry,
+  externalCas: LIMITS.externalCas,
+};
+
 /** Throws SWM_INVALID_ARGUMENT for what is wrong with `spec` and not with `stored`. */
-export function validateCluster(spec: ClusterSpec, stored?: ClusterSpec): void {
+export function admitCluster(spec: ClusterSpec, stored?: ClusterSpec): void {
   refuseNew(clusterViolations(spec), stored && clusterViolations(stored));
 }
 
 export function* clusterViolations(spec: ClusterSpec): Violations {
-  yield* swarmOverLimits(spec);
+  yield* fieldsOver(spec, SWARM_FIELDS);
+  yield* sizeOver(LIMITS.swarmSpecBytes, 'Spec', spec, sizeOf(ClusterSpec, spec));
   if (spec.annotations?.name !== 'default') {
     yield violation(invalid('swarm spec must be named "default"'));
   }

@@ -126,3 +126,7 @@ function isComposite(value: unknown): value is Record<string, unknown> {
 function isDuration(value: object): value is Duration {
   return 'seconds' in value && 'nanos' in value;
 }
+
+export function negative(duration: Duration | undefined): boolean {
+  return durationMs(duration, 0) < 0;
+}

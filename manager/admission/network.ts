@@ -1,12 +1,42 @@
 import { checkNetworkOptions } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
-import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
+import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
+import { Network } from '../../proto/gen/swarm/objects.ts';
+import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
+import { findIngress } from '../model/networks.ts';
+import { sizeOf } from '../store/sizes.ts';
+import { refuseTakenName } from '../store/transaction.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import { admitFeatures } from './feature-gate.ts';
+import { fieldsOver, sizeOver } from './field-limits.ts';
 import { invalid, validateDnsName } from './names.ts';
+import { amountOver, refuseNew, type Violations } from './violations.ts';
 
 export const PREDEFINED_LABEL = 'com.docker.swarm.predefined';
 const INTERNAL_LABEL = 'com.docker.swarm.internal';
 const PREDEFINED = ['bridge', 'host', 'none', 'default'];
 const DRIVERS = ['', 'overlay', 'bridge'];
+
+/** A new network, still without its subnets. Networks are never updated. */
+export function admitNetwork(tx: WriteTx, id: string, spec: NetworkSpec): Network {
+  refuseNew(networkOverLimits(spec));
+  validateNetwork(spec);
+  const ingress = spec.ingress ? findIngress(tx) : undefined;
+  if (ingress) {
+    throw new SwarmError(
+      'SWM_CONFLICT',
+      `ingress network (${ingress.spec?.annotations?.name}) is already present`,
+    );
+  }
+  checkLimit(LIMITS.networks, 'Networks', tx.count('network') + 1);
+  refuseNarrow(tx, spec);
+  const network = { ...Network.fromPartial({ id }), spec };
+  refuseTakenName(tx, 'network', network);
+  admitFeatures(tx, 'network', { before: undefined, after: network });
+  return network;
+}
 
 /**
  * What can be told from the spec alone; its subnets are checked when they are allocated.
@@ -62,4 +92,22 @@ function validateBridge({ ingress, ipam, ipv6Enabled }: NetworkSpec): void {
 
 function forbidden(message: string): SwarmError {
   return new SwarmError('SWM_PERMISSION_DENIED', message);
+}
+
+export function* networkOverLimits(spec: NetworkSpec): Violations {
+  const configs = spec.ipam?.configs ?? [];
+  yield* amountOver(LIMITS.subnets, 'IPAM.Config', configs.length);
+  const aux = configs.reduce((sum, { reserved }) => sum + Object.keys(reserved).length, 0);
+  yield* amountOver(LIMITS.auxAddresses, 'IPAM.Config.AuxiliaryAddresses', aux);
+  yield* fieldsOver(spec);
+  yield* sizeOver(LIMITS.networkSpecBytes, 'Network', spec, sizeOf(NetworkSpec, spec));
+}
+
+/** The headers depend on the family by which the nodes reach each other, which is the same for all. */
+function refuseNarrow(tx: ReadTx, { driverConfig, ipv6Enabled: ipv6 }: NetworkSpec): void {
+  if (driverConfig?.name === 'bridge') return;
+  const isOverIpv6 = [...tx.all('node')].some(({ description }) =>
+    description?.dataPathAddr.includes(':'),
+  );
+  checkOverlayMtu({ options: driverConfig?.options ?? {}, isOverIpv6 }, { ipv6 });
 }

@@ -2,7 +2,6 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Random } from '../../common/random.ts';
-import type { ExternalCaComponents } from '../ca/index.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { outOfSequence } from '../store/errors.ts';
 import type { Kind, ObjectTypes, ReadTx, RequestId, Store, WriteTx } from '../store/types.ts';
@@ -15,8 +14,6 @@ export interface ControlContext extends Pacing {
   readonly clock: Clock;
   readonly random: Random;
   readonly clusterId: string;
-  /** How CAs outside of the swarm are asked to sign. */
-  readonly external: ExternalCaComponents;
   /** What the operation carries out, when an attempt before this one may have done so already. */
   readonly request?: RequestId | undefined;
 }
@@ -48,25 +45,36 @@ export function writeOnce(
 
 /**
  * The same for a `write` whose result is the object of `kind` as it should be. Resolves with that object
- * as the store has it after the commit. Throws SWM_FAILED_PRECONDITION for a feature that nodes lack.
+ * as the store has it after the commit. `write` has checked the feature gates, as `admitService` does.
  */
-export async function writeObject<K extends Kind>(
+export async function writeAdmitted<K extends Kind>(
   context: ControlContext,
   kind: K,
   write: (tx: WriteTx) => ObjectTypes[K],
 ): Promise<ObjectTypes[K]> {
   let written: ObjectTypes[K] | undefined;
   const id = await writeOnce(context, (tx) => {
-    const after = write(tx);
-    const before = context.store.view((committed) => committed.get(kind, after.id));
-    admitFeatures(tx, kind, { before, after });
-    written = after;
+    written = write(tx);
     return written.id;
   });
   // Somebody may have removed it since; then what was written is the best answer.
   const object = context.store.view((tx) => tx.get(kind, id)) ?? written;
   if (object) return object;
   throw new SwarmError('SWM_NOT_FOUND', `${kind} ${id} was written, but has since been removed`);
+}
+
+/** `writeAdmitted` with the feature gates. Throws SWM_FAILED_PRECONDITION for a feature that nodes lack. */
+export function writeObject<K extends Kind>(
+  context: ControlContext,
+  kind: K,
+  write: (tx: WriteTx) => ObjectTypes[K],
+): Promise<ObjectTypes[K]> {
+  return writeAdmitted(context, kind, (tx) => {
+    const after = write(tx);
+    const before = context.store.view((committed) => committed.get(kind, after.id));
+    admitFeatures(tx, kind, { before, after });
+    return after;
+  });
 }
 
 /**
@@ -93,7 +101,7 @@ export function updateObject<K extends Kind>(
  * a client that read it then replaces a spec that it knows. What the swarm itself has written about
  * the object since then (the state of a node, the progress of an update) is no conflict.
  */
-function refuseStale({ meta }: ObjectTypes[Kind], version: number): void {
+export function refuseStale({ meta }: ObjectTypes[Kind], version: number): void {
   const newest = meta?.version?.index ?? 0;
   const oldest = meta?.specVersion?.index ?? newest;
   if (version < oldest || version > newest) throw outOfSequence();

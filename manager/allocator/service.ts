@@ -5,7 +5,7 @@ import {
   type NetworkAttachmentConfig,
   EndpointSpec_ResolutionMode as ResolutionMode,
 } from '../../proto/gen/swarm/specs.ts';
-import { findIngress, findNetwork, isAllocated, isOverlay } from '../model/networks.ts';
+import { findIngress, isAllocated, isOverlay, requireNetwork } from '../model/networks.ts';
 import { networksOf } from '../model/specs.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -40,11 +40,7 @@ export function allocateService(tx: WriteTx, service: Service): Service {
 
 /** The networks that a service's template names, in its order, and how its tasks are attached. */
 function serviceNetworks(tx: ReadTx, { spec }: Service): [Network, NetworkAttachmentConfig][] {
-  return networksOf(spec).map((config) => {
-    const network = findNetwork(tx, config.target);
-    if (!network) throw new SwarmError('SWM_NOT_FOUND', `network ${config.target} not found`);
-    return [network, config];
-  });
+  return networksOf(spec).map((config) => [requireNetwork(tx, config.target), config]);
 }
 
 /** What the user wants the virtual addresses to be, by the network's id. */

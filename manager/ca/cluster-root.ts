@@ -1,7 +1,7 @@
+import { normalizePem } from '../../common/crypto/pem.ts';
 import type { Cluster, RootCA } from '../../proto/gen/swarm/objects.ts';
 import type { ExternalCA } from '../../proto/gen/swarm/specs.ts';
 import { type Issuer, issuerOfRoot } from './issuer.ts';
-import { normalizePem } from './x509.ts';
 
 /** What signs the certificates of nodes now. */
 export interface SigningRoot {

@@ -1,6 +1,7 @@
 import { Client, credentials as grpcCredentials } from '@grpc/grpc-js';
 import { onAbort } from '../../common/async/abort.ts';
 import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
+import { splitPemBundle } from '../../common/crypto/pem.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { neverConnected } from '../../common/grpc/errors.ts';
 import { withServerName } from '../../common/grpc/internals.ts';
@@ -21,7 +22,7 @@ import { BACKDATE_MS, certificateDigest } from './root-ca.ts';
 import type { NodeFiles } from './state-files.ts';
 import { isUnreachable, tryEach } from './try-each.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
-import { type CertificateRequest, createCertificateRequest, splitPemBundle } from './x509.ts';
+import { type CertificateRequest, createCertificateRequest } from './x509.ts';
 
 const RPC_TIMEOUT_MS = 5_000;
 const ROUNDS = 5;

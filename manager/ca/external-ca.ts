@@ -1,13 +1,14 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { normalizePem, splitPemBundle } from '../../common/crypto/pem.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { identityOfCertificate, roleToOu } from './identity.ts';
 import { hasSigned } from './issuer.ts';
 import { type CertificateProfile, nodeProfile } from './profile.ts';
 import type { NodeFiles } from './state-files.ts';
 import type { CertificateIdentity } from './types.ts';
-import { csrPublicKey, normalizePem, splitPemBundle } from './x509.ts';
+import { csrPublicKey } from './x509.ts';
 
 /** The profile that a CFSSL server must have for a root that is to sign another one. */
 const CROSS_SIGNING_PROFILE = 'CA';

@@ -20,7 +20,6 @@ export { accessProfile, isAccessUnit } from './profile.ts';
 export {
   certificateDigest,
   DEFAULT_CERTIFICATE_VALIDITY_MS,
-  MIN_CERTIFICATE_VALIDITY_MS,
   RootCa,
 } from './root-ca.ts';
 export { RootRotator } from './root-rotator.ts';
@@ -41,4 +40,4 @@ export {
   unlockKeyNeeded,
   unlockKeyOf,
 } from './unlock-key.ts';
-export { createCertificateRequest, normalizePem } from './x509.ts';
+export { createCertificateRequest } from './x509.ts';

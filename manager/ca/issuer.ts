@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { splitPemBundle, x509 } from './x509.ts';
+import { splitPemBundle } from '../../common/crypto/pem.ts';
+import { x509 } from './x509.ts';
 
 /** Who signs, or has signed: what `docker node inspect` shows of a certificate's issuer. */
 export interface Issuer {

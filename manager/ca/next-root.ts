@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../common/async/clock.ts';
+import { normalizePem, splitPemBundle } from '../../common/crypto/pem.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Cluster, RootCA, RootRotation } from '../../proto/gen/swarm/objects.ts';
 import type { CAConfig, ClusterSpec } from '../../proto/gen/swarm/specs.ts';
@@ -8,13 +9,7 @@ import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { externalCasFor, signingRootOf } from './cluster-root.ts';
 import { ExternalCa, type ExternalCaComponents } from './external-ca.ts';
 import { createRootCa, RootCa } from './root-ca.ts';
-import {
-  createCertificateRequest,
-  importSigningKey,
-  normalizePem,
-  requestOfRoot,
-  splitPemBundle,
-} from './x509.ts';
+import { createCertificateRequest, importSigningKey, requestOfRoot } from './x509.ts';
 
 const MIN_ROOT_VALIDITY_MS = 365 * 24 * 3_600_000;
 

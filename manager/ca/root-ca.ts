@@ -1,5 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { splitPemBundle } from '../../common/crypto/pem.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Validity } from './clock-skew.ts';
 import { hasSigned } from './issuer.ts';
@@ -10,7 +11,6 @@ import {
   importSigningKey,
   SIGNING_ALGORITHM,
   type SigningKey,
-  splitPemBundle,
   x509,
 } from './x509.ts';
 
@@ -20,7 +20,6 @@ const ROOT_VALIDITY_MS = 630_720_000_000; // 20 years
 /** Certificates begin in the past, so that a clock that lags a little accepts them. */
 export const BACKDATE_MS = HOUR_MS;
 export const DEFAULT_CERTIFICATE_VALIDITY_MS = 2160 * HOUR_MS; // 90 days
-export const MIN_CERTIFICATE_VALIDITY_MS = HOUR_MS;
 
 export interface IssueRequest {
   /** PEM. Only its public key counts, and its signature, which proves that the key is held. */

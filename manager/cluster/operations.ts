@@ -1,10 +1,11 @@
 import type { KeyRotation, UpdateClusterRequest } from '../../proto/gen/swarm/control.ts';
 import type { Cluster, RootCA } from '../../proto/gen/swarm/objects.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
-import { validateCluster } from '../admission/cluster.ts';
+import { admitCluster } from '../admission/cluster.ts';
 import { required } from '../admission/required.ts';
 import { type ControlContext, requireObject, updateObject } from '../admission/write.ts';
 import { certificateDigest, generateJoinToken, newUnlockKey, nextRootCa } from '../ca/index.ts';
+import type { NextRootComponents } from '../ca/next-root.ts';
 import { outOfSequence } from '../store/errors.ts';
 
 /**
@@ -14,14 +15,14 @@ import { outOfSequence } from '../store/errors.ts';
  * Throws SWM_INVALID_ARGUMENT, SWM_FAILED_PRECONDITION, SWM_OUT_OF_SEQUENCE.
  */
 export async function updateCluster(
-  context: ControlContext,
+  context: ControlContext & NextRootComponents,
   request: UpdateClusterRequest,
 ): Promise<{ cluster: Cluster }> {
   const version = required(request, 'version').index;
   const spec = required(request, 'spec');
   const rotation = required(request, 'rotation');
   const seen = context.store.view((tx) => requireObject(tx, 'cluster', context.clusterId));
-  validateCluster(spec, seen.spec);
+  admitCluster(spec, seen.spec);
   const nextRoot = await nextRootCa(context, seen, spec);
   const updated = await updateObject(
     context,

@@ -4,7 +4,6 @@ import { SwarmError } from '../../common/errors.ts';
 import type { RunJobRequest, RunJobResponse } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
-import { validateCron } from '../admission/service/cron.ts';
 import { type ControlContext, requireObject, writeOnce } from '../admission/write.ts';
 import { jobOutcome, nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
@@ -44,14 +43,7 @@ export function withCronStatus(
   after: Service,
   now: number,
 ): Service {
-  if (!hasSchedule(after.spec?.annotations?.labels) || !after.spec || !isJob(after)) {
-    if (!before?.cronStatus) return after;
-    throw new SwarmError('SWM_NOT_IMPLEMENTED', 'the schedule of a cron job cannot be removed', {
-      hint: `To stop its runs, use "swarmctl job suspend" or the label ${CRON_LABELS.suspend}=true.`,
-    });
-  }
-  // An earlier release stored any label, and validation lets an update keep what is stored.
-  validateCron(after.spec);
+  if (!hasSchedule(after.spec?.annotations?.labels) || !isJob(after)) return after;
   const current = before && advancedIfValid(tx, before, now);
   const jobStatus = current?.jobStatus ?? { jobIteration: { index: 0 } };
   const job = { ...after, jobStatus, cronStatus: current?.cronStatus, updateStatus: applied(now) };

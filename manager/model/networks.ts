@@ -1,4 +1,5 @@
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
+import { SwarmError } from '../../common/errors.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -64,4 +65,10 @@ export function isAllocated(network: Network): boolean {
 /** Each protocol has a port space of its own. */
 export function portKey({ protocol, publishedPort }: PortConfig): string {
   return `${protocol}/${publishedPort}`;
+}
+
+export function requireNetwork(tx: ReadTx, target: string): Network {
+  const network = findNetwork(tx, target);
+  if (network) return network;
+  throw new SwarmError('SWM_NOT_FOUND', `network ${target} not found`);
 }

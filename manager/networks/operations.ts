@@ -1,26 +1,21 @@
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
-import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { checkLimit } from '../../common/limits/limit.ts';
-import { checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
 import { isIngressPort } from '../../common/net/published-ports.ts';
 import type { CreateNetworkRequest, Empty, RemoveRequest } from '../../proto/gen/swarm/control.ts';
-import { Network } from '../../proto/gen/swarm/objects.ts';
+import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { PREDEFINED_LABEL, validateNetwork } from '../admission/network.ts';
-import { networkOverLimits } from '../admission/object-limits.ts';
+import { admitNetwork, PREDEFINED_LABEL } from '../admission/network.ts';
 import { required } from '../admission/required.ts';
-import { refuseNew } from '../admission/violations.ts';
 import {
   type ControlContext,
   requireObject,
   type WriteContext,
-  writeObject,
+  writeAdmitted,
   writeOnce,
 } from '../admission/write.ts';
 import { allocateNetwork } from '../allocator/network.ts';
-import { findIngress, isIngress } from '../model/networks.ts';
+import { isIngress } from '../model/networks.ts';
 import { describeTask } from '../model/task-name.ts';
 import { hasEnded } from '../model/tasks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -34,29 +29,15 @@ export async function createNetwork(
   request: CreateNetworkRequest,
 ): Promise<{ network: Network }> {
   const spec = required(request, 'spec');
-  const network = await writeObject(context, 'network', (tx) => insertNetwork(context, tx, spec));
+  const network = await writeAdmitted(context, 'network', (tx) => insertNetwork(context, tx, spec));
   return { network };
 }
 
 /** The write of `createNetwork`. */
 export function insertNetwork(context: WriteContext, tx: WriteTx, spec: NetworkSpec): Network {
-  refuseNew(networkOverLimits(spec));
-  validateNetwork(spec);
-  const ingress = spec.ingress ? findIngress(tx) : undefined;
-  if (ingress) {
-    throw new SwarmError(
-      'SWM_CONFLICT',
-      `ingress network (${ingress.spec?.annotations?.name}) is already present`,
-    );
-  }
-  checkLimit(CLUSTER_LIMITS.networks, 'Networks', tx.count('network') + 1);
-  refuseNarrow(tx, spec);
-  const network = Network.fromPartial({ id: newId(context.random) });
-  tx.create('network', { ...network, spec });
-  const { meta } = requireObject(tx, 'network', network.id);
-  const allocated = { ...allocateNetwork(tx, { ...network, spec }), meta };
-  tx.update('network', allocated);
-  return allocated;
+  const network = allocateNetwork(tx, admitNetwork(tx, newId(context.random), spec));
+  tx.create('network', network);
+  return network;
 }
 
 /** Throws SWM_NOT_FOUND, SWM_FAILED_PRECONDITION while it is used, SWM_PERMISSION_DENIED. */
@@ -79,15 +60,6 @@ export async function removeNetwork(
     return id;
   });
   return {};
-}
-
-/** The headers depend on the family by which the nodes reach each other, which is the same for all. */
-function refuseNarrow(tx: ReadTx, { driverConfig, ipv6Enabled: ipv6 }: NetworkSpec): void {
-  if (driverConfig?.name === 'bridge') return;
-  const isOverIpv6 = [...tx.all('node')].some(({ description }) =>
-    description?.dataPathAddr.includes(':'),
-  );
-  checkOverlayMtu({ options: driverConfig?.options ?? {}, isOverIpv6 }, { ipv6 });
 }
 
 function refuseIngressInUse(tx: ReadTx): void {

@@ -4,10 +4,8 @@ import type { Empty, RemoveNodeRequest, UpdateNodeRequest } from '../../proto/ge
 import type { BlacklistedCertificate, Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import { checkPromotion } from '../admission/feature-gate.ts';
-import { nodeOverLimits } from '../admission/object-limits.ts';
+import { admitNode } from '../admission/node.ts';
 import { required } from '../admission/required.ts';
-import { refuseNew } from '../admission/violations.ts';
 import {
   type ControlContext,
   now,
@@ -38,9 +36,8 @@ export async function updateNode(
   const spec = required(request, 'spec');
   await confirmDemotion(context, id, spec);
   const updated = await updateObject(context, 'node', { id, version }, (node, tx) => {
-    refuseNew(nodeOverLimits(spec), nodeOverLimits(node.spec));
+    admitNode(tx, spec, node);
     if (isDemotion(node, spec)) refuseDemotion(context, tx, node);
-    checkPromotion(tx, node, spec);
     return { ...node, spec, drain: drainAfterUpdate(tx, node, spec) };
   });
   return { node: updated };

@@ -12,128 +12,65 @@ import type {
 } from '../../proto/gen/swarm/control.ts';
 import type { Config, Secret } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
-import { fileOverLimits, filesOverLimits } from '../admission/object-limits.ts';
 import { required } from '../admission/required.ts';
-import { validateConfig, validateLabelsOnly, validateSecret } from '../admission/secret.ts';
-import { refuseNew } from '../admission/violations.ts';
+import { admitFile } from '../admission/secret.ts';
 import {
   type ControlContext,
+  refuseStale,
   requireObject,
-  updateObject,
-  type WriteContext,
-  writeObject,
+  writeAdmitted,
   writeOnce,
 } from '../admission/write.ts';
 import { namedFile, storedVersions } from '../model/file-versions.ts';
-import type { FileKind, ReadTx, WriteTx } from '../store/types.ts';
+import { nameOf } from '../model/specs.ts';
+import type { FileKind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
 
-/** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createSecret(
   context: ControlContext,
   request: CreateSecretRequest,
 ): Promise<{ secret: Secret }> {
-  const spec = required(request, 'spec');
-  const secret = await writeObject(context, 'secret', (tx) => {
-    refuseRotatedName(tx, 'secret', spec);
-    return insertSecret(context, tx, spec);
-  });
-  return { secret };
+  return { secret: await createFile(context, 'secret', required(request, 'spec')) };
 }
 
-/** The write of `createSecret`. */
-export function insertSecret(context: WriteContext, tx: WriteTx, spec: SecretSpec): Secret {
-  validateSecret(spec);
-  const secret: Secret = { id: newId(context.random), spec, internal: false };
-  refuseNew(filesOverLimits(tx, 'secret', secret.id, spec));
-  tx.create('secret', secret);
-  return secret;
-}
-
-/** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
 export async function updateSecret(
   context: ControlContext,
   request: UpdateSecretRequest,
 ): Promise<{ secret: Secret }> {
-  const id = request.secretId;
-  const version = required(request, 'version').index;
-  const spec = required(request, 'spec');
-  const updated = await updateObject(context, 'secret', { id, version }, (secret, tx) => {
-    return { ...secret, spec: relabelled(tx, 'secret', id, secret.spec as SecretSpec, spec) };
-  });
-  return { secret: updated };
+  return { secret: await updateFile(context, 'secret', request.secretId, request) };
 }
 
-/** Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT while services use it. */
-export async function removeSecret(context: ControlContext, { id }: RemoveRequest): Promise<Empty> {
-  await writeOnce(context, (tx) => {
-    const secret = requireObject(tx, 'secret', id);
-    refuseInUse(tx, 'secret', secret.spec?.annotations?.name ?? id, { secretId: id });
-    tx.remove('secret', id);
-    return id;
-  });
-  return {};
+export function removeSecret(context: ControlContext, { id }: RemoveRequest): Promise<Empty> {
+  return removeFile(context, 'secret', id);
 }
 
-/** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createConfig(
   context: ControlContext,
   request: CreateConfigRequest,
 ): Promise<{ config: Config }> {
-  const spec = required(request, 'spec');
-  const config = await writeObject(context, 'config', (tx) => {
-    refuseRotatedName(tx, 'config', spec);
-    return insertConfig(context, tx, spec);
-  });
-  return { config };
+  return { config: await createFile(context, 'config', required(request, 'spec')) };
 }
 
-/** The write of `createConfig`. */
-export function insertConfig(context: WriteContext, tx: WriteTx, spec: ConfigSpec): Config {
-  validateConfig(spec);
-  const config: Config = { id: newId(context.random), spec };
-  refuseNew(filesOverLimits(tx, 'config', config.id, spec));
-  tx.create('config', config);
-  return config;
-}
-
-/** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
 export async function updateConfig(
   context: ControlContext,
   request: UpdateConfigObjectRequest,
 ): Promise<{ config: Config }> {
-  const id = request.configId;
-  const version = required(request, 'version').index;
-  const spec = required(request, 'spec');
-  const updated = await updateObject(context, 'config', { id, version }, (config, tx) => {
-    return { ...config, spec: relabelled(tx, 'config', id, config.spec as ConfigSpec, spec) };
-  });
-  return { config: updated };
+  return { config: await updateFile(context, 'config', request.configId, request) };
 }
 
-/** Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT while services use it. */
-export async function removeConfig(context: ControlContext, { id }: RemoveRequest): Promise<Empty> {
-  await writeOnce(context, (tx) => {
-    const config = requireObject(tx, 'config', id);
-    refuseInUse(tx, 'config', config.spec?.annotations?.name ?? id, { configId: id });
-    tx.remove('config', id);
-    return id;
-  });
-  return {};
+export function removeConfig(context: ControlContext, { id }: RemoveRequest): Promise<Empty> {
+  return removeFile(context, 'config', id);
 }
 
-/** The spec of a secret or config with the labels of `sent`, which may differ in nothing else. */
-export function relabelled<S extends SecretSpec | ConfigSpec>(
-  tx: ReadTx,
-  kind: 'secret' | 'config',
+/** Creates the secret or config `id`, or changes its labels. */
+export function putFile<K extends FileKind>(
+  tx: WriteTx,
+  kind: K,
   id: string,
-  stored: S,
-  sent: S,
-): S {
-  validateLabelsOnly(stored, sent);
-  const spec = { ...stored, annotations: sent.annotations };
-  refuseNew(fileOverLimits(spec), fileOverLimits(stored));
-  refuseNew(filesOverLimits(tx, kind, id, spec), filesOverLimits(tx, kind, id, stored));
-  return spec;
+  spec: SecretSpec | ConfigSpec,
+): ObjectTypes[K] {
+  const file = admitFile(tx, kind, id, spec);
+  tx[tx.get(kind, id) ? 'update' : 'create'](kind, file);
+  return file;
 }
 
 /** Throws SWM_CONFLICT if the name was rotated: a new object of that name would be its oldest version. */
@@ -147,17 +84,50 @@ export function refuseRotatedName(tx: ReadTx, kind: FileKind, { annotations }: C
   });
 }
 
-function refuseInUse(
-  tx: ReadTx,
-  kind: 'secret' | 'config',
-  name: string,
-  by: { readonly secretId: string } | { readonly configId: string },
-): void {
-  const names = tx.find('service', by).map(({ id, spec }) => spec?.annotations?.name ?? id);
+/** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
+function createFile<K extends FileKind>(
+  context: ControlContext,
+  kind: K,
+  spec: SecretSpec | ConfigSpec,
+): Promise<ObjectTypes[K]> {
+  return writeAdmitted(context, kind, (tx) => {
+    refuseRotatedName(tx, kind, spec);
+    return putFile(tx, kind, newId(context.random), spec);
+  });
+}
+
+/** Changes labels. Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT, SWM_OUT_OF_SEQUENCE. */
+function updateFile<K extends FileKind>(
+  context: ControlContext,
+  kind: K,
+  id: string,
+  request: UpdateSecretRequest | UpdateConfigObjectRequest,
+): Promise<ObjectTypes[K]> {
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
+  return writeAdmitted(context, kind, (tx) => {
+    refuseStale(requireObject(tx, kind, id), version);
+    return putFile(tx, kind, id, spec);
+  });
+}
+
+/** Throws SWM_NOT_FOUND, SWM_INVALID_ARGUMENT while services use it. */
+async function removeFile(context: ControlContext, kind: FileKind, id: string): Promise<Empty> {
+  await writeOnce(context, (tx) => {
+    refuseInUse(tx, kind, requireObject(tx, kind, id));
+    tx.remove(kind, id);
+    return id;
+  });
+  return {};
+}
+
+function refuseInUse(tx: ReadTx, kind: FileKind, { id, spec }: Secret | Config): void {
+  const users = tx.find('service', kind === 'secret' ? { secretId: id } : { configId: id });
+  const names = users.map((service) => nameOf(service.spec) || service.id);
   if (names.length === 0) return;
   const services = `service${names.length > 1 ? 's' : ''}: ${names.sort().join(', ')}`;
   throw new SwarmError(
     'SWM_INVALID_ARGUMENT',
-    `${kind} '${name}' is in use by the following ${services}`,
+    `${kind} '${nameOf(spec) || id}' is in use by the following ${services}`,
   );
 }

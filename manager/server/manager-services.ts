@@ -8,7 +8,6 @@ import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { checkRaftJoin } from '../admission/feature-gate.ts';
-import type { ControlContext } from '../admission/write.ts';
 import {
   type Caller,
   callerOf,
@@ -35,7 +34,7 @@ import type { CatchUp } from './catch-up.ts';
 import { controlService } from './control/service.ts';
 import { type AcceptGossipTunnel, gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
-import type { ControlApi } from './operations.ts';
+import type { ControlApi, OperationContext } from './operations.ts';
 import { retryingService } from './retrying-service.ts';
 
 /** What port 2377 needs from the daemon. */
@@ -58,7 +57,7 @@ export interface ManagerServicesComponents extends ServerComponents, LeaderProxy
   readonly control: (request?: RequestId) => ControlApi;
   /** The same at the leader, wherever that is. */
   readonly routedControl: ControlApi;
-  readonly controlContext: ControlContext;
+  readonly controlContext: OperationContext;
   readonly catchUp: Pick<CatchUp, 'run'>;
 }
 

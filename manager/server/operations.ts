@@ -3,6 +3,7 @@ import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { ControlService } from '../../proto/gen/swarm/control.ts';
 import type { ControlContext } from '../admission/write.ts';
 import * as alerts from '../alerts/operations.ts';
+import type { NextRootComponents } from '../ca/next-root.ts';
 import * as cluster from '../cluster/operations.ts';
 import * as cron from '../cron/operations.ts';
 import * as maintenance from '../maintenance/operations.ts';
@@ -19,13 +20,16 @@ import * as volumes from '../volumes/operations.ts';
 import { claimRestoredVolume } from '../volumes/restored-volumes.ts';
 import * as guards from './control/guards.ts';
 
+/** The CA is above admission, so `ControlContext` cannot name what a root rotation needs. */
+export type OperationContext = ControlContext & NextRootComponents;
+
 type OperationName = keyof ControlService;
 type Request<M extends OperationName> = ReturnType<ControlService[M]['requestDeserialize']>;
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
 
 interface Operation<M extends OperationName> {
   /** Runs on the leader. */
-  readonly handler: (context: ControlContext, request: Request<M>) => Promise<Response<M>>;
+  readonly handler: (context: OperationContext, request: Request<M>) => Promise<Response<M>>;
   /** Runs on the forwarding manager, if the leader's release is older. */
   readonly guard: guards.Guard<Request<M>>;
 }
@@ -92,7 +96,7 @@ export function controlVia(
 }
 
 /** The operations on the leader's store. Each rejects with SWM_NOT_LEADER elsewhere. */
-export function leaderControl(context: ControlContext): ControlApi {
+export function leaderControl(context: OperationContext): ControlApi {
   return controlVia((name, request) => OPERATIONS[name].handler(context, request));
 }
 

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
@@ -9,30 +8,16 @@ import {
   type UpdateServiceRequest,
   UpdateServiceRequest_Rollback,
 } from '../../proto/gen/swarm/control.ts';
-import { type Network, Service } from '../../proto/gen/swarm/objects.ts';
-import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
-import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
-import { invalid } from '../admission/names.ts';
+import { Service } from '../../proto/gen/swarm/objects.ts';
+import { UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import { required } from '../admission/required.ts';
-import { attachmentsOf, attachmentViolations } from '../admission/service/attachments.ts';
-import {
-  footprintOverLimits,
-  specOverLimits,
-  totalsOverLimits,
-} from '../admission/service/limits.ts';
-import { withoutInheritedOptions } from '../admission/service/options.ts';
-import { withSettledPorts } from '../admission/service/settled-ports.ts';
-import { validateService } from '../admission/service/spec.ts';
-import { withVolumeDefaults } from '../admission/service/volume-defaults.ts';
-import { refuseNew, type Violations } from '../admission/violations.ts';
+import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
 import {
   type ControlContext,
-  now,
+  refuseStale,
   requireObject,
-  updateObject,
   type WriteContext,
-  writeObject,
+  writeAdmitted,
   writeOnce,
 } from '../admission/write.ts';
 import { allocateService } from '../allocator/service.ts';
@@ -40,9 +25,6 @@ import { withCronStatus } from '../cron/operations.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
-import { findNetwork } from '../model/networks.ts';
-import { removedReferences } from '../model/references.ts';
-import { networksOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 
@@ -54,34 +36,11 @@ export async function createService(
   context: ControlContext,
   request: CreateServiceRequest,
 ): Promise<{ service: Service }> {
-  const spec = withSettledPorts(required(request, 'spec'));
-  validateService(spec);
-  const service = await writeObject(context, 'service', (tx) => insertService(context, tx, spec));
+  const spec = required(request, 'spec');
+  const service = await writeAdmitted(context, 'service', (tx) =>
+    putService(context, tx, undefined, { source: 'client', spec }),
+  );
   return { service };
-}
-
-/** The write of `createService`, for a spec that passed `validateService`. */
-export function insertService(
-  context: WriteContext,
-  tx: WriteTx,
-  spec: ServiceSpec,
-  group?: VolumeGroup,
-): Service {
-  const service = Service.fromPartial({
-    id: newId(context.random),
-    specVersion: { index: 0 },
-    jobStatus: isJob({ spec })
-      ? { jobIteration: { index: 0 }, lastExecution: now(context) }
-      : undefined,
-  });
-  const resolved = resolveReferences(tx, spec);
-  const wanted = withCronStatus(tx, undefined, { ...service, spec: resolved }, context.clock.now());
-  // The name first: its conflict is what a user who repeats a command should hear of.
-  tx.create('service', wanted);
-  refuseNew(violationsInStore(tx, service.id, resolved));
-  const allocated = allocateService(tx, withVolumeDefaults(tx, { service: wanted, group }));
-  tx.update('service', { ...allocated, meta: requireObject(tx, 'service', service.id).meta });
-  return allocated;
 }
 
 /**
@@ -97,36 +56,17 @@ export async function updateService(
   const version = required(request, 'version').index;
   const spec = required(request, 'spec');
   const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
-  const updated = await updateObject(context, 'service', { id, version }, (service, tx) => {
-    if (rollback) return completed(context, tx, service, rolledBack(context, tx, service));
-    const wanted = withoutInheritedOptions(spec, service.spec);
-    return withSpec(context, tx, service, withSettledPorts(wanted, service.spec));
+  const service = await writeAdmitted(context, 'service', (tx) => {
+    const stored = requireObject(tx, 'service', id);
+    refuseStale(stored, version);
+    return putService(
+      context,
+      tx,
+      stored,
+      rollback ? rollbackOf(stored) : { source: 'client', spec },
+    );
   });
-  return { service: updated };
-}
-
-/** `service` as an update to `spec` leaves it; to be written in the same transaction. */
-export function withSpec(
-  context: WriteContext,
-  tx: WriteTx,
-  service: Service,
-  spec: ServiceSpec,
-  group?: VolumeGroup,
-): Service {
-  const wanted = respecified(context, service, checkedUpdate(tx, service, spec));
-  return completed(context, tx, service, wanted, group);
-}
-
-/** Adds what follows from a new spec: cron status, volume defaults, VIPs and ports. */
-function completed(
-  context: WriteContext,
-  tx: WriteTx,
-  stored: Service,
-  wanted: Service,
-  group?: VolumeGroup,
-): Service {
-  const scheduled = withCronStatus(tx, stored, wanted, context.clock.now());
-  return fitted(allocateService(tx, withVolumeDefaults(tx, { service: scheduled, stored, group })));
+  return { service };
 }
 
 /** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */
@@ -142,136 +82,65 @@ export async function removeService(
   return {};
 }
 
-/** The spec as it is to be stored. Throws for what is wrong with it and not with the stored one. */
-function checkedUpdate(tx: ReadTx, { id, spec: stored }: Service, sent: ServiceSpec): ServiceSpec {
-  validateService(sent, stored);
-  const spec = resolveReferences(tx, sent);
-  refuseNew(violationsInStore(tx, id, spec), stored && violationsInStore(tx, id, stored));
-  return spec;
+/** Creates a service or updates `stored`, with what follows from the spec: status, VIPs and ports. */
+export function putService(
+  context: WriteContext,
+  tx: WriteTx,
+  stored: Service | undefined,
+  write: ServiceWrite,
+): Service {
+  const now = context.clock.now();
+  const admitted = admitService(tx, stored?.id ?? newId(context.random), write);
+  let service: Service;
+  if (!stored) service = created(admitted, now);
+  else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
+  else service = updated(admitted, now);
+  const complete = fitted(allocateService(tx, withCronStatus(tx, stored, service, now)));
+  tx[stored ? 'update' : 'create']('service', complete);
+  return complete;
 }
 
-/** The rules that depend on other objects. */
-function* violationsInStore(tx: ReadTx, id: string, spec: ServiceSpec): Violations {
-  yield* attachmentViolations(spec, attachmentsOf(tx, spec));
-  yield* footprintOverLimits(tx, spec);
-  yield* totalsOverLimits(tx, id, spec);
+function rollbackOf({ id, previousSpec }: Service): ServiceWrite {
+  if (previousSpec) return { source: 'rollback', spec: previousSpec };
+  throw new SwarmError('SWM_FAILED_PRECONDITION', `service ${id} does not have a previous spec`);
 }
 
-/** A rollback returns to a spec that was accepted once, so only the limits apply to it. */
-function* rollbackViolations(tx: ReadTx, id: string, spec: ServiceSpec): Violations {
-  yield* specOverLimits(spec);
-  yield* footprintOverLimits(tx, spec);
-  yield* totalsOverLimits(tx, id, spec);
+function created(service: Service, now: number): Service {
+  const firstRun = { jobIteration: { index: 0 }, lastExecution: new Date(now) };
+  return {
+    ...service,
+    specVersion: { index: 0 },
+    jobStatus: isJob(service) ? firstRun : undefined,
+  };
+}
+
+function updated(service: Service, now: number): Service {
+  return {
+    ...service,
+    specVersion: service.meta?.version,
+    previousSpecVersion: service.specVersion,
+    updateStatus: undefined,
+    jobStatus: isJob(service) ? nextIteration(service, now) : undefined,
+  };
+}
+
+function rolledBack(tx: ReadTx, service: Service, now: number): Service {
+  return {
+    ...service,
+    specVersion: service.previousSpecVersion,
+    previousSpecVersion: service.specVersion,
+    updateStatus: {
+      state: UpdateStatus_UpdateState.ROLLBACK_STARTED,
+      startedAt: new Date(now),
+      logicalTime: nextLogicalTime(service, tx.find('task', { serviceId: service.id }), now),
+      message: 'manually requested rollback',
+    },
+  };
 }
 
 /** Drops the previous spec if there is no space for both, as with one stored before specs had a limit. */
 function fitted(service: Service): Service {
-  if (sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max) return service;
+  if (!service.previousSpec || sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max)
+    return service;
   return { ...service, previousSpec: undefined, previousSpecVersion: undefined };
-}
-
-function respecified(context: WriteContext, service: Service, spec: ServiceSpec): Service {
-  refuseFixedChanges(service.spec, spec);
-  return {
-    ...service,
-    spec,
-    specVersion: service.meta?.version,
-    previousSpec: service.spec,
-    previousSpecVersion: service.specVersion,
-    updateStatus: undefined,
-    jobStatus: isJob({ spec }) ? nextIteration(service, context.clock.now()) : undefined,
-  };
-}
-
-function rolledBack(context: ControlContext, tx: ReadTx, service: Service): Service {
-  if (!service.previousSpec) {
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
-      `service ${service.id} does not have a previous spec`,
-    );
-  }
-  const { id, spec, previousSpec } = service;
-  const removed = removedReferences(tx, previousSpec);
-  if (removed.length > 0) {
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
-      `service ${id} cannot be rolled back: its previous spec uses the removed ${removed.join(', ')}`,
-      {
-        hint: 'Use "service update" with existing objects. An object recreated under the same name has a different id.',
-      },
-    );
-  }
-  refuseNew(rollbackViolations(tx, id, previousSpec), spec && rollbackViolations(tx, id, spec));
-  const tasks = tx.find('task', { serviceId: id });
-  const updateStatus: UpdateStatus = {
-    state: UpdateStatus_UpdateState.ROLLBACK_STARTED,
-    startedAt: now(context),
-    logicalTime: nextLogicalTime(service, tasks, context.clock.now()),
-    message: 'manually requested rollback',
-  };
-  return {
-    ...service,
-    spec: service.previousSpec,
-    specVersion: service.previousSpecVersion,
-    previousSpec: service.spec,
-    previousSpecVersion: service.specVersion,
-    updateStatus,
-  };
-}
-
-function refuseFixedChanges(current: ServiceSpec | undefined, wanted: ServiceSpec): void {
-  const refuse = (message: string) => new SwarmError('SWM_NOT_IMPLEMENTED', message);
-  if (current?.annotations?.name !== wanted.annotations?.name) {
-    throw refuse('renaming services is not supported');
-  }
-  if (current?.mode?.$case !== wanted.mode?.$case) {
-    throw refuse('service mode change is not allowed');
-  }
-  const before = current?.networks ?? [];
-  const moved = wanted.task?.networks.length ?? 0;
-  if (moved === 0 && before.length > 0 && !isDeepStrictEqual(before, wanted.networks)) {
-    throw refuse('networks must be migrated to TaskSpec before being changed');
-  }
-}
-
-/** The spec with networks named by their ids. Throws when something that it refers to is not there. */
-function resolveReferences(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
-  requireReferences(tx, spec);
-  const networks = networksOf(spec).map((config) => {
-    return { ...config, target: requireNetwork(tx, config.target).id };
-  });
-  return spec.task?.networks.length
-    ? { ...spec, task: { ...spec.task, networks } }
-    : { ...spec, networks };
-}
-
-function requireNetwork(tx: ReadTx, target: string): Network {
-  const network = findNetwork(tx, target);
-  if (network) return network;
-  throw new SwarmError('SWM_NOT_FOUND', `network ${target} not found`);
-}
-
-function requireReferences(tx: ReadTx, spec: ServiceSpec): void {
-  if (spec.task?.runtime?.$case !== 'container') return;
-  const { secrets, configs } = spec.task.runtime.container;
-  const missing = (kind: 'secret' | 'config', names: readonly string[]) => {
-    if (names.length === 0) return;
-    throw invalid(`${kind}${names.length > 1 ? 's' : ''} not found: ${names.join(', ')}`);
-  };
-  missing(
-    'secret',
-    secrets
-      .filter(({ secretId, secretName }) => nameOf(tx, 'secret', secretId) !== secretName)
-      .map(({ secretName }) => secretName),
-  );
-  missing(
-    'config',
-    configs
-      .filter(({ configId, configName }) => nameOf(tx, 'config', configId) !== configName)
-      .map(({ configName }) => configName),
-  );
-}
-
-function nameOf(tx: ReadTx, kind: 'secret' | 'config', id: string): string | undefined {
-  return tx.get(kind, id)?.spec?.annotations?.name;
 }

@@ -15,7 +15,7 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
 import { invalid, validateDnsName, validateFileName } from '../admission/names.ts';
-import { withSettledPorts } from '../admission/service/settled-ports.ts';
+import { withSettledPorts } from '../admission/service/defaults.ts';
 import { isJob } from '../model/modes.ts';
 import { restartOf } from '../model/restart-policy.ts';
 import { nameOf } from '../model/specs.ts';

@@ -1,17 +1,16 @@
 // The writes of a rollout. A request rehearses them in a draft; the leader's loop commits them.
+import { newId } from '../../common/ids.ts';
 import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
-import { admitFeatures } from '../admission/feature-gate.ts';
-import { validateService } from '../admission/service/spec.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
 import { isJob } from '../model/modes.ts';
 import { nameOf } from '../model/specs.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { insertNetwork } from '../networks/operations.ts';
-import { insertConfig, insertSecret, relabelled } from '../secrets/operations.ts';
-import { insertService, withSpec } from '../services/operations.ts';
+import { putFile } from '../secrets/operations.ts';
+import { putService } from '../services/operations.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
@@ -32,18 +31,14 @@ const NO_GROUP = VolumeGroup.fromPartial({});
 
 export function writeFile(context: WriteContext, tx: WriteTx, { kind, spec, id }: FileWrite): void {
   about(`${kind} ${nameOf(spec)}`, () => {
-    if (id === undefined)
-      return (kind === 'secret' ? insertSecret : insertConfig)(context, tx, spec);
-    const file = requireObject(tx, kind, id);
-    return tx.update(kind, { ...file, spec: relabelled(tx, kind, id, file.spec ?? spec, spec) });
+    if (id !== undefined) requireObject(tx, kind, id);
+    putFile(tx, kind, id ?? newId(context.random), spec);
   });
 }
 
 export function ensureNetwork(context: RolloutContext, tx: WriteTx, spec: NetworkSpec): void {
   if (findOwned(tx, context.stack, 'network', nameOf(spec))) return;
-  about(`network ${nameOf(spec)}`, () =>
-    admitFeatures(tx, 'network', { before: undefined, after: insertNetwork(context, tx, spec) }),
-  );
+  about(`network ${nameOf(spec)}`, () => insertNetwork(context, tx, spec));
 }
 
 /** A group also changes for the services that the rollout does not write. No task restarts for it. */
@@ -83,7 +78,7 @@ export function writeStep(
     tx.update('service', { ...current, stackStamp: stamp, updateStatus: undefined });
   } else {
     const wanted = current && restarts && !isJob({ spec }) ? withForcedUpdate(spec) : spec;
-    putService(context, tx, {
+    writeService(context, tx, {
       current,
       spec: wanted,
       stamp,
@@ -107,7 +102,7 @@ function startPreStart(
   if (current?.stackStamp?.revisionId === revisionId) return;
   const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: nameOf(service) };
   about(`pre-start step ${index + 1}`, () =>
-    putService(context, tx, { current, spec, stamp, runsJob: true, group: groupOf(entry) }),
+    writeService(context, tx, { current, spec, stamp, runsJob: true, group: groupOf(entry) }),
   );
 }
 
@@ -125,7 +120,7 @@ function groupOf({ volumeGroup }: StackEntry): VolumeGroup {
   return volumeGroup ?? NO_GROUP;
 }
 
-interface ServiceWrite {
+interface StampedWrite {
   readonly current: Service | undefined;
   readonly spec: ServiceSpec;
   readonly stamp: StackStamp;
@@ -134,20 +129,13 @@ interface ServiceWrite {
   readonly runsJob: boolean;
 }
 
-function putService(
+function writeService(
   context: WriteContext,
   tx: WriteTx,
-  { current, spec: named, stamp, runsJob, group }: ServiceWrite,
+  { current, spec, stamp, runsJob, group }: StampedWrite,
 ): void {
-  const spec = byId(tx, named);
-  let written: Service;
-  if (current) {
-    written = withSpec(context, tx, current, spec, group);
-    if (!runsJob && !written.cronStatus) written = { ...written, jobStatus: current.jobStatus };
-  } else {
-    validateService(spec);
-    written = requireObject(tx, 'service', insertService(context, tx, spec, group).id);
-  }
-  admitFeatures(tx, 'service', { before: current, after: written });
-  tx.update('service', { ...written, stackStamp: stamp });
+  const { id } = putService(context, tx, current, { source: 'stack', spec: byId(tx, spec), group });
+  const written = requireObject(tx, 'service', id);
+  const { jobStatus } = current && !runsJob && !written.cronStatus ? current : written;
+  tx.update('service', { ...written, jobStatus, stackStamp: stamp });
 }

@@ -90,7 +90,7 @@ export class Transaction implements WriteTx {
   create<K extends Kind>(kind: K, object: ObjectTypes[K]): void {
     if (object.id === '') throw new TypeError(`a ${kind} was created without an id`);
     if (this.#view.get(kind, object.id)) throw idTaken(kind, object.id);
-    this.#refuseTakenName(kind, object);
+    refuseTakenName(this.#view, kind, object);
     this.#put(kind, object, { version: { index: 0 }, createdAt: this.#now, updatedAt: this.#now });
   }
 
@@ -99,7 +99,7 @@ export class Transaction implements WriteTx {
     if (!current) throw notFound(kind, object.id);
     const version = current.meta?.version;
     if (object.meta?.version?.index !== version?.index) throw outOfSequence();
-    this.#refuseTakenName(kind, object);
+    refuseTakenName(this.#view, kind, object);
     const specVersion = hasSameSpec(object, current) ? current.meta?.specVersion : undefined;
     this.#put(kind, object, { ...current.meta, specVersion, updatedAt: this.#now });
   }
@@ -143,13 +143,6 @@ export class Transaction implements WriteTx {
     return [...this.#changes.values()];
   }
 
-  #refuseTakenName(kind: Kind, object: AnyObject): void {
-    const name = uniqueName(kind, object);
-    if (name === undefined) return;
-    const taken = this.#view.find(kind, { name }).some(({ id }) => id !== object.id);
-    if (taken) throw nameTaken(kind, name);
-  }
-
   #put(kind: Kind, object: AnyObject, meta: Meta): void {
     const own: AnyObject = { ...object, meta };
     const existed = this.#existed(kind, object.id);
@@ -182,4 +175,11 @@ export class Transaction implements WriteTx {
     this.#changes.set(key, { ...change, bytes });
     this.#byteLength += bytes.length - (previous?.bytes.length ?? 0);
   }
+}
+
+/** Throws SWM_CONFLICT if another object of the kind has the name. */
+export function refuseTakenName(tx: ReadTx, kind: Kind, object: AnyObject): void {
+  const name = uniqueName(kind, object);
+  if (name === undefined) return;
+  if (tx.find(kind, { name }).some(({ id }) => id !== object.id)) throw nameTaken(kind, name);
 }

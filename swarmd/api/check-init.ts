@@ -2,7 +2,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { parseCidr } from '../../common/net/cidr.ts';
-import { validateCluster } from '../../manager/index.ts';
+import { admitCluster } from '../../manager/index.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
 import { badRequest } from './http/errors.ts';
 import type { InitRequest } from './node-api.ts';
@@ -20,7 +20,7 @@ export function checkInit(init: InitRequest): void {
       `Datapath port number is not in valid range (${MIN_DATA_PORT}-${MAX_DATA_PORT}) : ${port}`,
     );
   }
-  validateCluster(init.spec);
+  admitCluster(init.spec);
   checkRoot(init.spec);
   checkPools(init);
 }

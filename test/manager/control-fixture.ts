@@ -1,10 +1,12 @@
 import type { TestContext } from 'node:test';
-import type { ControlContext } from '../../manager/admission/write.ts';
 import { generateJoinToken } from '../../manager/ca/join-token.ts';
 import { createRootCa } from '../../manager/ca/root-ca.ts';
 import type { MemberStatus } from '../../manager/consensus/types.ts';
-import type { ControlApi } from '../../manager/server/operations.ts';
-import { leaderControl } from '../../manager/server/operations.ts';
+import {
+  type ControlApi,
+  leaderControl,
+  type OperationContext,
+} from '../../manager/server/operations.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { ClusterSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -19,7 +21,7 @@ export const CLUSTER_ID = 'cluster1';
 export interface Bench {
   readonly control: ControlApi;
   readonly store: MemoryStore;
-  readonly context: ControlContext;
+  readonly context: OperationContext;
   readonly members: MemberStatus[];
 }
 
@@ -29,7 +31,7 @@ export async function controlBench(_t?: TestContext): Promise<Bench> {
   const random = seededRandom(1);
   const { store } = localStore(clock);
   const members: MemberStatus[] = [];
-  const context: ControlContext = {
+  const context: OperationContext = {
     store,
     clock,
     random,

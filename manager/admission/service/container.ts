@@ -6,6 +6,7 @@ import {
   checkSysctls,
 } from '../../../common/docker/container-names.ts';
 import { durationMs } from '../../../common/docker/duration.ts';
+import { isReference } from '../../../common/docker/image-reference.ts';
 import { REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
 import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
@@ -23,11 +24,13 @@ import {
   type SecretReference,
   type Ulimit,
 } from '../../../proto/gen/swarm/specs.ts';
-import { negative } from '../duration.ts';
+import { negative } from '../field-limits.ts';
 import { invalid } from '../names.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
-import { validateImage } from './image.ts';
+
 import { optionViolations } from './options.ts';
+
+const MAX_IMAGE_NAME = 255;
 
 const MIN_HEALTH_MS = 1;
 const OOM_SCORE_MAX = 1000;
@@ -201,4 +204,12 @@ function validateIncludeUnready(value: string | undefined): void {
   throw invalid(
     `ContainerSpec: the label ${INCLUDE_UNREADY_LABEL} must be "true" or "false", not ${JSON.stringify(value)}`,
   );
+}
+
+/** Throws SWM_INVALID_ARGUMENT unless `image` is a reference that a registry could have. */
+function validateImage(image: string): void {
+  if (image === '') throw invalid('ContainerSpec: image reference must be provided');
+  if (image.length > MAX_IMAGE_NAME + 128 + 128 || !isReference(image)) {
+    throw invalid(`ContainerSpec: "${image}" is not a valid repository/tag`);
+  }
 }

@@ -1,9 +1,12 @@
-import { CRON_LABELS } from '../../../common/cron/labels.ts';
+import { CRON_LABELS, hasSchedule } from '../../../common/cron/labels.ts';
 import { parseCronLabels } from '../../../common/cron/settings.ts';
 import { durationMs } from '../../../common/docker/duration.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { isJob } from '../../model/modes.ts';
 import { invalid } from '../names.ts';
 
 /** Throws SWM_INVALID_ARGUMENT for cron labels that are wrong, or that do not suit the rest of the spec. */
@@ -32,5 +35,15 @@ export function validateCron({ annotations, mode, task }: ServiceSpec): void {
       'a cron job cannot have a restart window: a failing run might never end',
       'Restart attempts are counted per run. Remove the window.',
     );
+  }
+}
+
+/** An update activates the cron labels that an earlier release stored, so even unchanged ones must be valid. */
+export function validateCronUpdate(stored: Service, spec: ServiceSpec): void {
+  if (hasSchedule(spec.annotations?.labels) && isJob({ spec })) validateCron(spec);
+  else if (stored.cronStatus) {
+    throw new SwarmError('SWM_NOT_IMPLEMENTED', 'the schedule of a cron job cannot be removed', {
+      hint: `To stop its runs, use "swarmctl job suspend" or the label ${CRON_LABELS.suspend}=true.`,
+    });
   }
 }

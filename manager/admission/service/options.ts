@@ -24,26 +24,11 @@ import {
   Mount_MountType as MountType,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { containerOf, withContainer } from '../../model/specs.ts';
+import { containerOf } from '../../model/specs.ts';
 import { invalid } from '../names.ts';
 import { amountOver, attempt, type Violations, violation } from '../violations.ts';
 
 const LABELS = SERVICE_OPTION_NAMES.map(optionLabel);
-
-/**
- * Clients send back every label when they update a service. A label that an older release stored as
- * plain text must not take effect that way, so it stays disabled until its value changes.
- */
-export function withoutInheritedOptions(sent: ServiceSpec, stored?: ServiceSpec): ServiceSpec {
-  const [before, container] = [containerOf(stored), containerOf(sent)];
-  if (!before || !container) return sent;
-  const inherited: string[] = disabledOptions(before).filter(
-    (name) => container.labels[optionLabel(name)] === before.labels[optionLabel(name)],
-  );
-  if (inherited.length === 0) return sent;
-  const enabledOptions = container.enabledOptions.filter((name) => !inherited.includes(name));
-  return withContainer(sent, { enabledOptions });
-}
 
 export function* optionViolations(container: ContainerSpec): Violations {
   for (const label of Object.keys(container.labels)) {
@@ -101,7 +86,7 @@ export function* optionWarnings(spec: ServiceSpec): Iterable<string> {
   }
 }
 
-function disabledOptions({ labels, enabledOptions }: ContainerSpec): ServiceOptionName[] {
+export function disabledOptions({ labels, enabledOptions }: ContainerSpec): ServiceOptionName[] {
   return optionsIn(labels).filter((name) => !enabledOptions.includes(name));
 }
 

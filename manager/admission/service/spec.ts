@@ -13,9 +13,9 @@ import {
 } from '../../../proto/gen/swarm/types.ts';
 import { isJob } from '../../model/modes.ts';
 import { containerOf, networksOf } from '../../model/specs.ts';
-import { negative } from '../duration.ts';
+import { negative } from '../field-limits.ts';
 import { invalid, validateDnsName } from '../names.ts';
-import { attempt, refuseNew, type Violations, violation } from '../violations.ts';
+import { attempt, type Violations, violation } from '../violations.ts';
 import { validateCron } from './cron.ts';
 import { specOverLimits } from './limits.ts';
 import { networkModeViolations } from './options.ts';
@@ -24,11 +24,6 @@ import { templateViolations } from './templates.ts';
 import { volumePolicyViolations } from './volume-policy.ts';
 
 const MAX_PORT = 65_535;
-
-/** What can be told from the spec alone, unless it is so in `stored` too. Throws SWM_INVALID_ARGUMENT. */
-export function validateService(spec: ServiceSpec, stored?: ServiceSpec): void {
-  refuseNew(serviceViolations(spec), stored && serviceViolations(stored));
-}
 
 /** Limits come first: they bound the work of the other checks, and what their messages quote. */
 export function* serviceViolations(spec: ServiceSpec): Violations {

@@ -6,7 +6,7 @@ import type {
 } from '../../../proto/gen/swarm/types.ts';
 import { isAttribute, parseConstraints } from '../../model/constraint.ts';
 import { containerIn } from '../../model/specs.ts';
-import { negative } from '../duration.ts';
+import { negative } from '../field-limits.ts';
 import { logDriverViolations } from '../log-driver.ts';
 import { invalid } from '../names.ts';
 import { attempt, type Violations, violation } from '../violations.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withSettledPorts } from '../../../manager/admission/service/settled-ports.ts';
+import { withSettledPorts } from '../../../manager/admission/service/defaults.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
 import { serviceSpec } from '../control-fixture.ts';
 

@@ -1,4 +1,5 @@
-import { validateService } from '../../../manager/admission/service/spec.ts';
+import { serviceViolations } from '../../../manager/admission/service/spec.ts';
+import { refuseNew } from '../../../manager/admission/violations.ts';
 import {
   type ContainerSpec,
   EndpointSpec_ResolutionMode,
@@ -16,7 +17,7 @@ import { serviceSpec } from '../control-fixture.ts';
 import { run } from './cases.ts';
 
 const service = (partial: Parameters<typeof serviceSpec>[1], name = 'web') => {
-  return () => validateService(serviceSpec(name, partial));
+  return () => refuseNew(serviceViolations(serviceSpec(name, partial)));
 };
 
 const task = (partial: Parameters<typeof TaskSpec.fromPartial>[0]) => {

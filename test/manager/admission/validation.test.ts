@@ -1,6 +1,6 @@
-import { validateCluster } from '../../../manager/admission/cluster.ts';
+import { admitCluster } from '../../../manager/admission/cluster.ts';
 import { validateNetwork } from '../../../manager/admission/network.ts';
-import { validateConfig, validateSecret } from '../../../manager/admission/secret.ts';
+import { validateFile } from '../../../manager/admission/secret.ts';
 import { ClusterSpec, ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
 import { networkSpec } from '../control-fixture.ts';
 import { run } from './cases.ts';
@@ -79,7 +79,7 @@ run([
 ]);
 
 const cluster = (partial: Parameters<typeof ClusterSpec.fromPartial>[0]) => () =>
-  validateCluster(ClusterSpec.fromPartial({ annotations: { name: 'default' }, ...partial }));
+  admitCluster(ClusterSpec.fromPartial({ annotations: { name: 'default' }, ...partial }));
 
 run([
   ['the default spec', cluster({})],
@@ -102,9 +102,13 @@ run([
 ]);
 
 const secretSpec = (name: string, size: number) => () =>
-  validateSecret(SecretSpec.fromPartial({ annotations: { name }, data: Buffer.alloc(size) }));
+  validateFile(
+    'secret',
+    SecretSpec.fromPartial({ annotations: { name }, data: Buffer.alloc(size) }),
+  );
 const template = (text: string) => () =>
-  validateSecret(
+  validateFile(
+    'secret',
     SecretSpec.fromPartial({
       annotations: { name: 's' },
       data: Buffer.from(text),
@@ -112,9 +116,15 @@ const template = (text: string) => () =>
     }),
   );
 const fromDriver = () =>
-  validateSecret(SecretSpec.fromPartial({ annotations: { name: 's' }, driver: { name: 'vault' } }));
+  validateFile(
+    'secret',
+    SecretSpec.fromPartial({ annotations: { name: 's' }, driver: { name: 'vault' } }),
+  );
 const configSpec = (name: string, size: number) => () =>
-  validateConfig(ConfigSpec.fromPartial({ annotations: { name }, data: Buffer.alloc(size) }));
+  validateFile(
+    'config',
+    ConfigSpec.fromPartial({ annotations: { name }, data: Buffer.alloc(size) }),
+  );
 const FILE_NAME =
   'invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withSettledPorts } from '../../../manager/admission/service/settled-ports.ts';
+import { withSettledPorts } from '../../../manager/admission/service/defaults.ts';
 import { allocatePorts } from '../../../manager/allocator/ports.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';

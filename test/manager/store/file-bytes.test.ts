@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { filesOverLimits } from '../../../manager/admission/object-limits.ts';
+import { filesOverLimits } from '../../../manager/admission/secret.ts';
 import { fileBytes } from '../../../manager/store/sizes.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import { Config } from '../../../proto/gen/swarm/objects.ts';

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
-import { validateService } from '../../../manager/admission/service/spec.ts';
+import { serviceViolations } from '../../../manager/admission/service/spec.ts';
+import { refuseNew } from '../../../manager/admission/violations.ts';
 import type { FileAccess } from '../../../swarmctl/stack/convert/index.ts';
 import { serviceSpecFromApi } from '../../../swarmd/api/convert/service-spec.ts';
 import { noCorpus } from '../../support/skips.ts';
@@ -29,7 +30,7 @@ test('the samples convert into services that a manager accepts', { skip }, () =>
       const { spec } = convert(readFileSync(`${SAMPLES}/${name}/${file}`, 'utf8'), { files });
       for (const { Spec } of spec.Services) {
         const json = JSON.stringify(Spec).replace(/"(Secret|Config)Name"/g, '"$1ID":"id",$&');
-        validateService(serviceSpecFromApi(new JsonReader(JSON.parse(json))));
+        refuseNew(serviceViolations(serviceSpecFromApi(new JsonReader(JSON.parse(json)))));
       }
     } catch (error) {
       refused.push(`${name}: ${error}`);

@@ -1,6 +1,6 @@
 import { checkEndpointOptions, deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { VIP_OPTION } from '../../../common/docker/network-options.ts';
-import type { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/errors.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -9,8 +9,9 @@ import {
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
-import { driverOf, isIngress, networkName } from '../../model/networks.ts';
-import { networksOf } from '../../model/specs.ts';
+import { driverOf, isIngress, networkName, requireNetwork } from '../../model/networks.ts';
+import { removedReferences } from '../../model/references.ts';
+import { containerOf, nameOf, networksOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { invalid } from '../names.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
@@ -106,5 +107,50 @@ function refuseTranslated(port: PortConfig): void {
   throw invalid(
     `port ${targetPort} cannot be published as ${publishedPort} by a service on the host network`,
     'Its tasks listen directly on their node: configure the port in the application.',
+  );
+}
+
+/** Throws SWM_FAILED_PRECONDITION if the previous spec of service `id` refers to a removed object. */
+export function refuseRemovedReferences(tx: ReadTx, id: string, previous: ServiceSpec): void {
+  const removed = removedReferences(tx, previous);
+  if (removed.length > 0) {
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `service ${id} cannot be rolled back: its previous spec uses the removed ${removed.join(', ')}`,
+      {
+        hint: 'Use "service update" with existing objects. An object recreated under the same name has a different id.',
+      },
+    );
+  }
+}
+
+/** The spec with networks named by their ids. Throws when something that it refers to is not there. */
+export function resolveReferences(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
+  requireReferences(tx, spec);
+  const networks = networksOf(spec).map((config) => {
+    return { ...config, target: requireNetwork(tx, config.target).id };
+  });
+  return spec.task?.networks.length
+    ? { ...spec, task: { ...spec.task, networks } }
+    : { ...spec, networks };
+}
+
+function requireReferences(tx: ReadTx, spec: ServiceSpec): void {
+  const { secrets = [], configs = [] } = containerOf(spec) ?? {};
+  const missing = (kind: 'secret' | 'config', names: readonly string[]) => {
+    if (names.length === 0) return;
+    throw invalid(`${kind}${names.length > 1 ? 's' : ''} not found: ${names.join(', ')}`);
+  };
+  missing(
+    'secret',
+    secrets
+      .filter(({ secretId, secretName }) => nameOf(tx.get('secret', secretId)?.spec) !== secretName)
+      .map(({ secretName }) => secretName),
+  );
+  missing(
+    'config',
+    configs
+      .filter(({ configId, configName }) => nameOf(tx.get('config', configId)?.spec) !== configName)
+      .map(({ configName }) => configName),
   );
 }

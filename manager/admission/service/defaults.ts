@@ -1,6 +1,9 @@
+import { optionLabel } from '../../../common/docker/service-option-labels.ts';
 import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/net/published-ports.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+import { containerOf, withContainer } from '../../model/specs.ts';
+import { disabledOptions } from './options.ts';
 
 /**
  * The spec as it is kept. Clients of Docker read a spec, change something and send it back without the
@@ -31,4 +34,19 @@ function identity(port: PortConfig): string {
   const { protocol, publishedPort, targetPort } = port;
   if (publishedPort !== 0) return `${protocol}/${publishedPort}`;
   return `${protocol}/0/${targetPort}/${isIngressPort(port)}`;
+}
+
+/**
+ * Clients send back every label when they update a service. A label that an older release stored as
+ * plain text must not take effect that way, so it stays disabled until its value changes.
+ */
+export function withoutInheritedOptions(sent: ServiceSpec, stored?: ServiceSpec): ServiceSpec {
+  const [before, container] = [containerOf(stored), containerOf(sent)];
+  if (!before || !container) return sent;
+  const inherited: string[] = disabledOptions(before).filter(
+    (name) => container.labels[optionLabel(name)] === before.labels[optionLabel(name)],
+  );
+  if (inherited.length === 0) return sent;
+  const enabledOptions = container.enabledOptions.filter((name) => !inherited.includes(name));
+  return withContainer(sent, { enabledOptions });
 }

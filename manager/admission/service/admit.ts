@@ -1,0 +1,87 @@
+import { isDeepStrictEqual } from 'node:util';
+import { SwarmError } from '../../../common/errors.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
+import { refuseTakenName } from '../../store/transaction.ts';
+import type { WriteTx } from '../../store/types.ts';
+import { admitFeatures } from '../feature-gate.ts';
+import { refuseNew, type Violations } from '../violations.ts';
+import { validateCronUpdate } from './cron.ts';
+import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
+import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
+import {
+  attachmentsOf,
+  attachmentViolations,
+  refuseRemovedReferences,
+  resolveReferences,
+} from './references.ts';
+import { serviceViolations } from './spec.ts';
+import { withVolumeDefaults } from './volume-defaults.ts';
+
+export interface ServiceWrite {
+  /** A client sends back what it read, a stack states the whole spec, a rollback has the previous spec. */
+  readonly source: 'client' | 'stack' | 'rollback';
+  readonly spec: ServiceSpec;
+  /** From a stack's plan, which also knows the services that are written later. */
+  readonly group?: VolumeGroup | undefined;
+}
+
+/**
+ * The one pass over every spec that a request or a stack gives a service. Returns service `id`, stored or
+ * new, with that spec. A rule that the stored spec breaks in the same way does not refuse the write.
+ */
+export function admitService(tx: WriteTx, id: string, write: ServiceWrite): Service {
+  const stored = tx.get('service', id);
+  const base = stored ?? Service.fromPartial({ id });
+  let { spec } = write;
+  const check = (rules: (spec: ServiceSpec) => Violations) =>
+    refuseNew(rules(spec), base.spec && rules(base.spec));
+
+  // Defaults: what a client cannot express stays as it is stored.
+  if (write.source === 'client') {
+    spec = withSettledPorts(withoutInheritedOptions(spec, base.spec), base.spec);
+  }
+
+  // The spec and its references. That of a rollback was valid once, so only the limits apply to it.
+  const isRollback = write.source === 'rollback';
+  if (isRollback) {
+    refuseRemovedReferences(tx, id, spec);
+    check(specOverLimits);
+  } else {
+    check(serviceViolations);
+    spec = resolveReferences(tx, spec);
+    // Early, since this conflict is what a user who repeats a command should hear of.
+    if (!stored) refuseTakenName(tx, 'service', { ...base, spec });
+    check((one) => attachmentViolations(one, attachmentsOf(tx, one)));
+  }
+
+  // Limits that depend on other objects.
+  check((one) => footprintOverLimits(tx, one));
+  check((one) => totalsOverLimits(tx, id, one));
+
+  // Immutable fields.
+  if (stored && !isRollback) refuseFixedChanges(stored.spec, spec);
+  if (stored) validateCronUpdate(stored, spec);
+
+  // Volume policies are defaulted late: they need a valid spec, and are subject to the feature gates.
+  const service = { ...base, spec, previousSpec: base.spec };
+  const admitted = withVolumeDefaults(tx, { service, stored, group: write.group });
+  admitFeatures(tx, 'service', { before: stored, after: admitted });
+  return admitted;
+}
+
+function refuseFixedChanges(current: ServiceSpec | undefined, wanted: ServiceSpec): void {
+  const refuse = (message: string) => new SwarmError('SWM_NOT_IMPLEMENTED', message);
+  if (current?.annotations?.name !== wanted.annotations?.name) {
+    throw refuse('renaming services is not supported');
+  }
+  if (current?.mode?.$case !== wanted.mode?.$case) {
+    throw refuse('service mode change is not allowed');
+  }
+  const before = current?.networks ?? [];
+  const moved = wanted.task?.networks.length ?? 0;
+  if (moved === 0 && before.length > 0 && !isDeepStrictEqual(before, wanted.networks)) {
+    throw refuse('networks must be migrated to TaskSpec before being changed');
+  }
+}
