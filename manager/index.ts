@@ -59,7 +59,7 @@ export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export type { ControlApi } from './server/operations.ts';
-export { stackVolumes } from './stacks/data-survey.ts';
+export { stackVolumes } from './stacks/data/data-survey.ts';
 export { fileKey } from './stacks/files.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { contentOf, filesOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';

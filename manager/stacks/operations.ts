@@ -22,7 +22,7 @@ import {
 import { writeOnce } from '../admission/write.ts';
 import { nameOf } from '../model/specs.ts';
 import { notFound } from '../store/errors.ts';
-import { planData } from './data-plan.ts';
+import { planData } from './data/data-plan.ts';
 import { healthOf } from './health.ts';
 import { SHARED_KINDS } from './leftovers.ts';
 import {
@@ -34,8 +34,8 @@ import {
   type StackContext,
   withStackLock,
 } from './new-revision.ts';
-import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan.ts';
-import type { PlanContext } from './plan-service.ts';
+import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
+import type { PlanContext } from './plan/plan-service.ts';
 import {
   contentOf,
   findStack,

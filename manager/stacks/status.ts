@@ -9,12 +9,12 @@ import {
 import { nameOf } from '../model/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
+import { outgoingWriters } from './data/writers.ts';
 import { healthOf } from './health.ts';
 import { preStartOf } from './pre-start.ts';
 import { assess, type Progress } from './progress.ts';
 import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';
 import { findByName } from './specs.ts';
-import { outgoingWriters } from './writers.ts';
 
 export interface StackStatus {
   readonly object: StackObject;

@@ -15,7 +15,7 @@ import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned } from './ownership.ts';
-import { withForcedUpdate } from './plan-service.ts';
+import { withForcedUpdate } from './plan/plan-service.ts';
 import { preStartName, preStartSpec } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';

@@ -12,9 +12,9 @@ import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { nameOf } from '../../model/specs.ts';
 import { byAge, hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';
 import { keyOf, serviceOf } from '../revisions.ts';
-import { outgoingWriters } from '../writers.ts';
 
 /** How long a task may lack a node. Longer than nodes take to register with a new leader. */
 const UNPLACED_TIMEOUT_MS = 30_000;

@@ -1,20 +1,21 @@
 // Finds the services that could never run with their data. A node's state and availability play no part,
 // since waiting cures those.
 
-import type { Steps } from '../../common/async/time-slices.ts';
-import { STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { bindName, isBindName } from '../../common/volume-stamp.ts';
-import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { isGlobal } from '../model/modes.ts';
-import { nodeName } from '../model/node-name.ts';
-import { containerOf, nameOf } from '../model/specs.ts';
-import { volumeMounts } from '../model/volumes/local-volumes.ts';
-import { mayRunAt, otherWriters } from '../model/volumes/locate-volume.ts';
-import { describeData } from '../model/volumes/obstacles.ts';
-import { claimName } from '../model/volumes/resolve-claim.ts';
-import { stackOf } from '../store/index-keys.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { bindName, isBindName } from '../../../common/volume-stamp.ts';
+import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { isGlobal } from '../../model/modes.ts';
+import { nodeName } from '../../model/node-name.ts';
+import { containerOf, nameOf } from '../../model/specs.ts';
+import { volumeMounts } from '../../model/volumes/local-volumes.ts';
+import { mayRunAt, otherWriters } from '../../model/volumes/locate-volume.ts';
+import { describeData } from '../../model/volumes/obstacles.ts';
+import { claimName } from '../../model/volumes/resolve-claim.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { serviceKey } from '../revisions.ts';
 import {
   colocate,
   eligibleNodes,
@@ -24,7 +25,6 @@ import {
   type Split,
 } from './colocation.ts';
 import type { Survey, SurveyedSlot } from './data-survey.ts';
-import { serviceKey } from './revisions.ts';
 import { writtenData } from './writers.ts';
 
 interface Problem {

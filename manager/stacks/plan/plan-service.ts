@@ -1,23 +1,23 @@
-import { hasSchedule } from '../../common/cron/labels.ts';
-import { isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
-import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
-import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { hasSchedule } from '../../../common/cron/labels.ts';
+import { isIngressPort, mayConflict } from '../../../common/net/published-ports.ts';
+import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
   StackChange,
   type StackEntry,
-} from '../../proto/gen/swarm/stacks.ts';
-import { isDirty } from '../model/dirty.ts';
-import { isJob } from '../model/modes.ts';
-import { containerOf, nameOf, withContainer } from '../model/specs.ts';
-import { isRunnable } from '../model/tasks.ts';
-import { isUpdatePaused } from '../model/update-config.ts';
-import type { ReadTx } from '../store/types.ts';
-import { healthOf } from './health.ts';
-import { findOwned } from './ownership.ts';
-import { preStartName, preStartRun } from './pre-start.ts';
-import { serviceOf } from './revisions.ts';
-import { byId, byName, isSameSpec, mergedSpec } from './specs.ts';
+} from '../../../proto/gen/swarm/stacks.ts';
+import { isDirty } from '../../model/dirty.ts';
+import { isJob } from '../../model/modes.ts';
+import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
+import { isRunnable } from '../../model/tasks.ts';
+import { isUpdatePaused } from '../../model/update-config.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { healthOf } from '../health.ts';
+import { findOwned } from '../ownership.ts';
+import { preStartName, preStartRun } from '../pre-start.ts';
+import { serviceOf } from '../revisions.ts';
+import { byId, byName, isSameSpec, mergedSpec } from '../specs.ts';
 
 export interface PlanContext {
   readonly tx: ReadTx;

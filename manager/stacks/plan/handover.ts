@@ -1,20 +1,20 @@
 // Orders a rollout so that a service gets a port or writable data only after its holder released it.
 
-import type { Steps } from '../../common/async/time-slices.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { groupBy } from '../../common/group-by.ts';
-import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { checkLimit } from '../../common/limits/limit.ts';
-import type { Service } from '../../proto/gen/swarm/objects.ts';
-import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
-import { nameOf } from '../model/specs.ts';
-import { stackOf } from '../store/index-keys.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { groupBy } from '../../../common/group-by.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { StackEntry, StackService } from '../../../proto/gen/swarm/stacks.ts';
+import { nameOf } from '../../model/specs.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import { describeWritten, heldData, wantedData, writtenData } from '../data/writers.ts';
+import { preStartOf } from '../pre-start.ts';
+import { keyOf, serviceOf } from '../revisions.ts';
+import { findByName } from '../specs.ts';
 import { WaitGraph } from './order.ts';
 import { type PlanContext, portHolders } from './plan-service.ts';
-import { preStartOf } from './pre-start.ts';
-import { keyOf, serviceOf } from './revisions.ts';
-import { findByName } from './specs.ts';
-import { describeWritten, heldData, wantedData, writtenData } from './writers.ts';
 
 /** What a request does to a service of the stack that it does not deploy. */
 export type Fate =

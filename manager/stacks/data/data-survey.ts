@@ -1,25 +1,25 @@
 // Where the data of a stack's slots is, by the volume records. A plan compares two surveys: of the
 // store, and of a draft with the rollout's writes.
 
-import type { Steps } from '../../common/async/time-slices.ts';
-import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { isBindName } from '../../common/volume-stamp.ts';
-import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { nodeName } from '../model/node-name.ts';
-import { nameOf } from '../model/specs.ts';
-import { copyState } from '../model/volumes/copy-state.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { isBindName } from '../../../common/volume-stamp.ts';
+import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { nodeName } from '../../model/node-name.ts';
+import { nameOf } from '../../model/specs.ts';
+import { copyState } from '../../model/volumes/copy-state.ts';
 import {
   dataMounts,
   dataName,
   firstTask,
   type SlotTask,
   serviceVolumes,
-} from '../model/volumes/local-volumes.ts';
-import { type LocatedVolume, locateVolumes } from '../model/volumes/locate-volume.ts';
-import { claimName } from '../model/volumes/resolve-claim.ts';
-import { slotCount } from '../store/footprint.ts';
-import type { ReadTx } from '../store/types.ts';
-import { preStartOf } from './pre-start.ts';
+} from '../../model/volumes/local-volumes.ts';
+import { type LocatedVolume, locateVolumes } from '../../model/volumes/locate-volume.ts';
+import { claimName } from '../../model/volumes/resolve-claim.ts';
+import { slotCount } from '../../store/footprint.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { preStartOf } from '../pre-start.ts';
 
 export interface Survey {
   readonly tx: ReadTx;

@@ -1,19 +1,20 @@
 // Says for each writable mount of a stack where its data is, and what a rollout does with it.
 
-import type { Steps } from '../../common/async/time-slices.ts';
-import type { DataOutcome } from '../../common/docker/api-stack.ts';
-import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
-import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { bindName, cleanPath, isBindName } from '../../common/volume-stamp.ts';
-import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
-import { type Mount, Mount_MountType as Type } from '../../proto/gen/swarm/specs.ts';
-import type { StackData } from '../../proto/gen/swarm/stacks.ts';
-import { isActive, isInvalid } from '../model/nodes.ts';
-import { containerOf } from '../model/specs.ts';
-import { copyState } from '../model/volumes/copy-state.ts';
-import { dataName, isOnNodeDisk, type SlotTask } from '../model/volumes/local-volumes.ts';
-import { type LocatedVolume, mayRunAt } from '../model/volumes/locate-volume.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import type { DataOutcome } from '../../../common/docker/api-stack.ts';
+import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { bindName, cleanPath, isBindName } from '../../../common/volume-stamp.ts';
+import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { type Mount, Mount_MountType as Type } from '../../../proto/gen/swarm/specs.ts';
+import type { StackData } from '../../../proto/gen/swarm/stacks.ts';
+import { isActive, isInvalid } from '../../model/nodes.ts';
+import { containerOf } from '../../model/specs.ts';
+import { copyState } from '../../model/volumes/copy-state.ts';
+import { dataName, isOnNodeDisk, type SlotTask } from '../../model/volumes/local-volumes.ts';
+import { type LocatedVolume, mayRunAt } from '../../model/volumes/locate-volume.ts';
+import type { ReadTx } from '../../store/types.ts';
+import type { PlanContext } from '../plan/plan-service.ts';
 import { checkPlacement } from './data-problems.ts';
 import {
   localCopies,
@@ -24,7 +25,6 @@ import {
   type SurveyedSlot,
   surveyData,
 } from './data-survey.ts';
-import type { PlanContext } from './plan-service.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];

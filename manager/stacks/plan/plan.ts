@@ -1,9 +1,9 @@
 // Plans are pure functions of a model and the store. They yield after each object, for `TimeSlices`.
 
-import type { Steps } from '../../common/async/time-slices.ts';
-import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
-import type { Service } from '../../proto/gen/swarm/objects.ts';
-import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
   type StackChange,
@@ -11,16 +11,13 @@ import {
   StackEntry,
   type StackModel,
   StackService,
-} from '../../proto/gen/swarm/stacks.ts';
-import { containerOf, nameOf, withContainer } from '../model/specs.ts';
-import type { FileKind } from '../store/types.ts';
-import { FileVersions, type FileWrite, fileKey } from './files.ts';
-import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
-import { compareNetworks } from './networks.ts';
-import { dependenciesFirst } from './order.ts';
-import { findOwned } from './ownership.ts';
-import { changeOf, type PlanContext, planService } from './plan-service.ts';
-import { preStartHash, preStartOf } from './pre-start.ts';
+} from '../../../proto/gen/swarm/stacks.ts';
+import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
+import type { FileKind } from '../../store/types.ts';
+import { writtenData } from '../data/writers.ts';
+import { FileVersions, type FileWrite, fileKey } from '../files.ts';
+import { findOwned } from '../ownership.ts';
+import { preStartHash, preStartOf } from '../pre-start.ts';
 import {
   type ContentDraft,
   filesOf,
@@ -28,10 +25,13 @@ import {
   networksOf,
   serviceKey,
   serviceOf,
-} from './revisions.ts';
-import { byName, findByName, isSameMessage, mapFiles, withResolvedImage } from './specs.ts';
+} from '../revisions.ts';
+import { byName, findByName, isSameMessage, mapFiles, withResolvedImage } from '../specs.ts';
+import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
+import { compareNetworks } from './networks.ts';
+import { dependenciesFirst } from './order.ts';
+import { changeOf, type PlanContext, planService } from './plan-service.ts';
 import { withVolumeGroups } from './volume-groups.ts';
-import { writtenData } from './writers.ts';
 
 export interface StackPlan {
   readonly content: StackContent;

@@ -1,19 +1,19 @@
 // Which services and tasks of a stack write to which data. Policies play no part: two writers damage a
 // remote volume as much as a local one.
-import { groupBy } from '../../common/group-by.ts';
-import { bindName } from '../../common/volume-stamp.ts';
-import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { type Mount, Mount_MountType, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import type { StackService } from '../../proto/gen/swarm/stacks.ts';
-import { jobOutcome } from '../model/jobs.ts';
-import { isJob } from '../model/modes.ts';
-import { isDown } from '../model/nodes.ts';
-import { containerOf, nameOf } from '../model/specs.ts';
-import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
-import { isUpdating } from '../model/update-config.ts';
-import { expandSource, firstTask } from '../model/volumes/local-volumes.ts';
-import { describeData } from '../model/volumes/obstacles.ts';
-import type { ReadTx } from '../store/types.ts';
+import { groupBy } from '../../../common/group-by.ts';
+import { bindName } from '../../../common/volume-stamp.ts';
+import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import { type Mount, Mount_MountType, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
+import { jobOutcome } from '../../model/jobs.ts';
+import { isJob } from '../../model/modes.ts';
+import { isDown } from '../../model/nodes.ts';
+import { containerOf, nameOf } from '../../model/specs.ts';
+import { hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts';
+import { isUpdating } from '../../model/update-config.ts';
+import { expandSource, firstTask } from '../../model/volumes/local-volumes.ts';
+import { describeData } from '../../model/volumes/obstacles.ts';
+import type { ReadTx } from '../../store/types.ts';
 
 /** The tasks that may still write to `data`, although their service has given it up. */
 export type OutgoingWriters = (data: string) => Task[];

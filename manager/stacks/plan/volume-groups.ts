@@ -1,26 +1,26 @@
 // Tells each service of a revision about the others that it must share a node with, before they exist.
 
-import type { Steps } from '../../common/async/time-slices.ts';
-import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { Service } from '../../proto/gen/swarm/objects.ts';
-import type { Mount } from '../../proto/gen/swarm/specs.ts';
-import type { StackEntry } from '../../proto/gen/swarm/stacks.ts';
-import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
-import { isGlobal } from '../model/modes.ts';
-import { nameOf } from '../model/specs.ts';
+import type { Steps } from '../../../common/async/time-slices.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { Mount } from '../../../proto/gen/swarm/specs.ts';
+import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
+import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
+import { isGlobal } from '../../model/modes.ts';
+import { nameOf } from '../../model/specs.ts';
 import {
   hasOneSlot,
   isOnNodeDisk,
   labelledPolicy,
   serviceVolumes,
   volumeMounts,
-} from '../model/volumes/local-volumes.ts';
-import type { ReadTx } from '../store/types.ts';
-import { colocate, eligibleNodes, type Group, type Member } from './colocation.ts';
+} from '../../model/volumes/local-volumes.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { colocate, eligibleNodes, type Group, type Member } from '../data/colocation.ts';
+import { writtenData } from '../data/writers.ts';
+import { serviceOf } from '../revisions.ts';
+import { findByName, mergedSpec } from '../specs.ts';
 import type { PlanContext } from './plan-service.ts';
-import { serviceOf } from './revisions.ts';
-import { findByName, mergedSpec } from './specs.ts';
-import { writtenData } from './writers.ts';
 
 interface PlannedMember extends Member {
   readonly service: Service;
