@@ -23,8 +23,8 @@ export class AlertPruner implements Controller {
     return [CLUSTER];
   }
 
-  keysOf({ kind }: StoreChange): Key[] {
-    return kind === 'alert' || kind === 'webhook' ? [CLUSTER] : [];
+  keysOf({ kind, type }: StoreChange): Key[] {
+    return (kind === 'alert' && type !== 'remove') || kind === 'webhook' ? [CLUSTER] : [];
   }
 
   async reconcile(): Promise<void> {
