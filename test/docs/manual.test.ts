@@ -19,13 +19,10 @@ test('each guide is short', () => {
   );
 });
 
-test('the index lists every page, and the architecture page every internals page', () => {
-  const isListed = (path: string): boolean => {
-    const index = path.startsWith('docs/internals/') ? 'docs/architecture.md' : 'docs/README.md';
-    return (
-      path === index || readFileSync(index, 'utf8').includes(`](${path.slice('docs/'.length)})`)
-    );
-  };
+test('the index lists every page', () => {
+  const index = readFileSync('docs/README.md', 'utf8');
+  const isListed = (path: string): boolean =>
+    path === 'docs/README.md' || index.includes(`](${path.slice('docs/'.length)})`);
   assert.deepEqual(
     paths.filter((path) => !isListed(path)),
     [],
