@@ -161,3 +161,13 @@ test('image garbage collection removes an unused image', { skip }, async () => {
   await lab.exec(WORKER, 'sh', '-c', 'kill -HUP "$(cat /run/swarm/swarmd.pid)"');
   await converges(async () => assert.equal(await images(), ''));
 });
+
+test('the leader has metrics of its controllers, and no key keeps failing', { skip }, async () => {
+  const scrape = ['curl', '-sS', '--unix-socket', '/run/swarm/swarmd.sock', 'http://d/metrics'];
+  await converges(async () => {
+    const text = await lab.exec(MANAGER, ...scrape);
+    assert.match(text, /^swarm_controller_reconciles_total\{controller="allocator"\} [1-9]/m);
+    assert.match(text, /^swarm_controller_queue_depth\{controller="cron"\} 0$/m);
+    assert.doesNotMatch(text, /^swarm_controller_failing_keys\S* [1-9]/m);
+  });
+});
